@@ -8,11 +8,11 @@ struct CompiledPattern: Sendable {
     /// Matches the given scalar.
     case scalar(UInt32)
     /// Matches a scalar case-insensitively. The operand is lowercase.
-    case folded(UInt32)
+    case caseInsensitiveScalar(UInt32)
     /// Matches any scalar except a line feed.
     case notLineFeed
     /// Matches any scalar.
-    case everything
+    case anyScalar
     /// Matches a scalar of the character class at this index in `sets`.
     case set(Int32)
     /// Forks the thread to continue at both targets. The first has the higher priority.
@@ -47,9 +47,9 @@ struct CompiledPattern: Sendable {
   /// each input character.
   let foldsCase: Bool
   /// Whether matching needs to know which Perl classes (`\d`, `\w`, `\s`) each input character belongs to.
-  let needsClasses: Bool
+  let needsPerlClasses: Bool
   /// The number of instructions at which a thread can wait for input, which is also the maximum number of threads.
-  let consumerCount: Int
+  let maxThreadCount: Int
   /// Whether a match can begin only at the start of the text.
   private(set) var isAnchored = false
   /// The bytes that a match can begin with, or nil if it can begin with any byte or be empty.
@@ -67,11 +67,12 @@ struct CompiledPattern: Sendable {
     size = compiler.size
     asciiSets = sets.map(\.ascii)
     foldsCase =
-      sets.contains(where: \.foldsCase) || instructions.contains { if case .folded = $0 { true } else { false } }
-    needsClasses = sets.contains(where: \.needsClasses)
-    consumerCount = instructions.count { instruction in
+      sets.contains(where: \.foldsCase)
+      || instructions.contains { if case .caseInsensitiveScalar = $0 { true } else { false } }
+    needsPerlClasses = sets.contains(where: \.needsPerlClasses)
+    maxThreadCount = instructions.count { instruction in
       switch instruction {
-      case .scalar, .folded, .notLineFeed, .everything, .set, .match: true
+      case .scalar, .caseInsensitiveScalar, .notLineFeed, .anyScalar, .set, .match: true
       case .split, .jump, .save, .assert: false
       }
     }
@@ -83,11 +84,11 @@ struct CompiledPattern: Sendable {
     var matched = ASCIISet([])
     switch instruction {
     case .scalar(let scalar): matched.insert(scalar...scalar)
-    case .folded(let scalar):
+    case .caseInsensitiveScalar(let scalar):
       matched.insert(scalar...scalar)
       matched.insertOtherCases()
     case .set(let number): matched = asciiSets[Int(number)]
-    case .everything: matched.invert()
+    case .anyScalar: matched.invert()
     case .notLineFeed:
       matched.insert(0x0a...0x0a)
       matched.invert()

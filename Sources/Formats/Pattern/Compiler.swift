@@ -12,23 +12,23 @@ struct Compiler {
   init(sizeLimit: Int) { self.sizeLimit = sizeLimit }
 
   mutating func emit(_ instruction: CompiledPattern.Instruction) throws(PatternError) {
-    try grow(by: 1)
+    try addToSize(by: 1)
     instructions.append(instruction)
   }
 
-  private mutating func grow(by more: Int) throws(PatternError) {
-    size += more
+  private mutating func addToSize(by amount: Int) throws(PatternError) {
+    size += amount
     guard size <= sizeLimit else { throw PatternError(.programTooLarge, at: 0) }
   }
 
   mutating func compile(_ node: PatternNode) throws(PatternError) {
     switch node {
     case .empty: break
-    case .scalar(let scalar, let foldsCase): try emit(foldsCase ? .folded(scalar) : .scalar(scalar))
-    case .any(let includingLineFeed): try emit(includingLineFeed ? .everything : .notLineFeed)
+    case .scalar(let scalar, let foldsCase): try emit(foldsCase ? .caseInsensitiveScalar(scalar) : .scalar(scalar))
+    case .any(let includingLineFeed): try emit(includingLineFeed ? .anyScalar : .notLineFeed)
     case .assertion(let assertion): try emit(.assert(assertion))
     case .set(let set):
-      try grow(by: set.rangeCount)
+      try addToSize(by: set.rangeCount)
       try emit(.set(Int32(sets.count)))
       sets.append(set)
     case .group(let number, let content):
@@ -36,43 +36,43 @@ struct Compiler {
       try compile(content)
       try emit(.save(Int32(2 * number + 1)))
     case .sequence(let parts): for part in parts { try compile(part) }
-    case .alternation(let branches): try alternation(branches)
+    case .alternation(let branches): try emitAlternation(branches)
     case .repetition(let content, let minimum, let maximum, let isGreedy):
-      try repetition(content, minimum: minimum, maximum: maximum, isGreedy: isGreedy)
+      try emitRepetition(content, minimum: minimum, maximum: maximum, isGreedy: isGreedy)
     }
   }
 
   /// Emits `a|b|c`. Each branch but the last is preceded by a split that leads to the next branch, and followed by a
   /// jump past the last one.
-  private mutating func alternation(_ branches: [PatternNode]) throws(PatternError) {
-    var ends: [Int] = []
+  private mutating func emitAlternation(_ branches: [PatternNode]) throws(PatternError) {
+    var exitJumps: [Int] = []
     for branch in branches.dropLast() {
-      let split = try reserve()
+      let split = try reserveInstruction()
       try compile(branch)
-      ends.append(try reserve())
-      instructions[split] = fork(split, isGreedy: true)
+      exitJumps.append(try reserveInstruction())
+      instructions[split] = splitInstruction(split, isGreedy: true)
     }
     if let last = branches.last { try compile(last) }
-    for end in ends { instructions[end] = .jump(nextPC) }
+    for end in exitJumps { instructions[end] = .jump(nextPC) }
   }
 
   /// Emits `x{minimum,maximum}`, where `x` is `content`. A nil `maximum` means no upper bound.
-  private mutating func repetition(
+  private mutating func emitRepetition(
     _ content: PatternNode, minimum: Int, maximum: Int?, isGreedy: Bool
   ) throws(PatternError) {
     var block: Range<Int>?
     guard let maximum else {
       for _ in 0..<max(0, minimum - 1) { try emitCopy(content, &block) }
-      return try loop(content, &block, isOptional: minimum == 0, isGreedy: isGreedy)
+      return try emitLoop(content, &block, isOptional: minimum == 0, isGreedy: isGreedy)
     }
     for _ in 0..<minimum { try emitCopy(content, &block) }
     // Each optional copy is nested in the previous one: `x{0,2}` compiles as `(?:x(?:x)?)?`.
     var splits: [Int] = []
     for _ in minimum..<maximum {
-      splits.append(try reserve())
+      splits.append(try reserveInstruction())
       try emitCopy(content, &block)
     }
-    for split in splits { instructions[split] = fork(split, isGreedy: isGreedy) }
+    for split in splits { instructions[split] = splitInstruction(split, isGreedy: isGreedy) }
   }
 
   /// Emits one copy of a repeated subexpression.
@@ -88,22 +88,22 @@ struct Compiler {
     }
     // All jumps in the block target the block itself or the instruction after it, so one shift relocates them.
     let shift = nextPC - Int32(block.lowerBound)
-    for at in block { try emit(instructions[at].relocated(by: shift)) }
+    for pc in block { try emit(instructions[pc].relocated(by: shift)) }
   }
 
   /// Emits `x+`, where `x` is `content`, or `x*` if `isOptional` is true.
   ///
   /// `x*` is compiled as `(?:x+)?`, not as the textbook loop that jumps back to a split before `x`. If `x` can match
   /// the empty string, the textbook loop would prefer a different match than Perl does.
-  private mutating func loop(
+  private mutating func emitLoop(
     _ content: PatternNode, _ block: inout Range<Int>?, isOptional: Bool, isGreedy: Bool
   ) throws(PatternError) {
-    let split: Int? = isOptional ? try reserve() : nil
+    let split: Int? = isOptional ? try reserveInstruction() : nil
     let start = nextPC
     try emitCopy(content, &block)
     let end = nextPC + 1
     try emit(isGreedy ? .split(start, end) : .split(end, start))
-    if let split { instructions[split] = fork(split, isGreedy: isGreedy) }
+    if let split { instructions[split] = splitInstruction(split, isGreedy: isGreedy) }
   }
 
   /// The program counter (index) of the next instruction to be emitted.
@@ -111,12 +111,12 @@ struct Compiler {
 
   /// Returns the split instruction to store at the reserved index `split`. One branch enters the code right after that
   /// index, and the other skips everything emitted since. A greedy split prefers to enter.
-  private func fork(_ split: Int, isGreedy: Bool) -> CompiledPattern.Instruction {
+  private func splitInstruction(_ split: Int, isGreedy: Bool) -> CompiledPattern.Instruction {
     isGreedy ? .split(Int32(split + 1), nextPC) : .split(nextPC, Int32(split + 1))
   }
 
   /// Emits a placeholder for an instruction whose target is not known yet, and returns its index for backpatching.
-  private mutating func reserve() throws(PatternError) -> Int {
+  private mutating func reserveInstruction() throws(PatternError) -> Int {
     try emit(.match)
     return instructions.count - 1
   }

@@ -20,7 +20,7 @@ package struct Pattern: Sendable {
   /// - Parameter sizeLimit: The maximum allowed `size`.
   /// - Throws: `PatternError`, with the offset in the pattern, if the syntax is invalid, the pattern exceeds
   ///   `PatternLimits`, or it uses backreferences or lookaround, which this linear-time engine cannot match.
-  package init(_ text: String, sizeLimit: Int = PatternLimits.programSize) throws(PatternError) {
+  package init(_ text: String, sizeLimit: Int = PatternLimits.maxProgramSize) throws(PatternError) {
     let (node, groupNames) = try PatternParser.parse(text)
     self.text = text
     self.groupNames = groupNames
@@ -46,22 +46,23 @@ package struct Pattern: Sendable {
     in bytes: Span<UInt8>, from start: Int = 0, groups: Int? = nil, stepsLeft: inout Int
   ) throws(PatternError) -> PatternMatch? {
     precondition(bytes.count < Int(Int32.max) && start <= bytes.count, "a text of \(bytes.count) bytes from \(start)")
-    let wanted = min(groups ?? groupCount, groupCount)
-    var machine = PikeVM(program, slotCount: 2 * (wanted + 1), steps: stepsLeft)
+    let capturedGroupCount = min(groups ?? groupCount, groupCount)
+    var machine = PikeVM(program, slotCount: 2 * (capturedGroupCount + 1), steps: stepsLeft)
     defer { stepsLeft = machine.stepsLeft }
     return try machine.search(bytes, from: start).map { PatternMatch(slots: $0) }
   }
 
   /// Returns the leftmost match, using a budget of `steps` for this search alone.
   package func firstMatch(
-    in bytes: Span<UInt8>, from start: Int = 0, groups: Int? = nil, steps: Int = PatternLimits.steps
+    in bytes: Span<UInt8>, from start: Int = 0, groups: Int? = nil, steps: Int = PatternLimits.defaultStepBudget
   ) throws(PatternError) -> PatternMatch? {
     var stepsLeft = steps
     return try firstMatch(in: bytes, from: start, groups: groups, stepsLeft: &stepsLeft)
   }
 
   /// Returns whether the pattern matches anywhere in `bytes`.
-  package func matches(_ bytes: Span<UInt8>, steps: Int = PatternLimits.steps) throws(PatternError) -> Bool {
+  package func matches(_ bytes: Span<UInt8>, steps: Int = PatternLimits.defaultStepBudget) throws(PatternError) -> Bool
+  {
     try firstMatch(in: bytes, groups: 0, steps: steps) != nil
   }
 }

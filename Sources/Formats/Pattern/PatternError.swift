@@ -20,7 +20,7 @@ package struct PatternError: Error, Equatable, Sendable {
   }
 
   /// The error message, including any suggested fix, without the offset.
-  package var cause: String {
+  package var message: String {
     switch code {
     case .backreference: "back-references are not supported: they cannot be matched in linear time"
     case .lookAround: "look-ahead and look-behind are not supported: capture what surrounds the part instead"
@@ -37,18 +37,18 @@ package struct PatternError: Error, Equatable, Sendable {
     case .badRange: "a range in a character class must be two characters in ascending order"
     case .nothingToRepeat: "nothing to repeat"
     case .badRepeat: "a repetition's minimum exceeds its maximum"
-    case .repeatTooLarge: "a repetition count may be at most \(PatternLimits.repeatCount)"
+    case .repeatTooLarge: "a repetition count may be at most \(PatternLimits.maxRepeatCount)"
     case .badName: "a group name must consist of letters, digits and _ and not start with a digit"
     case .duplicateName: "duplicate group name"
-    case .tooManyGroups: "more than \(PatternLimits.groups) capturing groups; use (?:…) for the others"
-    case .patternTooLong: "a pattern may have at most \(PatternLimits.patternBytes) bytes"
+    case .tooManyGroups: "more than \(PatternLimits.maxGroups) capturing groups; use (?:…) for the others"
+    case .patternTooLong: "a pattern may have at most \(PatternLimits.maxPatternBytes) bytes"
     case .programTooLarge: "repetitions make the pattern too large: use smaller counts, * or +"
-    case .nestedTooDeep: "groups may be nested at most \(PatternLimits.nesting) deep"
+    case .nestedTooDeep: "groups may be nested at most \(PatternLimits.maxNestingDepth) deep"
     case .tooManySteps: "the search exceeded its step limit: simplify the pattern or shorten the text"
     }
   }
 }
 
 extension PatternError: CustomStringConvertible {
-  package var description: String { "\(cause) (at byte \(offset))" }
+  package var description: String { "\(message) (at byte \(offset))" }
 }

@@ -2,18 +2,18 @@
 /// exceeds them is aborted, so the caller gets an error instead of a stall.
 package enum PatternLimits {
   /// The maximum length of a pattern in UTF-8 bytes.
-  package static let patternBytes = 4096
+  package static let maxPatternBytes = 4096
   /// The maximum count in `{m,n}`.
-  package static let repeatCount = 1000
+  package static let maxRepeatCount = 1000
   /// The maximum number of instructions, after unrolling every `{m,n}`, plus character class ranges. A search runs each
   /// instruction at most once per input scalar.
-  package static let programSize = 10_000
+  package static let maxProgramSize = 10_000
   /// The maximum nesting depth of groups.
-  package static let nesting = 64
+  package static let maxNestingDepth = 64
   /// The maximum number of capturing groups.
-  package static let groups = 64
+  package static let maxGroups = 64
   /// The default work budget of one search, in steps. A step is the execution of one instruction of the compiled
   /// pattern; initializing memory, copying captures and Unicode table lookups are charged as an equivalent number of
   /// steps. The worst known pattern takes 25 ns per step, so the budget amounts to 0.25 s of CPU time.
-  package static let steps = 10_000_000
+  package static let defaultStepBudget = 10_000_000
 }

@@ -44,7 +44,7 @@ extension PatternParser {
     let scalar = advance()
     guard scalar == "\\" else { return scalar.value }
     guard let escaped = next else { throw error(.unclosedClass, at: start) }
-    if let (kind, isNegated) = Self.namedClass(escaped) {
+    if let (kind, isNegated) = Self.perlClass(escaped) {
       advance()
       members.classes.formUnion(kind.bit(isNegated: isNegated))
       return nil

@@ -2,9 +2,9 @@ extension PatternParser {
   /// Parses an escape sequence outside a character class. The backslash at `start` has already been consumed.
   mutating func escape(from start: Int) throws(PatternError) -> PatternNode {
     guard let character = next else { throw error(.trailingBackslash, at: start) }
-    if let (kind, isNegated) = Self.namedClass(character) {
+    if let (kind, isNegated) = Self.perlClass(character) {
       advance()
-      return .set(.named(kind, isNegated: isNegated))
+      return .set(.perlClass(kind, isNegated: isNegated))
     }
     if let assertion = Self.assertion(character) {
       advance()
@@ -17,7 +17,7 @@ extension PatternParser {
   }
 
   /// Returns the Perl class that `character` denotes after a backslash, as in `\d`, or nil if it denotes none.
-  static func namedClass(_ character: Unicode.Scalar) -> (ScalarClass, isNegated: Bool)? {
+  static func perlClass(_ character: Unicode.Scalar) -> (PerlClass, isNegated: Bool)? {
     switch character {
     case "d": (.digit, false)
     case "D": (.digit, true)
@@ -57,7 +57,7 @@ extension PatternParser {
     case "u": return try codePoint(digits: 4, from: start)
     case "U": return try codePoint(digits: 8, from: start)
     case let punctuation:
-      guard punctuation.isASCII, !ScalarClass.word.contains(punctuation.value) || punctuation == "_" else {
+      guard punctuation.isASCII, !PerlClass.word.contains(punctuation.value) || punctuation == "_" else {
         throw error(.unknownEscape, at: start)
       }
       return punctuation.value

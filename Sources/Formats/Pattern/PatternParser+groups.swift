@@ -42,8 +42,8 @@ extension PatternParser {
   private mutating func name() throws(PatternError) -> String {
     let start = position
     var name = ""
-    while let scalar = next, ScalarClass.word.contains(scalar.value) { name.unicodeScalars.append(advance()) }
-    guard consume(">"), let first = name.unicodeScalars.first, !ScalarClass.digit.contains(first.value) else {
+    while let scalar = next, PerlClass.word.contains(scalar.value) { name.unicodeScalars.append(advance()) }
+    guard consume(">"), let first = name.unicodeScalars.first, !PerlClass.digit.contains(first.value) else {
       throw error(.badName, at: start)
     }
     return name

@@ -17,7 +17,7 @@ extension PatternParser {
     default: break
     }
     if let maximum = quantifier.maximum, maximum < quantifier.minimum { throw error(.badRepeat, at: quantifier.start) }
-    guard max(quantifier.minimum, quantifier.maximum ?? 0) <= PatternLimits.repeatCount else {
+    guard max(quantifier.minimum, quantifier.maximum ?? 0) <= PatternLimits.maxRepeatCount else {
       throw error(.repeatTooLarge, at: quantifier.start)
     }
     let isGreedy = !consume("?")
@@ -44,7 +44,7 @@ extension PatternParser {
     return Quantifier(minimum: minimum ?? 0, maximum: maximum, start: start)
   }
 
-  /// Parses a decimal repeat count. It saturates far above `PatternLimits.repeatCount` to avoid overflow.
+  /// Parses a decimal repeat count. It saturates far above `PatternLimits.maxRepeatCount` to avoid overflow.
   private mutating func number() -> Int? {
     var value: Int?
     while let scalar = next, ("0"..."9").contains(scalar) {

@@ -18,8 +18,8 @@ struct PatternParser {
   private(set) var groupNames: [String?] = [nil]
 
   static func parse(_ text: String) throws(PatternError) -> (node: PatternNode, groupNames: [String?]) {
-    guard text.utf8.count <= PatternLimits.patternBytes else {
-      throw PatternError(.patternTooLong, at: PatternLimits.patternBytes)
+    guard text.utf8.count <= PatternLimits.maxPatternBytes else {
+      throw PatternError(.patternTooLong, at: PatternLimits.maxPatternBytes)
     }
     var parser = PatternParser(scalars: Array(text.unicodeScalars))
     let node = try parser.alternation(depth: 0)
@@ -32,7 +32,7 @@ struct PatternParser {
   // MARK: Alternations, sequences and atoms
 
   mutating func alternation(depth: Int) throws(PatternError) -> PatternNode {
-    guard depth <= PatternLimits.nesting else { throw error(.nestedTooDeep) }
+    guard depth <= PatternLimits.maxNestingDepth else { throw error(.nestedTooDeep) }
     var branches = [try sequence(depth: depth)]
     while consume("|") { branches.append(try sequence(depth: depth)) }
     return branches.count == 1 ? branches[0] : .alternation(branches)
@@ -92,7 +92,7 @@ struct PatternParser {
 
   /// Registers a capturing group whose opening parenthesis is at `start`, and returns its group number.
   mutating func openGroup(name: String?, from start: Int) throws(PatternError) -> Int {
-    guard groupNames.count <= PatternLimits.groups else { throw error(.tooManyGroups, at: start) }
+    guard groupNames.count <= PatternLimits.maxGroups else { throw error(.tooManyGroups, at: start) }
     if let name, groupNames.contains(name) { throw error(.duplicateName, at: start) }
     groupNames.append(name)
     return groupNames.count - 1
@@ -100,7 +100,7 @@ struct PatternParser {
 
   /// Returns an error at the given scalar index, or at the current one, converted to a UTF-8 offset.
   func error(_ code: PatternError.Code, at position: Int? = nil) -> PatternError {
-    let passed = scalars[..<(position ?? self.position)]
-    return PatternError(code, at: passed.reduce(0) { $0 + UTF8.width($1) })
+    let prefix = scalars[..<(position ?? self.position)]
+    return PatternError(code, at: prefix.reduce(0) { $0 + UTF8.width($1) })
   }
 }

@@ -34,10 +34,10 @@ struct PikeVM {
   private var stack: [StackFrame] = []
   /// The cached result of the last lookup in each character class: the generation shifted left by one, with the low bit
   /// set if the character matched.
-  private var setResults: [UInt64]
+  private var classLookupCache: [UInt64]
   /// The offset of the last word boundary test and whether a boundary is there, cached for other threads at the same
   /// offset.
-  private var boundary = (place: -1, isThere: false)
+  private var wordBoundaryCache = (place: -1, isThere: false)
   /// The capture slots of the thread that `follow` is advancing, with -1 for an unset slot.
   private var captured: [Int32]
   /// The capture slots of the best match so far.
@@ -51,13 +51,13 @@ struct PikeVM {
     self.program = program
     self.slotCount = slotCount
     stepsLeft = steps
-    current = ThreadList(capacity: program.consumerCount, slotCount: slotCount)
+    current = ThreadList(capacity: program.maxThreadCount, slotCount: slotCount)
     next = current
     seen = [UInt32](repeating: 0, count: program.instructions.count)
     captured = [Int32](repeating: -1, count: slotCount)
     match = captured
-    setResults = [UInt64](repeating: 0, count: program.sets.count)
-    let words = program.instructions.count + 2 * program.sets.count + 2 * program.consumerCount * (1 + slotCount)
+    classLookupCache = [UInt64](repeating: 0, count: program.sets.count)
+    let words = program.instructions.count + 2 * program.sets.count + 2 * program.maxThreadCount * (1 + slotCount)
     stepsLeft -= Self.setupSteps + words / Self.wordsPerStep
     slotCopySteps = slotCount / Self.wordsPerStep
   }
@@ -81,7 +81,7 @@ struct PikeVM {
       next.count = 0
       let decoded = offset < bytes.count ? DecodedScalar.after(offset, in: bytes) : nil
       generation += 1
-      step(
+      advanceThreads(
         over: decoded.map { inputCharacter($0.scalar) }, nextOffset: offset + (decoded?.length ?? 0), in: bytes, code)
       guard stepsLeft > 0 else { throw PatternError(.tooManySteps, at: offset) }
       guard let decoded else { return hasMatched ? match : nil }
@@ -103,15 +103,15 @@ struct PikeVM {
   @inline(__always)
   private mutating func inputCharacter(_ scalar: UInt32) -> InputCharacter {
     if scalar >= 0x80 {
-      if program.foldsCase { stepsLeft &-= InputCharacter.caseSteps }
-      if program.needsClasses { stepsLeft &-= InputCharacter.classSteps * (program.foldsCase ? 3 : 1) }
+      if program.foldsCase { stepsLeft &-= InputCharacter.caseLookupSteps }
+      if program.needsPerlClasses { stepsLeft &-= InputCharacter.classLookupSteps * (program.foldsCase ? 3 : 1) }
     }
-    return InputCharacter(scalar, foldsCase: program.foldsCase, needsClasses: program.needsClasses)
+    return InputCharacter(scalar, foldsCase: program.foldsCase, needsPerlClasses: program.needsPerlClasses)
   }
 
   /// Advances each thread in `current` over `character`, which is nil at the end of the text. A thread that does not
   /// match the character dies. A thread that has reached the `.match` instruction cuts off all lower-priority threads.
-  private mutating func step(
+  private mutating func advanceThreads(
     over character: InputCharacter?, nextOffset offset: Int, in bytes: Span<UInt8>,
     _ code: Span<CompiledPattern.Instruction>
   ) {
@@ -132,10 +132,10 @@ struct PikeVM {
   @inline(__always)
   private mutating func matches(_ character: InputCharacter, with instruction: CompiledPattern.Instruction) -> Bool {
     switch instruction {
-    case .scalar(let wanted): character.scalar == wanted
-    case .folded(let wanted): character.lower == wanted
+    case .scalar(let expected): character.scalar == expected
+    case .caseInsensitiveScalar(let expected): character.lower == expected
     case .notLineFeed: character.scalar != 0x0a
-    case .everything: true
+    case .anyScalar: true
     case .set(let number):
       character.scalar < 0x80
         ? program.asciiSets[Int(number)].contains(character.scalar) : setContains(Int(number), character)
@@ -146,10 +146,10 @@ struct PikeVM {
   /// Returns whether the character class `set` contains `character`. The result is cached per generation, because many
   /// threads can be at copies of the same class.
   private mutating func setContains(_ set: Int, _ character: InputCharacter) -> Bool {
-    if setResults[set] >> 1 == UInt64(generation) { return setResults[set] & 1 == 1 }
-    stepsLeft &-= program.sets[set].steps
+    if classLookupCache[set] >> 1 == UInt64(generation) { return classLookupCache[set] & 1 == 1 }
+    stepsLeft &-= program.sets[set].lookupSteps
     let isMember = program.sets[set].contains(character)
-    setResults[set] = UInt64(generation) << 1 | (isMember ? 1 : 0)
+    classLookupCache[set] = UInt64(generation) << 1 | (isMember ? 1 : 0)
     return isMember
   }
 
@@ -159,11 +159,11 @@ struct PikeVM {
     guard assertion == .wordBoundary || assertion == .noWordBoundary else {
       return assertion.holds(at: offset, in: bytes)
     }
-    if boundary.place != offset {
-      stepsLeft &-= 2 * InputCharacter.classSteps
-      boundary = (offset, PatternNode.Assertion.wordBoundary.holds(at: offset, in: bytes))
+    if wordBoundaryCache.place != offset {
+      stepsLeft &-= 2 * InputCharacter.classLookupSteps
+      wordBoundaryCache = (offset, PatternNode.Assertion.wordBoundary.holds(at: offset, in: bytes))
     }
-    return boundary.isThere == (assertion == .wordBoundary)
+    return wordBoundaryCache.isThere == (assertion == .wordBoundary)
   }
 
   /// Adds to `next` a thread for each instruction that is reachable from `start` without consuming input, in priority
@@ -205,7 +205,7 @@ struct PikeVM {
       case .assert(let assertion):
         guard holds(assertion, at: offset, in: bytes) else { return }
         at += 1
-      case .scalar, .folded, .notLineFeed, .everything, .set, .match:
+      case .scalar, .caseInsensitiveScalar, .notLineFeed, .anyScalar, .set, .match:
         stepsLeft &-= slotCopySteps
         next.append(at, captured)
         return
@@ -255,8 +255,8 @@ extension PatternNode.Assertion {
     case .lineStart: return offset == 0 || bytes[offset - 1] == 0x0a
     case .lineEnd: return offset == bytes.count || bytes[offset] == 0x0a
     case .wordBoundary, .noWordBoundary:
-      let before = DecodedScalar.before(offset, in: bytes).map { ScalarClass.word.contains($0) } ?? false
-      let after = offset < bytes.count && ScalarClass.word.contains(DecodedScalar.after(offset, in: bytes).scalar)
+      let before = DecodedScalar.before(offset, in: bytes).map { PerlClass.word.contains($0) } ?? false
+      let after = offset < bytes.count && PerlClass.word.contains(DecodedScalar.after(offset, in: bytes).scalar)
       return (before != after) == (self == .wordBoundary)
     }
   }

@@ -6,14 +6,14 @@ struct ScalarSet: Sendable {
   /// The ranges and Perl classes whose union forms the set.
   struct Members: Sendable {
     var ranges: [ClosedRange<UInt32>] = []
-    var classes: ClassBits = []
+    var classes: PerlClassBits = []
   }
 
   /// The ASCII characters that the set matches, with case folding and negation already applied.
   let ascii: ASCIISet
   /// The ranges in ascending order. No two overlap or are adjacent.
   private let ranges: [ClosedRange<UInt32>]
-  private let classes: ClassBits
+  private let classes: PerlClassBits
   private let isNegated: Bool
   /// Whether a scalar also matches if its lowercase or uppercase form is in the set.
   let foldsCase: Bool
@@ -31,7 +31,7 @@ struct ScalarSet: Sendable {
   }
 
   /// Returns the set for a Perl class such as `\d` or, if `isNegated` is true, for its negation, such as `\D`.
-  static func named(_ kind: ScalarClass, isNegated: Bool) -> ScalarSet {
+  static func perlClass(_ kind: PerlClass, isNegated: Bool) -> ScalarSet {
     ScalarSet(Members(classes: kind.bit(isNegated: isNegated)), isNegated: false, foldsCase: false)
   }
 
@@ -39,11 +39,11 @@ struct ScalarSet: Sendable {
   var rangeCount: Int { ranges.count }
 
   /// Whether the set includes a Perl class, so that testing a non-ASCII character requires `InputCharacter.classes`.
-  var needsClasses: Bool { !classes.isEmpty }
+  var needsPerlClasses: Bool { !classes.isEmpty }
 
   /// The cost of testing a non-ASCII character, which is charged to the search's work budget: one step per comparison
   /// of the binary search. Case folding takes up to three searches (the character, its lowercase and its uppercase).
-  var steps: Int { (1 + (Int.bitWidth - ranges.count.leadingZeroBitCount)) * (foldsCase ? 3 : 1) }
+  var lookupSteps: Int { (1 + (Int.bitWidth - ranges.count.leadingZeroBitCount)) * (foldsCase ? 3 : 1) }
 
   func contains(_ character: InputCharacter) -> Bool {
     character.scalar < 0x80 ? ascii.contains(character.scalar) : isMember(character) != isNegated

@@ -73,14 +73,14 @@ extension PlanReader {
     let text = try string(field)
     let key = Array(text.utf8)
     if let pattern = patterns[key] { return pattern }
-    let limit = min(patternSizeLeft, PatternLimits.programSize)
+    let limit = min(patternSizeLeft, PatternLimits.maxProgramSize)
     do throws(PatternError) {
       let pattern = try Pattern(text, sizeLimit: limit)
       patterns[key] = pattern
       patternSizeLeft -= pattern.size
       return pattern
     } catch {
-      if error.code == .programTooLarge, limit < PatternLimits.programSize {
+      if error.code == .programTooLarge, limit < PatternLimits.maxProgramSize {
         throw refused(
           field,
           "makes the flow's patterns too large: with repetitions expanded, the limit is \(FlowLimits.patternSize) "

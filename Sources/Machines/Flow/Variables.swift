@@ -216,7 +216,7 @@ extension Variables {
     do throws(PatternError) {
       return try pattern.firstMatch(in: text.span, from: start, groups: groups, stepsLeft: &workLeft)
     } catch {
-      throw FlowFailure(.tooLarge, "the pattern \(pattern.text) in \(text.count) bytes: \(error.cause)")
+      throw FlowFailure(.tooLarge, "the pattern \(pattern.text) in \(text.count) bytes: \(error.message)")
     }
   }
 

@@ -12,7 +12,7 @@ func fuzzPattern(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(error.code != .tooManySteps && !error.description.isEmpty, "an odd refusal: \(error)")
     return 0
   }
-  require(pattern.size <= PatternLimits.programSize, "a program beyond its limit")
+  require(pattern.size <= PatternLimits.maxProgramSize, "a program beyond its limit")
   require((try? Pattern(source, sizeLimit: pattern.size)) != nil, "a program's size is not its size")
   require((try? Pattern(source, sizeLimit: pattern.size - 1)) == nil, "a limit that limits nothing")
   if let match = search(pattern, text) { check(match, of: pattern, in: text) }
@@ -37,7 +37,7 @@ private func search(_ pattern: Pattern, _ text: [UInt8]) -> PatternMatch? {
     require(error.code == .tooManySteps && (0...text.count).contains(error.offset), "an odd failure: \(error)")
     require(stepsLeft <= 0, "a search was given up with \(stepsLeft) steps left")
     // What one scalar may cost: every instruction, its groups' copies, and every class.
-    require(stepsLeft > -200 * (PatternLimits.programSize + text.count), "a search went on by \(-stepsLeft) steps")
+    require(stepsLeft > -200 * (PatternLimits.maxProgramSize + text.count), "a search went on by \(-stepsLeft) steps")
     return nil
   }
 }

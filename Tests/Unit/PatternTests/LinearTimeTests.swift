@@ -6,7 +6,7 @@ import Testing
 struct LinearTimeTests {
   /// Estimates the number of steps that a search takes, by binary search for the smallest sufficient budget.
   private func steps(_ pattern: String, _ text: [UInt8]) throws -> Int {
-    var (low, high) = (0, PatternLimits.steps)
+    var (low, high) = (0, PatternLimits.defaultStepBudget)
     let pattern = try Pattern(pattern)
     while high - low > high / 8 {
       let middle = (low + high) / 2

@@ -97,7 +97,7 @@ struct NaiveMatcher {
   private static func takes(_ scalar: UInt32, _ node: PatternNode) -> Bool {
     switch node {
     case .scalar(let wanted, let foldsCase): (foldsCase ? CaseMapping.lower(scalar) : scalar) == wanted
-    case .set(let set): set.contains(InputCharacter(scalar, foldsCase: true, needsClasses: true))
+    case .set(let set): set.contains(InputCharacter(scalar, foldsCase: true, needsPerlClasses: true))
     case .any(let includingLineFeed): includingLineFeed || scalar != 0x0a
     default: false
     }

@@ -7,7 +7,7 @@ import Testing
 /// against its lowercase and uppercase forms.
 private struct NaiveSet {
   let ranges: [ClosedRange<UInt32>]
-  let classes: [(kind: ScalarClass, isNegated: Bool)]
+  let classes: [(kind: PerlClass, isNegated: Bool)]
   let isNegated: Bool
   let foldsCase: Bool
 
@@ -26,7 +26,7 @@ private struct NaiveSet {
     ranges.contains { $0.contains(scalar) } || classes.contains { Self.isOf($0.kind, scalar) != $0.isNegated }
   }
 
-  private static func isOf(_ kind: ScalarClass, _ scalar: UInt32) -> Bool {
+  private static func isOf(_ kind: PerlClass, _ scalar: UInt32) -> Bool {
     let properties = Unicode.Scalar(scalar)!.properties
     switch kind {
     case .space: return properties.isWhitespace
@@ -60,13 +60,13 @@ struct ScalarSetTests {
         let low = scalars.randomElement(using: &random)!
         return low...(low + ([0, 0, 1, 2, 30] as [UInt32]).randomElement(using: &random)!)
       }
-      let kinds: [ScalarClass] = [.word, .digit, .space].filter { _ in Int.random(in: 0..<6, using: &random) == 0 }
+      let kinds: [PerlClass] = [.word, .digit, .space].filter { _ in Int.random(in: 0..<6, using: &random) == 0 }
       let naive = NaiveSet(
         ranges: ranges, classes: kinds.map { ($0, .random(using: &random)) }, isNegated: .random(using: &random),
         foldsCase: .random(using: &random))
       let set = naive.set
       for scalar in scalars {
-        let letter = InputCharacter(scalar, foldsCase: set.foldsCase, needsClasses: set.needsClasses)
+        let letter = InputCharacter(scalar, foldsCase: set.foldsCase, needsPerlClasses: set.needsPerlClasses)
         let isRight = set.contains(letter) == naive.contains(scalar)
         #expect(isRight, "U+\(String(scalar, radix: 16)) in \(naive), seed \(seed)")
       }
@@ -79,15 +79,15 @@ struct ScalarSetTests {
   @Test("non-ASCII scalars are looked up by binary search, whose cost is charged to the step budget")
   func bisection() throws {
     func steps(_ pattern: String, _ text: String) throws -> Int {
-      var left = PatternLimits.steps
+      var left = PatternLimits.defaultStepBudget
       _ = try Pattern(pattern).firstMatch(in: Array(text.utf8).span, groups: 0, stepsLeft: &left)
-      return PatternLimits.steps - left
+      return PatternLimits.defaultStepBudget - left
     }
     let text = String(repeating: "ӿ", count: 1000)
     let (small, large) = (try steps("[ā]x", text), try steps("[\(scattered)]x", text))
     #expect(large - small >= 1000 * 8 && large - small <= 1000 * 16, "\(small) and \(large)")
     // Case folding costs additional steps for its table lookups.
-    #expect(try steps("(?i)[\(scattered)]x", text) - large >= 1000 * InputCharacter.caseSteps)
+    #expect(try steps("(?i)[\(scattered)]x", text) - large >= 1000 * InputCharacter.caseLookupSteps)
     let ascii = String(repeating: "z", count: 1000)
     #expect(try steps("[\(scattered)]x", ascii) < 200)
   }
@@ -95,22 +95,22 @@ struct ScalarSetTests {
   @Test("a class repeated 999 times is compiled once and evaluated once per scalar")
   func asked() throws {
     let program = try CompiledPattern(
-      PatternParser.parse("[^\(scattered)]{999}x").node, sizeLimit: PatternLimits.programSize)
+      PatternParser.parse("[^\(scattered)]{999}x").node, sizeLimit: PatternLimits.maxProgramSize)
     #expect(program.sets.count == 1)
     #expect(program.size < 2000)
     let text = Array(String(repeating: "ӿ", count: 2000).utf8)
-    var left = PatternLimits.steps
+    var left = PatternLimits.defaultStepBudget
     let pattern = try Pattern("[^\(scattered)]{999}x")
     #expect(try pattern.firstMatch(in: text.span, groups: 0, stepsLeft: &left) == nil)
     // The cost is one step per thread and scalar, plus a few steps per scalar for the class lookup.
-    #expect(PatternLimits.steps - left < 2000 * (1000 + 30))
+    #expect(PatternLimits.defaultStepBudget - left < 2000 * (1000 + 30))
   }
 
   @Test("initializing a search's memory is charged to the step budget")
   func beginning() throws {
     let pattern = try Pattern("^(?:[ab]{1000}){9}")
-    var left = PatternLimits.steps
+    var left = PatternLimits.defaultStepBudget
     #expect(try pattern.firstMatch(in: [UInt8]("zz".utf8).span, stepsLeft: &left) == nil)
-    #expect(PatternLimits.steps - left > 9000 / 4)
+    #expect(PatternLimits.defaultStepBudget - left > 9000 / 4)
   }
 }

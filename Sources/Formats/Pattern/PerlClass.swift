@@ -1,13 +1,13 @@
 /// A Perl character class, with Unicode semantics: `\d` matches any decimal digit, `\w` any letter, number or `_`, and
 /// `\s` any whitespace.
-enum ScalarClass: UInt8, Sendable {
+enum PerlClass: UInt8, Sendable {
   case word, digit, space
 
   /// Returns the bit for this class or its negation. Bits 0 to 2 are `\w`, `\d` and `\s`; bits 3 to 5 are `\W`, `\D`
   /// and `\S`.
-  func bit(isNegated: Bool) -> ClassBits { ClassBits(rawValue: 1 << (rawValue + (isNegated ? 3 : 0))) }
+  func bit(isNegated: Bool) -> PerlClassBits { PerlClassBits(rawValue: 1 << (rawValue + (isNegated ? 3 : 0))) }
 
-  func contains(_ scalar: UInt32) -> Bool { ClassBits(of: scalar).contains(bit(isNegated: false)) }
+  func contains(_ scalar: UInt32) -> Bool { PerlClassBits(of: scalar).contains(bit(isNegated: false)) }
 }
 
 /// A bit set over the three Perl classes and their negations.
@@ -15,7 +15,7 @@ enum ScalarClass: UInt8, Sendable {
 /// The value for a scalar has exactly three bits set: one of `\w` and `\W`, one of `\d` and `\D`, and one of `\s` and
 /// `\S`. The value for a character class such as `[\d\s]` has a bit for each Perl class that it lists. The scalar
 /// therefore matches if the two values intersect.
-struct ClassBits: OptionSet, Sendable {
+struct PerlClassBits: OptionSet, Sendable {
   let rawValue: UInt8
 
   init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -24,8 +24,8 @@ struct ClassBits: OptionSet, Sendable {
     let (isWord, isDigit, isSpace) =
       scalar < 0x80 ? Self.ascii(UInt8(scalar)) : Self.nonASCII(Unicode.Scalar(scalar) ?? "\u{fffd}")
     self = [
-      ScalarClass.word.bit(isNegated: !isWord), ScalarClass.digit.bit(isNegated: !isDigit),
-      ScalarClass.space.bit(isNegated: !isSpace),
+      PerlClass.word.bit(isNegated: !isWord), PerlClass.digit.bit(isNegated: !isDigit),
+      PerlClass.space.bit(isNegated: !isSpace),
     ]
   }
 
