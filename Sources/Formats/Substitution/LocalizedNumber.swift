@@ -25,16 +25,18 @@ struct LocalizedNumber {
 
   /// Parses `text` and returns it as a JSON number, with all significant digits and no redundant zeros.
   static func json(of text: [UInt8]) throws(TextFunction.Failure) -> [UInt8] {
-    let shown = String(decoding: text.prefix(maxBytes), as: UTF8.self)
+    let truncatedText = String(decoding: text.prefix(maxBytes), as: UTF8.self)
     func failure(_ reason: String) -> TextFunction.Failure {
-      TextFunction.Failure(cause: "'\(shown)\(text.count > maxBytes ? "…" : "")' \(reason)")
+      TextFunction.Failure(message: "'\(truncatedText)\(text.count > maxBytes ? "…" : "")' \(reason)")
     }
-    let scalars = Array(shown.unicodeScalars)
+    let scalars = Array(truncatedText.unicodeScalars)
     guard text.count <= maxBytes, let first = scalars.firstIndex(where: isDigit),
       let last = scalars.lastIndex(where: isDigit)
     else { throw failure("is not a number") }
     // Accept scientific notation such as `1.5e-7` as it is.
-    if let value = try? JSONValue.parse(text), value.kind == .number, shown.contains(where: { "eE".contains($0) }) {
+    if let value = try? JSONValue.parse(text), value.kind == .number,
+      truncatedText.contains(where: { "eE".contains($0) })
+    {
       return Array(value.bytes)
     }
     var number = LocalizedNumber()
@@ -53,7 +55,8 @@ struct LocalizedNumber {
 
   /// The two interpretations of an ambiguous number, for the error message, or nil if it is unambiguous.
   private var ambiguousInterpretations: String? {
-    guard separators == [.point] || separators == [.comma], groups[1].utf8.count == 3, Self.areThousands(groups[...])
+    guard separators == [.point] || separators == [.comma], groups[1].utf8.count == 3,
+      Self.hasValidGrouping(groups[...])
     else {
       return nil
     }
@@ -67,7 +70,7 @@ struct LocalizedNumber {
     let integerGroups = groups.dropLast(hasDecimals ? 1 : 0)
     let groupSeparators = separators.dropLast(hasDecimals ? 1 : 0)
     guard groupSeparators.allSatisfy({ $0 == groupSeparators.first }),
-      integerGroups.count == 1 || Self.areThousands(integerGroups)
+      integerGroups.count == 1 || Self.hasValidGrouping(integerGroups)
     else { return nil }
     let digits = integerGroups.joined().drop { $0 == "0" }
     var decimals = hasDecimals ? groups[groups.count - 1][...] : ""
@@ -76,7 +79,7 @@ struct LocalizedNumber {
   }
 
   /// Returns whether `groups` form an integer with valid thousands separators, in Western or Indian grouping.
-  private static func areThousands(_ groups: ArraySlice<String>) -> Bool {
+  private static func hasValidGrouping(_ groups: ArraySlice<String>) -> Bool {
     let sizes = groups.map(\.utf8.count)
     let inner = sizes.dropFirst().dropLast()
     guard let first = sizes.first, first > 0, groups.first?.first != "0", sizes.last == 3 else { return false }

@@ -18,7 +18,7 @@ package struct Reference: Sendable {
   package var text: String { path + functions.map { "|\($0.rawValue)" }.joined() }
 
   /// A syntax error in a placeholder.
-  package enum Problem: Error {
+  package enum ParseError: Error {
     case badName, badMember
     case badPointer(JSONError)
     case unknownFunction(String)
@@ -29,13 +29,13 @@ package struct Reference: Sendable {
   ///
   /// - Parameter extended: Whether to accept functions and the names of generated values, which start with `$`, such as
   ///   `$uuid`.
-  package init(_ text: String, extended: Bool = false) throws(Problem) {
+  package init(_ text: String, extended: Bool = false) throws(ParseError) {
     let (path, functions) = extended ? try Self.splitFunctions(text) : (text, [])
     try self.init(path: path, allowsGenerated: extended)
     self.functions = functions
   }
 
-  private init(path text: String, allowsGenerated: Bool) throws(Problem) {
+  private init(path text: String, allowsGenerated: Bool) throws(ParseError) {
     let path = text.utf8.prefix { $0 != UInt8(ascii: "/") }
     let parts = path.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
     guard let name = parts.first,
@@ -65,12 +65,14 @@ package struct Reference: Sendable {
   /// Returns whether `text` is a valid variable name: an ASCII letter or `_`, followed by ASCII letters, digits, `_`
   /// and `-`.
   package static func isName(_ text: some Collection<UInt8>) -> Bool {
-    guard let first = text.first, isLetter(first) else { return false }
-    return text.allSatisfy { isLetter($0) || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") }
+    guard let first = text.first, isLetterOrUnderscore(first) else { return false }
+    return text.allSatisfy { isLetterOrUnderscore($0) || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") }
   }
 
   /// Returns whether `byte` is an ASCII letter or `_`. `| 0x20` lowercases a letter, and 0x61 is `a`.
-  private static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 || byte == UInt8(ascii: "_") }
+  private static func isLetterOrUnderscore(_ byte: UInt8) -> Bool {
+    (byte | 0x20) &- 0x61 < 26 || byte == UInt8(ascii: "_")
+  }
 }
 
 extension Reference {
@@ -79,16 +81,16 @@ extension Reference {
   /// A variable name cannot contain `|`, but a member name can: `row.min|max` refers to the table column `min|max`.
   /// After a member name, therefore, the word after a `|` counts as a function only if it is a known function name. An
   /// obvious misspelling of a function name is an error, and any other word is part of the member name.
-  private static func splitFunctions(_ text: String) throws(Problem) -> (path: String, [TextFunction]) {
+  private static func splitFunctions(_ text: String) throws(ParseError) -> (path: String, [TextFunction]) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     guard parts.count > 1 else { return (text, []) }
-    let mayBeName = parts[0].utf8.contains { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "/") }
+    let hasMemberName = parts[0].utf8.contains { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: "/") }
     var functions: [TextFunction] = []
     while parts.count > 1, let word = parts.last.map(trimmed) {
       if let function = TextFunction(rawValue: word) {
         guard functions.count < TextFunction.maxChainLength else { throw .tooManyFunctions }
         functions.insert(function, at: 0)
-      } else if mayBeName, !TextFunction.isNearMiss(by: word) {
+      } else if hasMemberName, !TextFunction.isNearMiss(by: word) {
         break
       } else {
         throw .unknownFunction(word)

@@ -6,7 +6,7 @@ package indirect enum Template: Sendable {
   case constant(JSONValue)
   /// A string that consists of a single placeholder. It renders as the referenced value and keeps that value's JSON
   /// type.
-  case whole(Reference)
+  case singlePlaceholder(Reference)
   /// A string that is rendered by concatenating literal text and the values of placeholders.
   case text([Piece])
   case array([Template])
@@ -22,7 +22,7 @@ package indirect enum Template: Sendable {
   package func forEachReference(_ body: (Reference) -> Void) {
     switch self {
     case .constant: break
-    case .whole(let reference): body(reference)
+    case .singlePlaceholder(let reference): body(reference)
     case .text(let pieces): for case .reference(let reference) in pieces { body(reference) }
     case .array(let elements): for element in elements { element.forEachReference(body) }
     case .object(let members): for member in members { member.value.forEachReference(body) }
@@ -42,7 +42,7 @@ package indirect enum Template: Sendable {
     var pieces: [Piece] = []
     var literal: [UInt8] = []
     var rest = bytes[...]
-    while let opening = pair(openBrace, in: rest) {
+    while let opening = indexOfPair(openBrace, in: rest) {
       if opening > rest.startIndex, bytes[opening - 1] == UInt8(ascii: "\\") {
         literal += rest[..<(opening - 1)] + [openBrace, openBrace]
         rest = rest[(opening + 2)...]
@@ -53,12 +53,12 @@ package indirect enum Template: Sendable {
       var start = opening + 2
       while start < rest.endIndex, rest[start] == openBrace { start += 1 }
       literal += rest[..<(start - 2)]
-      guard let closing = pair(closeBrace, in: rest[start...]) else {
+      guard let closing = indexOfPair(closeBrace, in: rest[start...]) else {
         throw makeError("has a {{ that is never closed; write literal braces as \\{{")
       }
       let inside = String(decoding: trimmed(rest[start..<closing]), as: UTF8.self)
       let reference: Reference
-      do throws(Reference.Problem) { reference = try Reference(inside, extended: extended) } catch {
+      do throws(Reference.ParseError) { reference = try Reference(inside, extended: extended) } catch {
         throw makeError(errorMessage(error, about: "{{\(inside)}}"))
       }
       if !literal.isEmpty { pieces.append(.literal(String(decoding: literal, as: UTF8.self))) }
@@ -75,13 +75,13 @@ package indirect enum Template: Sendable {
   private static let closeBrace = UInt8(ascii: "}")
 
   /// Returns the index of the first two consecutive occurrences of `byte`.
-  private static func pair(_ byte: UInt8, in bytes: ArraySlice<UInt8>) -> Int? {
+  private static func indexOfPair(_ byte: UInt8, in bytes: ArraySlice<UInt8>) -> Int? {
     guard bytes.count > 1 else { return nil }
     return (bytes.startIndex..<bytes.endIndex - 1).first { bytes[$0] == byte && bytes[$0 + 1] == byte }
   }
 
   /// Describes a syntax error in the placeholder `text`, as a sentence without its subject, which the caller prepends.
-  package static func errorMessage(_ problem: Reference.Problem, about text: String) -> String {
+  package static func errorMessage(_ problem: Reference.ParseError, about text: String) -> String {
     switch problem {
     case .badName: "has '\(text)', which is not a valid variable name: a letter or _, then letters, digits, _ and -"
     case .badMember: "has '\(text)', in which a name is missing before or after a dot"

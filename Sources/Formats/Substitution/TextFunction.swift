@@ -21,13 +21,13 @@ package enum TextFunction: String, CaseIterable, Sendable {
   /// it without limit.
   package static let maxChainLength = 8
 
-  /// An error for input that a function cannot convert. `cause` is a sentence that quotes the input.
-  package struct Failure: Error { package let cause: String }
+  /// An error for input that a function cannot convert. `message` is a sentence that quotes the input.
+  package struct Failure: Error { package let message: String }
 
   /// Returns the result of applying the function to `text`. The result of `number` is a JSON number.
   package func applied(to text: [UInt8]) throws(Failure) -> [UInt8] {
     switch self {
-    case .url: PercentCode.encoded(text)
+    case .url: PlaceholderPercentEncoding.encoded(text)
     case .unescape: CharacterReferences.decoded(text)
     case .base64: Array(Base64.encode(text).utf8)
     case .raw: text
@@ -66,23 +66,24 @@ extension TextFunction {
   /// Returns the edit distance to `name`, counting deletions, insertions, substitutions and adjacent transpositions. A
   /// longer name that starts with this function's name has distance 1.
   private func distance(to name: String) -> Int {
-    let own = Array(rawValue.utf8)
+    let functionName = Array(rawValue.utf8)
     // `| 0x20` lowercases ASCII letters, so the comparison is case-insensitive.
-    let other = name.utf8.prefix(32).map { $0 | 0x20 }
-    if other.count > own.count, other.starts(with: own) { return 1 }
-    var rows = [Array(0...other.count)]
-    for (index, byte) in own.enumerated() {
+    let candidate = name.utf8.prefix(32).map { $0 | 0x20 }
+    if candidate.count > functionName.count, candidate.starts(with: functionName) { return 1 }
+    var rows = [Array(0...candidate.count)]
+    for (index, byte) in functionName.enumerated() {
       var row = [index + 1]
-      for (column, found) in other.enumerated() {
-        var steps = min(rows[index][column] + (byte == found ? 0 : 1), rows[index][column + 1] + 1, row[column] + 1)
-        if index > 0, column > 0, byte == other[column - 1], own[index - 1] == found {
-          steps = min(steps, rows[index - 1][column - 1] + 1)
+      for (column, candidateByte) in candidate.enumerated() {
+        var edits = min(
+          rows[index][column] + (byte == candidateByte ? 0 : 1), rows[index][column + 1] + 1, row[column] + 1)
+        if index > 0, column > 0, byte == candidate[column - 1], functionName[index - 1] == candidateByte {
+          edits = min(edits, rows[index - 1][column - 1] + 1)
         }
-        row.append(steps)
+        row.append(edits)
       }
       rows.append(row)
     }
-    return rows[own.count][other.count]
+    return rows[functionName.count][candidate.count]
   }
 }
 

@@ -9,32 +9,34 @@
 package struct URLSlot {
   /// An error for a value that could change which resource the URL refers to. Its message never quotes the value, which
   /// may be a password.
-  package struct Ambiguity: Error {
+  package struct AmbiguousValueError: Error {
     /// The problem with the value, as a sentence without its subject, such as "is empty".
-    fileprivate let cause: String
+    fileprivate let reason: String
     /// The template function to suggest, or nil if the user must correct the value itself.
-    fileprivate var fix: TextFunction? = .url
+    fileprivate var suggestedFunction: TextFunction? = .url
 
     /// Returns the error message with a suggested fix.
     ///
     /// - Parameter placeholder: The placeholder as the user wrote it, without braces.
     package func message(about placeholder: String) -> String {
-      let advice = fix.map { "Write {{\(placeholder)|\($0)}} to \($0 == .trim ? "remove it" : "send it as one name")" }
-      return "{{\(placeholder)}} \(cause), so a request with side effects could reach the wrong resource. "
+      let advice = suggestedFunction.map {
+        "Write {{\(placeholder)|\($0)}} to \($0 == .trim ? "remove it" : "send it as one name")"
+      }
+      return "{{\(placeholder)}} \(reason), so a request with side effects could reach the wrong resource. "
         + "\(advice ?? "Correct the value"), or use {{\(placeholder)|raw}} to insert it unchanged"
-        + (cause.contains("#") ? ", in which case nothing from the '#' on is sent" : "")
+        + (reason.contains("#") ? ", in which case nothing from the '#' on is sent" : "")
     }
   }
 
   /// A component of a URL. `start` is any position before `://`, where the placeholder supplies the base URL.
-  private enum Part { case start, authority, path, query, fragment }
+  private enum Component { case start, authority, path, query, fragment }
 
   /// The maximum number of following template pieces to examine, which bounds the work for a URL with many
   /// placeholders.
-  private static let lookahead = 8
+  private static let maxLookaheadPieces = 8
 
-  private let part: Part
-  /// The text of the URL component `part` that precedes the placeholder.
+  private let component: Component
+  /// The text of the URL component `component` that precedes the placeholder.
   private let before: ArraySlice<UInt8>
   /// The template text after the placeholder, up to the fragment. Each later placeholder is replaced by the letter `x`,
   /// so that it counts as ordinary text.
@@ -43,7 +45,7 @@ package struct URLSlot {
   /// Returns the text to insert for the placeholder `pieces[index]`.
   ///
   /// - Parameters:
-  ///   - written: The part of the URL that has been rendered so far.
+  ///   - renderedURL: The part of the URL that has been rendered so far.
   ///   - isNull: Whether `value` is the text of a JSON null.
   ///   - name: The name of the table column or variable that the placeholder refers to. If it ends in `path`, slashes
   ///     in the value are path separators.
@@ -51,31 +53,31 @@ package struct URLSlot {
   ///   - isFromServer: Whether the value came from the server that receives the request. If so, slashes in the value
   ///     are also path separators.
   package static func fill(
-    _ index: Int, of pieces: [Template.Piece], after written: [UInt8], with value: [UInt8], isNull: Bool,
+    _ index: Int, of pieces: [Template.Piece], after renderedURL: [UInt8], with value: [UInt8], isNull: Bool,
     name: @autoclosure () -> String, hasSideEffects: Bool, isFromServer: @autoclosure () -> Bool = false
-  ) throws(Ambiguity) -> [UInt8] {
+  ) throws(AmbiguousValueError) -> [UInt8] {
     guard case .reference(let reference) = pieces[index], !reference.functions.contains(.raw) else { return value }
-    if Template.isQueryValue(index, of: pieces, after: written) {
+    if Template.isQueryValue(index, of: pieces, after: renderedURL) {
       let encoded = reference.queryValue(value)
       // A `+` is trusted to be an encoded space only if the value has a percent-escape and is fully encoded.
       if hasSideEffects, encoded.contains(.plus), !value.contains(.percent) || encoded != value {
-        throw Ambiguity(cause: "contains '+', which a server reads as a space")
+        throw AmbiguousValueError(reason: "contains '+', which a server reads as a space")
       }
       return encoded
     }
     guard hasSideEffects || value.contains(where: \.endsPath) else { return value }
     // Fast path: an alphanumeric value after a slash needs neither encoding nor validation.
-    if written.last == .slash, !isNull, !value.isEmpty, value.allSatisfy(\.isAlphanumeric) { return value }
-    let slot = URLSlot(written: written, following: pieces[(index + 1)...].prefix(lookahead))
+    if renderedURL.last == .slash, !isNull, !value.isEmpty, value.allSatisfy(\.isAlphanumeric) { return value }
+    let slot = URLSlot(renderedURL: renderedURL, following: pieces[(index + 1)...].prefix(maxLookaheadPieces))
     let isPath = slot.isPathValue(value, name: name())
-    if !isPath, slot.hasLiteralDelimiter(value) { return PercentCode.encoded(value) }
+    if !isPath, slot.hasLiteralDelimiter(value) { return PlaceholderPercentEncoding.encoded(value) }
     guard hasSideEffects else { return value }
-    switch slot.part {
+    switch slot.component {
     case .start: try slot.check(base: value)
     case .authority where !isPath: try slot.check(authority: isNull ? [] : value)
     case .authority, .path:
-      if isNull { throw Ambiguity(cause: "is null", fix: nil) }
-      try slot.check(path: value, isWhole: isPath, allowsSlashes: value.contains { $0 != .slash } && isFromServer())
+      if isNull { throw AmbiguousValueError(reason: "is null", suggestedFunction: nil) }
+      try slot.check(path: value, isPath: isPath, allowsSlashes: value.contains { $0 != .slash } && isFromServer())
       // Java servlet containers treat a `;` in a path segment as the start of matrix parameters (`;name=value`). A
       // value with an `=` may be meant that way, so it is ambiguous. In any other value, the `;` is data and is
       // encoded.
@@ -88,27 +90,27 @@ package struct URLSlot {
     return value
   }
 
-  private init(written: [UInt8], following: ArraySlice<Template.Piece>) {
+  private init(renderedURL: [UInt8], following: ArraySlice<Template.Piece>) {
     let rest = following.flatMap {
       if case .literal(let text) = $0 { Array(text.utf8) } else { [UInt8.placeholderMask] }
     }
     after = Self.masked(rest).prefix { $0 != .hash }
-    let url = Self.masked(written)
+    let url = Self.masked(renderedURL)
     // The rendered text can still contain placeholders, which the node that sends the request substitutes later. One at
     // the very start is a base URL that may include a path and a query, so a later `&` is already in the query.
-    let hasUnknownBase = written.starts(with: "{{".utf8)
+    let hasUnknownBase = renderedURL.starts(with: "{{".utf8)
     if url.contains(.hash) {
-      part = .fragment
+      component = .fragment
       before = []
-    } else if let mark = url.firstIndex(where: { $0 == .question || hasUnknownBase && $0 == .ampersand }) {
-      part = .query
-      before = url[mark...]
+    } else if let delimiterIndex = url.firstIndex(where: { $0 == .question || hasUnknownBase && $0 == .ampersand }) {
+      component = .query
+      before = url[delimiterIndex...]
     } else if let start = url.firstRange(of: "://".utf8)?.upperBound {
       let slash = url[start...].firstIndex(of: .slash)
-      part = slash == nil ? .authority : .path
+      component = slash == nil ? .authority : .path
       before = url[(slash ?? start)...]
     } else {
-      part = hasUnknownBase ? .path : .start
+      component = hasUnknownBase ? .path : .start
       before = url[...]
     }
   }
@@ -129,7 +131,7 @@ package struct URLSlot {
   // MARK: Classifying the value
 
   /// Whether the placeholder directly follows a letter or digit.
-  private var followsWord: Bool { before.last?.isAlphanumeric == true }
+  private var followsAlphanumeric: Bool { before.last?.isAlphanumeric == true }
   /// Whether the template has another path segment after the placeholder.
   private var pathContinues: Bool { after.prefix { $0 != .question }.contains(.slash) }
   /// Whether the placeholder is in the `user:password@` part, given that it is in the authority.
@@ -140,75 +142,85 @@ package struct URLSlot {
   /// - the placeholder starts the path and no other segment follows, as in `https://example.com/{{page}}`, or
   /// - the placeholder is in the path and its name ends in `path`.
   private func isPathValue(_ value: [UInt8], name: String) -> Bool {
-    guard part == .path || part == .authority && !isInUserInfo else { return false }
-    if followsWord || before.last == UInt8(ascii: "]"), value.first == .slash || value.first == .question {
+    guard component == .path || component == .authority && !isInUserInfo else { return false }
+    if followsAlphanumeric || before.last == UInt8(ascii: "]"), value.first == .slash || value.first == .question {
       return true
     }
-    guard part == .path else { return false }
+    guard component == .path else { return false }
     return before == [.slash] && !pathContinues || name.prefix { $0 != "|" }.lowercased().hasSuffix("path")
   }
 
   /// Returns whether a `#` or `?` in the value must be data, as in `C#`. That is assumed if, as URL syntax, it would
   /// start an empty fragment or query, or cut off the rest of the template's path.
   private func hasLiteralDelimiter(_ value: [UInt8]) -> Bool {
-    guard part == .path, let mark = value.firstIndex(where: \.endsPath), mark > 0, value.first(of: "/\\=%") == nil
+    guard component == .path, let delimiterIndex = value.firstIndex(where: \.endsPath), delimiterIndex > 0,
+      value.first(of: "/\\=%") == nil
     else { return false }
-    return pathContinues || mark == value.count - 1 && after.first?.isAlphanumeric != true
+    return pathContinues || delimiterIndex == value.count - 1 && after.first?.isAlphanumeric != true
   }
 
   // MARK: Validation for requests with side effects
 
   /// Throws if `value` contains any of the characters in `delimiters`.
-  private func reject(_ delimiters: String, in value: [UInt8], fix: TextFunction? = .url) throws(Ambiguity) {
-    if let byte = value.first(of: delimiters) { throw Ambiguity(cause: "contains '\(Unicode.Scalar(byte))'", fix: fix) }
+  private func reject(_ delimiters: String, in value: [UInt8], suggestedFunction: TextFunction? = .url)
+    throws(AmbiguousValueError)
+  {
+    if let byte = value.first(of: delimiters) {
+      throw AmbiguousValueError(reason: "contains '\(Unicode.Scalar(byte))'", suggestedFunction: suggestedFunction)
+    }
   }
 
   /// Rejects a base URL or path that would turn the rest of the template into its fragment or query.
-  private func check(base value: [UInt8]) throws(Ambiguity) {
+  private func check(base value: [UInt8]) throws(AmbiguousValueError) {
     guard let next = after.first else { return }
-    try reject("/?.".utf8.contains(next) ? "#?" : "#", in: value, fix: nil)
+    try reject("/?.".utf8.contains(next) ? "#?" : "#", in: value, suggestedFunction: nil)
   }
 
   /// Validates a value in the authority (user information, host and port), rejecting one that could change the host in
   /// an unintended way.
-  private func check(authority value: [UInt8]) throws(Ambiguity) {
+  private func check(authority value: [UInt8]) throws(AmbiguousValueError) {
     if isInUserInfo { return try reject("/\\?#", in: value) }
     let beginsHost = before.isEmpty || before.last == .at
     // In `https://example.com{{path}}`, a value without a leading slash would extend the host or the port.
-    let isForPath = followsWord && after.isEmpty && before.first(of: ".:") != nil
-    if value.isEmpty, isForPath || before.last == .colon || beginsHost && after.first?.isAlphanumeric != true {
-      throw Ambiguity(cause: "is empty", fix: nil)
+    let expectsPath = followsAlphanumeric && after.isEmpty && before.first(of: ".:") != nil
+    if value.isEmpty, expectsPath || before.last == .colon || beginsHost && after.first?.isAlphanumeric != true {
+      throw AmbiguousValueError(reason: "is empty", suggestedFunction: nil)
     }
-    if isForPath, value.first != .colon { throw Ambiguity(cause: "follows the host without a '/'", fix: nil) }
+    if expectsPath, value.first != .colon {
+      throw AmbiguousValueError(reason: "follows the host without a '/'", suggestedFunction: nil)
+    }
     // In `https://{{site}}/items`, the value supplies the whole host and may continue with a path.
     let isBase = beginsHost && after.first.map { $0 == .slash || $0 == .question || $0 == .placeholderMask } ?? true
-    if isBase { try check(base: value) } else { try reject("/\\?#@", in: value, fix: nil) }
+    if isBase { try check(base: value) } else { try reject("/\\?#@", in: value, suggestedFunction: nil) }
   }
 
   /// Validates a value in the path.
   ///
   /// - Parameters:
-  ///   - isWhole: Whether the value is a path, which may have a query, rather than a single segment.
+  ///   - isPath: Whether the value is a path, which may have a query, rather than a single segment.
   ///   - allowsSlashes: Whether to accept `/` even if the value is a single segment.
-  private func check(path value: [UInt8], isWhole: Bool, allowsSlashes: Bool) throws(Ambiguity) {
+  private func check(path value: [UInt8], isPath: Bool, allowsSlashes: Bool) throws(AmbiguousValueError) {
     // After a letter or digit, the placeholder is an optional suffix and may be empty.
-    if value.isEmpty, !followsWord { throw Ambiguity(cause: "is empty", fix: nil) }
+    if value.isEmpty, !followsAlphanumeric { throw AmbiguousValueError(reason: "is empty", suggestedFunction: nil) }
     let scalars = String(decoding: value, as: UTF8.self).unicodeScalars
     // The HTTP client trims the URL, which would silently drop trailing whitespace.
     if after.isEmpty, let last = scalars.last?.properties, last.isWhitespace || last.generalCategory == .format {
-      throw Ambiguity(cause: "ends with whitespace", fix: .trim)
+      throw AmbiguousValueError(reason: "ends with whitespace", suggestedFunction: .trim)
     }
     let path = Array(value.prefix { !$0.endsPath })
-    if hasDotSegment(with: path) { throw Ambiguity(cause: "makes a '.' or '..' segment", fix: nil) }
-    if !isWhole {
+    if hasDotSegment(with: path) {
+      throw AmbiguousValueError(reason: "makes a '.' or '..' segment", suggestedFunction: nil)
+    }
+    if !isPath {
       try reject(allowsSlashes ? "\\?#" : "/\\?#", in: value)
     } else if value.last?.endsPath == true {
-      try reject("?#", in: value, fix: value.contains(.slash) ? nil : .url)
+      try reject("?#", in: value, suggestedFunction: value.contains(.slash) ? nil : .url)
     } else if value.first != .slash, value.first != .question {
-      try reject(value.contains(.equals) ? "#" : "?#", in: value, fix: value.contains(.slash) ? nil : .url)
+      try reject(
+        value.contains(.equals) ? "#" : "?#", in: value, suggestedFunction: value.contains(.slash) ? nil : .url)
     }
     try check(base: value)
-    if !isWhole, PercentCode.hasAccidentalEscape(path) { try reject("%", in: path) }
+    if !isPath, PlaceholderPercentEncoding.hasAccidentalEscape(path) { try reject("%", in: path) }
   }
 
   /// Returns whether inserting `path` creates a `.` or `..` segment, even a percent-encoded one. nginx decodes `%2F`
@@ -218,17 +230,17 @@ package struct URLSlot {
       text.split { $0 == .slash || $0 == UInt8(ascii: "\\") }.map(Array.init)
     }
     let start = before.lastIndex(of: .slash) ?? before.startIndex
-    let written = Array(before[start...] + path + after.prefix { $0 != .slash && $0 != .question })
-    return segments(of: written).map(PercentCode.decoded).contains {
+    let surroundingPath = Array(before[start...] + path + after.prefix { $0 != .slash && $0 != .question })
+    return segments(of: surroundingPath).map(PlaceholderPercentEncoding.decoded).contains {
       $0 == [.dot] || segments(of: $0).contains([.dot, .dot])
     }
   }
 
   /// Validates a value in the query, where it is either part of one parameter or a list of whole parameters.
-  private func check(query value: [UInt8]) throws(Ambiguity) {
+  private func check(query value: [UInt8]) throws(AmbiguousValueError) {
     let parameter = before[(before.lastIndex(of: .ampersand) ?? before.startIndex)...]
-    let isPart = parameter.contains(.equals) && value.first != .ampersand || after.first == .equals
-    try reject(isPart ? "#&" : "#", in: value, fix: isPart ? .url : nil)
+    let isInParameter = parameter.contains(.equals) && value.first != .ampersand || after.first == .equals
+    try reject(isInParameter ? "#&" : "#", in: value, suggestedFunction: isInParameter ? .url : nil)
   }
 }
 

@@ -104,7 +104,7 @@ extension Template {
   var text: String {
     switch self {
     case .constant(let value): value.text
-    case .whole(let reference): "{{\(reference.text)}}"
+    case .singlePlaceholder(let reference): "{{\(reference.text)}}"
     case .text(let pieces):
       pieces.map { piece in
         switch piece {

@@ -62,7 +62,7 @@ extension PlanReader {
   }
 
   private func unresolved(_ text: String, in field: Field) throws(FlowRefusal) -> Reference {
-    do throws(Reference.Problem) { return try Reference(text, extended: true) } catch {
+    do throws(Reference.ParseError) { return try Reference(text, extended: true) } catch {
       throw refused(field, Template.errorMessage(error, about: text))
     }
   }

@@ -59,16 +59,16 @@ extension PlanReader {
   private mutating func sample(of template: Template, for name: String) throws(FlowFailure) -> JSONValue? {
     if constants.know(template) { return try constants.value(of: template, isURL: name == "url") }
     switch (name, template) {
-    case ("url", .whole): return .string("http://1/")
+    case ("url", .singlePlaceholder): return .string("http://1/")
     case ("url", .text(let pieces)):
       // Where the scheme or the host is not known, nothing of the URL can be checked.
       if case .reference(let reference)? = pieces.first, !constants.variables.knows(reference.name) {
         return .string("http://1/")
       }
-    case ("body", .whole): return .string("1")
-    case ("json", .whole): return .int(1)
-    case ("form", .whole), ("headers", .whole): return .object { _ in }
-    case (_, .whole): return nil
+    case ("body", .singlePlaceholder): return .string("1")
+    case ("json", .singlePlaceholder): return .int(1)
+    case ("form", .singlePlaceholder), ("headers", .singlePlaceholder): return .object { _ in }
+    case (_, .singlePlaceholder): return nil
     default: break
     }
     return try constants.sample(of: template, isURL: name == "url")

@@ -25,7 +25,7 @@ extension PlanReader {
     let pieces = try pieces(field)
     switch (pieces.count, pieces[0]) {
     case (1, .literal(let text)): return .constant(.string(text))
-    case (1, .reference(let reference)): return .whole(reference)
+    case (1, .reference(let reference)): return .singlePlaceholder(reference)
     default: return .text(pieces)
     }
   }
@@ -62,7 +62,7 @@ extension PlanReader {
     switch (template, try known(template, in: field)) {
     case (_, let value?):
       guard time.duration(value) != nil else { throw refused(field, time.complaint) }
-    case (.whole, nil): break
+    case (.singlePlaceholder, nil): break
     default: throw refused(field, time.complaint)
     }
     return time

@@ -172,7 +172,7 @@ struct PlanReader {
       var known = $0
       known.workLeft = constants.workLeft
       defer { constants.workLeft = known.workLeft }
-      return (try? known.value(of: .whole(reference))) != nil
+      return (try? known.value(of: .singlePlaceholder(reference))) != nil
     }
   }
 

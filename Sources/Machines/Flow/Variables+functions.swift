@@ -9,7 +9,7 @@ extension Variables {
     for function in reference.functions {
       try spend(16 + filling.text.count)
       do throws(TextFunction.Failure) { try filling.apply(function) } catch {
-        throw FlowFailure(.assertion, "{{\(reference.text)}}: \(error.cause)")
+        throw FlowFailure(.assertion, "{{\(reference.text)}}: \(error.message)")
       }
       try checkRendered(filling.text.count)
     }

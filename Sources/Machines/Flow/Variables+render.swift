@@ -19,7 +19,7 @@ extension Variables {
     let before = writer.bytes.count
     switch template {
     case .constant(let value): writer.value(value)
-    case .whole(let reference): writer.value(try json(of: try value(of: reference)))
+    case .singlePlaceholder(let reference): writer.value(try json(of: try value(of: reference)))
     case .text(let pieces): writer.string(try text(pieces, isURL: isURL, hasSideEffects: hasSideEffects))
     case .array(let elements):
       try writer.array { array throws(FlowFailure) in
@@ -54,7 +54,7 @@ extension Variables {
         if isURL {
           try spend(1 + text.count / 16)
           let isNull = if case .value(let json) = found { json.isNull } else { false }
-          do throws(URLSlot.Ambiguity) {
+          do throws(URLSlot.AmbiguousValueError) {
             value = try URLSlot.fill(
               place, of: pieces, after: text, with: value, isNull: isNull, name: reference.text,
               hasSideEffects: hasSideEffects, isFromServer: provenance(of: reference.name).isOrigin(of: text))

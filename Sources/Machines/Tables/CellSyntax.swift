@@ -73,10 +73,11 @@ enum CellSyntax: Hashable, Sendable {
     case .cookieValue:
       // A value that was copied from a browser is encoded already, and may be quoted or be JSON.
       let isSafe = !cell.contains(Self.semicolon) && (!cell.contains(Self.quote) || (try? JSONValue.parse(cell)) != nil)
-      return isSafe ? cell : PercentCode.encoded(cell)
+      return isSafe ? cell : PlaceholderPercentEncoding.encoded(cell)
     case .jsonString: return Self.escaped(cell)
     case .jsonStringInCookie: return Self.escaped(cell).replacing([Self.semicolon], with: #"\u003b"#.utf8)
-    case .jsonStringInForm: return PercentCode.encoded(Self.escaped(PercentEncoding.decoded(cell, plusIsSpace: false)))
+    case .jsonStringInForm:
+      return PlaceholderPercentEncoding.encoded(Self.escaped(PercentEncoding.decoded(cell, plusIsSpace: false)))
     case .jsonElements where (try? JSONValue.parse(Array("[".utf8) + cell + "]".utf8)) != nil: return cell
     case .jsonValue, .jsonElements: return Array(try (Blank.isAll(cell[...]) ? .null : json(cell)).bytes)
     }

@@ -125,7 +125,7 @@ final class RowFiller: Sendable {
       text = Array((value.string ?? value.text).utf8)
     }
     if place.isInQuery, place.functions.last(where: { $0 != .trim }) != .url {
-      writer.string(String(decoding: PercentCode.queryValue(cell: text), as: UTF8.self))
+      writer.string(String(decoding: PlaceholderPercentEncoding.queryValue(cell: text), as: UTF8.self))
     } else if place.functions.last == .number {
       writer.raw(text[...])
     } else {
@@ -152,12 +152,12 @@ final class RowFiller: Sendable {
 
   /// What pages are told of regular expressions is no help for a table.
   private static func cause(_ failure: TextFunction.Failure) -> String {
-    if let end = failure.cause.firstRange(of: ": take the digits") {
-      return failure.cause[..<end.lowerBound]
+    if let end = failure.message.firstRange(of: ": take the digits") {
+      return failure.message[..<end.lowerBound]
         + ", and no other number in the file shows which: save the column without thousands separators"
     }
-    return failure.cause.firstRange(of: ": take that out").map { String(failure.cause[..<$0.lowerBound]) }
-      ?? failure.cause
+    return failure.message.firstRange(of: ": take that out").map { String(failure.message[..<$0.lowerBound]) }
+      ?? failure.message
   }
 
   /// Each result repeats its `id` and a crawl's `meta.site`, and a password must be in none.

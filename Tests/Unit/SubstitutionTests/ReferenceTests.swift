@@ -32,7 +32,7 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
       ("q|Number", "number"), ("q|nubmer|trim", "number"), ("item.json/id|nubmer", "number"), ("a.b|trim()", "trim"),
     ])
   func unknown(_ text: String, _ nearest: String) {
-    let problem = #expect(throws: Reference.Problem.self) { try Reference(text, extended: true) }
+    let problem = #expect(throws: Reference.ParseError.self) { try Reference(text, extended: true) }
     let complaint = problem.map { Template.errorMessage($0, about: text) } ?? ""
     #expect(complaint.contains("did you mean \(nearest)?"), "\(complaint)")
   }
@@ -44,14 +44,14 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
       try Reference("q" + chain(TextFunction.maxChainLength), extended: true).functions.count
         == TextFunction.maxChainLength)
     for count in [TextFunction.maxChainLength + 1, 200_000] {
-      #expect(throws: Reference.Problem.self) { try Reference("q" + chain(count), extended: true) }
+      #expect(throws: Reference.ParseError.self) { try Reference("q" + chain(count), extended: true) }
     }
   }
 
   @Test(
     "without the extended syntax of flows, functions, $uuid and $now are rejected",
     arguments: ["q|url", "$uuid", "$now", "q |url"])
-  func plain(_ text: String) { #expect(throws: Reference.Problem.self) { try Reference(text) } }
+  func plain(_ text: String) { #expect(throws: Reference.ParseError.self) { try Reference(text) } }
 }
 
 @Suite("Placeholders in a URL's query") struct QueryPlaceTests {
@@ -95,6 +95,6 @@ private func parts(_ text: String, extended: Bool = true) throws -> String {
       ("AC%252FDC", "AC%252FDC"), ("{\"a\":1}|[2]", "%7B%22a%22:1%7D%7C%5B2%5D"),
     ])
   func encoded(_ value: String, _ written: String) {
-    #expect(String(decoding: PercentCode.queryValue(Array(value.utf8)), as: UTF8.self) == written)
+    #expect(String(decoding: PlaceholderPercentEncoding.queryValue(Array(value.utf8)), as: UTF8.self) == written)
   }
 }

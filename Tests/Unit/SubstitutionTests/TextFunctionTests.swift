@@ -67,7 +67,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     arguments: [("1,234", "1234 or 1.234"), ("€ 19.999", "19999 or")])
   func ambiguous(_ shown: String, _ readings: String) {
     let failure = #expect(throws: TextFunction.Failure.self) { try applied(.number, shown) }
-    #expect(failure?.cause.hasPrefix("'\(shown)' may be \(readings)") == true, "\(failure?.cause ?? "")")
+    #expect(failure?.message.hasPrefix("'\(shown)' may be \(readings)") == true, "\(failure?.message ?? "")")
   }
 
   @Test(
@@ -79,7 +79,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     ])
   func refused(_ shown: String) {
     let failure = #expect(throws: TextFunction.Failure.self) { try applied(.number, shown) }
-    #expect(failure?.cause.hasPrefix("'\(shown)' ") == true, "\(failure?.cause ?? "")")
+    #expect(failure?.message.hasPrefix("'\(shown)' ") == true, "\(failure?.message ?? "")")
   }
 
   @Test("random prices in several locale formats are parsed correctly, or rejected if they are ambiguous")
@@ -120,6 +120,6 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
     let failure = #expect(throws: TextFunction.Failure.self) {
       try applied(.number, String(repeating: "7", count: 5000))
     }
-    #expect(failure!.cause.utf8.count < 130)
+    #expect(failure!.message.utf8.count < 130)
   }
 }

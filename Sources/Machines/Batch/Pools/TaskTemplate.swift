@@ -123,7 +123,7 @@ package struct TaskTemplate: Sendable {
   ) throws(Refusal) {
     switch template {
     case .constant(let value): writer.value(value)
-    case .whole(let reference):
+    case .singlePlaceholder(let reference):
       let value = try value(of: reference, items)
       // Rows of JSON number their customers, and a name is a text.
       if spot == .name, value.kind == .number { return writer.string(value.text) }
@@ -178,7 +178,7 @@ package struct TaskTemplate: Sendable {
     switch arguments.last(where: { $0.name == "method" })?.value {
     case nil: defaults?.source["args"]?["method"]?.string
     case .constant(let value): value.string
-    case .whole(let reference): try value(of: reference, items).string
+    case .singlePlaceholder(let reference): try value(of: reference, items).string
     case .text(let pieces): try text(pieces, items)
     case .array, .object: nil
     }
@@ -200,7 +200,7 @@ package struct TaskTemplate: Sendable {
         let value = try value(of: reference, items)
         var filled = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
         if isURL {
-          do throws(URLSlot.Ambiguity) {
+          do throws(URLSlot.AmbiguousValueError) {
             filled = try URLSlot.fill(
               place, of: pieces, after: text, with: filled, isNull: value.isNull, name: label(of: reference),
               hasSideEffects: hasSideEffects)
@@ -228,7 +228,7 @@ package struct TaskTemplate: Sendable {
     }
     guard !reference.functions.isEmpty else { return value }
     do throws(TextFunction.Failure) { return try reference.applyingFunctions(value) } catch {
-      throw Refusal(message: "{{\(reference.text)}}: \(error.cause)", source: source)
+      throw Refusal(message: "{{\(reference.text)}}: \(error.message)", source: source)
     }
   }
 }
@@ -289,7 +289,7 @@ extension TaskTemplate {
         if isFlow { return .constant(value) }
         return .text(pieces)
       }
-      if pieces.count == 1, case .reference(let reference) = pieces[0] { return .whole(reference) }
+      if pieces.count == 1, case .reference(let reference) = pieces[0] { return .singlePlaceholder(reference) }
       return .text(pieces)
     }
   }

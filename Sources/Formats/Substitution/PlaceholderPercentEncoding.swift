@@ -1,5 +1,5 @@
 /// Percent-encoding and decoding (RFC 3986, section 2) of values that are substituted into URLs.
-package enum PercentCode {
+package enum PlaceholderPercentEncoding {
   /// Percent-encodes every byte except the unreserved characters.
   package static func encoded(_ text: [UInt8]) -> [UInt8] { encoded(text) { _ in false } }
 
