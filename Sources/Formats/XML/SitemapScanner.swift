@@ -26,8 +26,8 @@ package struct SitemapScanner: Sendable {
       case .start(let tag): try start(tag)
       case .text(let part):
         location?.append(contentsOf: part)
-        guard location?.count ?? 0 <= XMLScanner.tokenBytes else {
-          throw XMLError(message: "a <loc> exceeds the limit of \(XMLScanner.tokenBytes >> 20) MiB")
+        guard location?.count ?? 0 <= XMLScanner.maxTokenBytes else {
+          throw XMLError(message: "a <loc> exceeds the limit of \(XMLScanner.maxTokenBytes >> 20) MiB")
         }
       // `depth` no longer counts the element that ended, so it is 2 after a `<loc>` and 1 after a `<url>` or
       // `<sitemap>`.

@@ -2,7 +2,7 @@
 package struct XMLError: Error, Equatable, Sendable {
   package let message: String
 
-  static func malformed(_ cause: String) -> XMLError { XMLError(message: "the XML is not valid: \(cause)") }
+  static func malformed(_ reason: String) -> XMLError { XMLError(message: "the XML is not valid: \(reason)") }
 
   /// Quotes a name for an error message, truncated to 80 bytes.
   static func quoted(_ text: ArraySlice<UInt8>) -> String {

@@ -12,12 +12,12 @@ package struct XMLScanner: Sendable {
   }
 
   /// The maximum size in bytes of one tag or run of text.
-  static let tokenBytes = 1 << 20
+  static let maxTokenBytes = 1 << 20
   private static let depthLimit = 64
 
   private var buffer: [UInt8] = []
   private var offset = 0
-  private var open: [XMLTag] = []
+  private var openTags: [XMLTag] = []
   /// Whether the last event was the `start` of an empty-element tag such as `<a/>`, so its `end` comes next.
   private var closesEmptyElement = false
   private var hasRoot = false
@@ -38,7 +38,7 @@ package struct XMLScanner: Sendable {
   }
 
   /// The number of open elements, including one that has just started and excluding one that has just ended.
-  package var depth: Int { open.count }
+  package var depth: Int { openTags.count }
 
   /// Appends more input. Call this only after `next` has returned nil.
   package mutating func append(_ bytes: [UInt8]) {
@@ -48,19 +48,19 @@ package struct XMLScanner: Sendable {
 
   /// Verifies that the document is complete.
   package func end() throws(XMLError) {
-    guard hasRoot, open.isEmpty else { throw .malformed("it ends before its root element is closed") }
+    guard hasRoot, openTags.isEmpty else { throw .malformed("it ends before its root element is closed") }
   }
 
   /// Returns the next event, or nil if more input is needed.
   package mutating func next() throws(XMLError) -> Event? {
     if closesEmptyElement {
       closesEmptyElement = false
-      return .end(open.removeLast())
+      return .end(openTags.removeLast())
     }
     while offset < buffer.count {
       let end = try tokenEnd()
-      guard (end ?? buffer.count) - offset <= Self.tokenBytes else {
-        throw .malformed("a tag or text exceeds the limit of \(Self.tokenBytes >> 20) MiB")
+      guard (end ?? buffer.count) - offset <= Self.maxTokenBytes else {
+        throw .malformed("a tag or text exceeds the limit of \(Self.maxTokenBytes >> 20) MiB")
       }
       guard let end else { return nil }
       tokenRange = offset..<end
@@ -147,7 +147,7 @@ package struct XMLScanner: Sendable {
   /// outside the root element.
   private mutating func event(_ token: ArraySlice<UInt8>) throws(XMLError) -> Event? {
     guard token.first == UInt8(ascii: "<") else {
-      guard !open.isEmpty else { return nil }
+      guard !openTags.isEmpty else { return nil }
       guard let decode else { return .text(try XMLText.decoded(token)) }
       return .text(decode(token))
     }
@@ -155,11 +155,11 @@ package struct XMLScanner: Sendable {
     switch inside.first {
     case UInt8(ascii: "?"): return nil
     case UInt8(ascii: "!"):
-      guard token.starts(with: Self.cdata), !open.isEmpty else { return nil }
+      guard token.starts(with: Self.cdata), !openTags.isEmpty else { return nil }
       return .text(Array(token.dropFirst(Self.cdata.count).dropLast(3)))
     case UInt8(ascii: "/"):
       let name = XMLTag(inside.dropFirst()).name
-      guard let tag = open.popLast(), tag.name == name else {
+      guard let tag = openTags.popLast(), tag.name == name else {
         throw .malformed("the end tag \(XMLError.quoted(name)) matches no start tag")
       }
       return .end(tag)
@@ -167,12 +167,12 @@ package struct XMLScanner: Sendable {
       closesEmptyElement = inside.last == UInt8(ascii: "/")
       let tag = XMLTag(closesEmptyElement ? inside.dropLast() : inside)
       guard !tag.name.isEmpty else { throw .malformed("a tag has no name") }
-      guard !hasRoot || !open.isEmpty else { throw .malformed("it has several root elements") }
-      guard open.count < Self.depthLimit else {
+      guard !hasRoot || !openTags.isEmpty else { throw .malformed("it has several root elements") }
+      guard openTags.count < Self.depthLimit else {
         throw .malformed("elements are nested more than \(Self.depthLimit) deep")
       }
       hasRoot = true
-      open.append(tag)
+      openTags.append(tag)
       return .start(tag)
     }
   }
