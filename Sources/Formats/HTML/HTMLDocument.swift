@@ -27,15 +27,16 @@ package struct HTMLDocument: Sendable {
   /// Parses a page with the HTML parser.
   ///
   /// - Parameters:
-  ///   - isXML: true for XHTML. The HTML parser then honors self-closing tags and CDATA sections. Otherwise `<script/>`
-  ///     would stay open and swallow the rest of the page.
+  ///   - isXHTML: true for XHTML. The HTML parser then honors self-closing tags and CDATA sections. Otherwise
+  ///     `<script/>` would stay open and swallow the rest of the page.
   ///   - shouldStop: called at a few checkpoints with the partial tree, to which the rest of the page could only
   ///     append. If it returns true, parsing stops and the partial tree becomes the document.
   package init(
-    _ utf8: [UInt8], isXML: Bool = false, collectsLinks: Bool = false, until shouldStop: ((HTMLDocument) -> Bool)? = nil
+    _ utf8: [UInt8], isXHTML: Bool = false, collectsLinks: Bool = false,
+    until shouldStop: ((HTMLDocument) -> Bool)? = nil
   ) {
     self = utf8.withUnsafeBufferPointer {
-      TreeBuilder.build($0, isXML: isXML, collectsLinks: collectsLinks, until: shouldStop)
+      TreeBuilder.build($0, isXHTML: isXHTML, collectsLinks: collectsLinks, until: shouldStop)
     }
   }
 
@@ -50,8 +51,8 @@ package struct HTMLDocument: Sendable {
 
   /// Parses HTML that is embedded in `node` of an XML document. The result inherits the `xml:base` values that apply to
   /// that node.
-  init(_ utf8: [UInt8], isXML: Bool = false, inside node: Node, of xml: HTMLDocument, work: inout Int) {
-    self.init(utf8, isXML: isXML)
+  init(_ utf8: [UInt8], isXHTML: Bool = false, inside node: Node, of xml: HTMLDocument, work: inout Int) {
+    self.init(utf8, isXHTML: isXHTML)
     xmlBases = xml.xmlBases?.inside(node, of: xml, work: &work)
   }
 
@@ -147,7 +148,7 @@ package struct HTMLDocument: Sendable {
   func elements(in node: Node) -> some Sequence<Node> { children(of: node).lazy.filter { kind(of: $0) == .element } }
 
   /// Returns whether the element's attribute `name` has the given value, ignoring ASCII case.
-  func has(_ name: NameID, _ lowercased: StaticString, _ element: Node) -> Bool {
+  func hasAttribute(_ name: NameID, _ lowercased: StaticString, _ element: Node) -> Bool {
     attribute(name, of: element)?.equals(lowercased) == true
   }
 

@@ -11,7 +11,7 @@ struct LinkCollector: TagCollector {
   }
 
   @inline(__always)
-  static func reads(_ name: Bytes) -> Bool {
+  static func needsTag(_ name: Bytes) -> Bool {
     name.equals("a") || name.equals("area") || name.equals("link") || name.equals("base") || name.equals("meta")
       || name.equals("frame") || name.equals("iframe") || name.equals("script")
   }

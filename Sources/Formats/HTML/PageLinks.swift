@@ -28,8 +28,8 @@ package struct PageLinks: Sendable {
 extension PageLinks {
   /// Scans a page for links without building a tree.
   ///
-  /// - Parameter isXML: true for XHTML, where `<script/>` has no content.
-  package init(_ utf8: [UInt8], isXML: Bool = false) {
-    self = TagScanner.scan(utf8, isXML: isXML, into: LinkCollector()).result
+  /// - Parameter isXHTML: true for XHTML, where `<script/>` has no content.
+  package init(_ utf8: [UInt8], isXHTML: Bool = false) {
+    self = TagScanner.scan(utf8, isXHTML: isXHTML, into: LinkCollector()).result
   }
 }

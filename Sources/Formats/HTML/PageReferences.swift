@@ -9,15 +9,15 @@ package struct PageReferences: Sendable {
   /// Each `id`, and the `name` of each `a`, with character references decoded.
   package let ids: [String]
   /// Whether the page redirects to another one with `<meta http-equiv=refresh>`.
-  package let isForwarding: Bool
+  package let hasMetaRedirect: Bool
 }
 
 extension PageReferences {
   /// Scans a page without building a tree.
   ///
-  /// - Parameter isXML: true for XHTML, where `<script/>` has no content.
-  package init(_ utf8: [UInt8], isXML: Bool = false) {
-    self = TagScanner.scan(utf8, isXML: isXML, into: ReferenceCollector()).result
+  /// - Parameter isXHTML: true for XHTML, where `<script/>` has no content.
+  package init(_ utf8: [UInt8], isXHTML: Bool = false) {
+    self = TagScanner.scan(utf8, isXHTML: isXHTML, into: ReferenceCollector()).result
   }
 }
 
@@ -33,16 +33,16 @@ private struct ReferenceCollector: TagCollector {
   private var links = LinkCollector()
   private var assets: [String] = []
   private var ids: [String] = []
-  private var isForwarding = false
+  private var hasMetaRedirect = false
   private var openTemplates = 0
 
   var result: PageReferences {
-    PageReferences(links: links.result, assets: assets, ids: ids, isForwarding: isForwarding)
+    PageReferences(links: links.result, assets: assets, ids: ids, hasMetaRedirect: hasMetaRedirect)
   }
 
   var awaitsEndTag: Bool { openTemplates > 0 }
 
-  static func reads(_ name: Bytes) -> Bool { true }
+  static func needsTag(_ name: Bytes) -> Bool { true }
 
   mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer) {
     if let id = tokenizer.attribute("id") ?? tokenizer.attribute("xml:id") { add(id: id) }
@@ -53,7 +53,7 @@ private struct ReferenceCollector: TagCollector {
     addAssets(of: name, tokenizer)
     if name.equals("meta"), tokenizer.hasToken("refresh", in: "http-equiv") {
       // A value without letters is only a delay, so the page reloads itself instead of redirecting.
-      isForwarding = isForwarding || tokenizer.attribute("content")?.contains(where: \.isLetter) == true
+      hasMetaRedirect = hasMetaRedirect || tokenizer.attribute("content")?.contains(where: \.isLetter) == true
     }
   }
 

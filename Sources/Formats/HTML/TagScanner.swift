@@ -1,7 +1,7 @@
 /// A consumer of a page's start and end tags that needs no tree.
 protocol TagCollector: SendableMetatype {
   /// Returns whether `startTag` needs tags with this name.
-  static func reads(_ name: Bytes) -> Bool
+  static func needsTag(_ name: Bytes) -> Bool
   /// Whether the collector needs end tags. While this is false, the scanner may skip them.
   var awaitsEndTag: Bool { get }
 
@@ -22,14 +22,14 @@ struct TagScanner<Collector: TagCollector> {
   private var collector: Collector
   /// How many `svg` and `math` elements are open. In them, `<title/>` and `<script/>` have no content.
   private var foreignDepth = 0
-  private let isXML: Bool
+  private let isXHTML: Bool
 
   /// Scans a page and returns the updated collector.
   ///
-  /// - Parameter isXML: true for XHTML, where `<script/>` has no content.
-  static func scan(_ utf8: [UInt8], isXML: Bool, into collector: Collector) -> Collector {
+  /// - Parameter isXHTML: true for XHTML, where `<script/>` has no content.
+  static func scan(_ utf8: [UInt8], isXHTML: Bool, into collector: Collector) -> Collector {
     utf8.withUnsafeBufferPointer { source in
-      var scanner = TagScanner(tokenizer: Tokenizer(source), collector: collector, isXML: isXML)
+      var scanner = TagScanner(tokenizer: Tokenizer(source), collector: collector, isXHTML: isXHTML)
       scanner.scan()
       return scanner.collector
     }
@@ -53,7 +53,7 @@ struct TagScanner<Collector: TagCollector> {
       foreignDepth += 1
       tokenizer.allowsCDATA = true
     }
-    if foreignDepth == 0 && !isXML || !isSelfClosing {
+    if foreignDepth == 0 && !isXHTML || !isSelfClosing {
       tokenizer.state = .inside(name)
     } else {
       collector.endTag(name)
@@ -69,7 +69,7 @@ struct TagScanner<Collector: TagCollector> {
 
   @inline(__always)
   private static func isRelevant(_ name: Bytes) -> Bool {
-    Collector.reads(name) || isForeignRoot(name) || Tokenizer.State.inside(name) != .data
+    Collector.needsTag(name) || isForeignRoot(name) || Tokenizer.State.inside(name) != .data
   }
 
   @inline(__always)

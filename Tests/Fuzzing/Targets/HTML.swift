@@ -44,7 +44,7 @@ private func checkXML(_ text: String, on page: [UInt8]) {
 
 /// Choosing the content never loses all of the text, and the steps bound the size.
 private func checkMarkdown(of page: [UInt8], isXML: Bool) {
-  let (document, steps) = (HTMLDocument(page, isXML: isXML), 10_000_000)
+  let (document, steps) = (HTMLDocument(page, isXHTML: isXML), 10_000_000)
   var work = steps
   guard let content = MainContent(of: document, work: &work)?.markdown(work: &work, resolve: { url, _ in url }) else {
     return

@@ -124,7 +124,7 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
   @Test func xhtmlHasEmptyElementsAndCDATA() {
     let page = Array("<html><head><title/><script src='a'/></head><body><a href='b'/>c<br/><![CDATA[d]]></body>".utf8)
     var work = Int.max
-    let content = MainContent(of: HTMLDocument(page, isXML: true), work: &work)
+    let content = MainContent(of: HTMLDocument(page, isXHTML: true), work: &work)
     #expect(content?.markdown(work: &work) { url, _ in url } == "c  \nd")
   }
 }

@@ -13,7 +13,7 @@ import Testing
     ("<main><section>a<footer>x</footer></section></main><time>May</time>", "a May"),
   ])
   func onlyAnArticlesFooterCounts(source: String, expected: String) {
-    #expect(text(document(source).watchedText) == expected)
+    #expect(text(document(source).textForChangeDetection) == expected)
   }
 
   @Test func onlyScriptsOfJSONAreData() {

@@ -26,7 +26,7 @@ import Testing
 
   @Test func anyElementClosesItselfInXHTML() {
     let source = "<script src='a.js'/><a href='1'/><script><a href='no'/></script>"
-    #expect(PageLinks(Array(source.utf8), isXML: true).links.map(\.href) == ["1"])
+    #expect(PageLinks(Array(source.utf8), isXHTML: true).links.map(\.href) == ["1"])
   }
 
   @Test func onlyForeignElementsCloseThemselves() {

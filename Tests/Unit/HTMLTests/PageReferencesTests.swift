@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct PageReferencesTests {
   private func references(_ html: String, isXML: Bool = false) -> PageReferences {
-    PageReferences(Array(html.utf8), isXML: isXML)
+    PageReferences(Array(html.utf8), isXHTML: isXML)
   }
 
   @Test(arguments: [
@@ -43,7 +43,7 @@ import Testing
   }
 
   @Test func aPageThatReloadsItselfDoesNotForward() {
-    #expect(!references("<meta http-equiv=refresh content=30>").isForwarding)
-    #expect(references("<meta http-equiv=refresh content='0; /new'>").isForwarding)
+    #expect(!references("<meta http-equiv=refresh content=30>").hasMetaRedirect)
+    #expect(references("<meta http-equiv=refresh content='0; /new'>").hasMetaRedirect)
   }
 }

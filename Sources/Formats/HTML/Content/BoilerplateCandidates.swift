@@ -1,5 +1,5 @@
 /// The suspects in a page's main landmark (its `main` element, or else the whole page), and the rules for removing
-/// them. A suspect is an element that has a `Boilerplate` signal.
+/// them. A suspect is an element that has a `BoilerplateSignal` signal.
 ///
 /// A signal is ignored on a page where it would remove much of the text. For example, on a restaurant's site the
 /// elements with the class `menu` are the content. "Prose" is text in blocks of at least a sentence or two.
@@ -12,27 +12,28 @@ struct BoilerplateCandidates {
 
   /// A size in bytes with two uses. An element with more prose than this is not a small component such as a widget. And
   /// this much text may be removed regardless of `Threshold`, if none of it is prose.
-  private static let smallText = 300
+  private static let smallTextBytes = 300
 
   /// The boilerplate signal of each element, by outline index.
-  private var signals: [Boilerplate?]
+  private var signals: [BoilerplateSignal?]
   /// The landmark's statistics before any suspect was removed.
   private let total: PageOutline.ContentStatistics
   /// The signals that would remove too much of this page.
-  private var ignored: Set<Boilerplate> = []
+  private var ignored: Set<BoilerplateSignal> = []
 
-  init(_ signals: [Boilerplate?], in outline: PageOutline, root: Int) {
+  init(_ signals: [BoilerplateSignal?], in outline: PageOutline, root: Int) {
     self.signals = Panels.clearing(signals, in: outline, root: root)
     total = outline[root].stats
-    var sums: [Boilerplate: (text: Int, prose: Int)] = [:]
+    var sums: [BoilerplateSignal: (text: Int, prose: Int)] = [:]
     for index in all(in: outline, root: root) {
       guard let signal = self.signals[index] else { continue }
       let sum = sums[signal] ?? (0, 0)
-      let own = outline[index].stats
-      sums[signal] = (sum.text + own.text, sum.prose + own.prose)
+      let stats = outline[index].stats
+      sums[signal] = (sum.text + stats.text, sum.prose + stats.prose)
     }
     for (signal, sum) in sums
-    where isTooMuchToRemove(sum.text, prose: sum.prose, fraction: signal.isSmall ? Threshold.widgets : Threshold.region)
+    where isTooMuchToRemove(
+      sum.text, prose: sum.prose, fraction: signal.isForSmallElements ? Threshold.widgets : Threshold.region)
     {
       ignored.insert(signal)
     }
@@ -49,7 +50,9 @@ struct BoilerplateCandidates {
   /// the other dates.
   func confirmed(in outline: PageOutline, root: Int, text: TextExtent) -> [Int] {
     var classes: Set<ArraySlice<UInt8>> = []
-    func name(_ index: Int) -> ArraySlice<UInt8>? { outline.document.attribute(.class, of: outline[index].node) }
+    func classAttribute(_ index: Int) -> ArraySlice<UInt8>? {
+      outline.document.attribute(.class, of: outline[index].node)
+    }
     func hasOnlyNameSignal(_ index: Int) -> Bool {
       guard let signal = signals[index], signal.isNameBased else { return false }
       return !signal.isConfirmed(byIDOf: outline[index].node, in: outline.document)
@@ -60,22 +63,22 @@ struct BoilerplateCandidates {
     }
     _ = find(in: outline, root: root) { index in
       guard isInText(index), hasOnlyNameSignal(index) else { return false }
-      if let name = name(index) { classes.insert(name) }
+      if let classAttribute = classAttribute(index) { classes.insert(classAttribute) }
       return true
     }
     return find(in: outline, root: root) { index in
-      hasOnlyNameSignal(index) && (isInText(index) || name(index).map(classes.contains) == true)
+      hasOnlyNameSignal(index) && (isInText(index) || classAttribute(index).map(classes.contains) == true)
     }
   }
 
   /// Returns whether the element is for interaction rather than for reading.
   private func isInteractive(_ index: Int, in outline: PageOutline) -> Bool {
     let element = outline[index]
-    let own = outline[index].stats
+    let stats = outline[index].stats
     // Inside a link, such as a clickable card, all text is link text, so only the controls are evidence.
-    guard !outline[element.parent].isInLink else { return own.isMostlyControls }
-    guard own.text > 0 else { return own.pictures == 0 }
-    return own.isMostlyLinksOrControls || element.hasTextField && own.prose <= Self.smallText
+    guard !outline[element.parent].isInLink else { return stats.isMostlyControls }
+    guard stats.text > 0 else { return stats.pictures == 0 }
+    return stats.isMostlyLinksOrControls || element.hasTextField && stats.prose <= Self.smallTextBytes
   }
 
   /// Returns the outline indexes of the outermost removable suspects for which `isKept` returns false.
@@ -96,13 +99,13 @@ struct BoilerplateCandidates {
   }
 
   private func isRemovable(
-    _ element: PageOutline.Element, for signal: Boilerplate, isInTable: Bool, in outline: PageOutline
+    _ element: PageOutline.Element, for signal: BoilerplateSignal, isInTable: Bool, in outline: PageOutline
   ) -> Bool {
-    let own = element.stats
-    guard signal != .declared, !own.isProtected(in: total),
-      !isTooMuchToRemove(own.plainText, prose: own.prose, fraction: Threshold.region)
+    let stats = element.stats
+    guard signal != .declared, !stats.isProtected(in: total),
+      !isTooMuchToRemove(stats.nonLinkText, prose: stats.prose, fraction: Threshold.region)
     else { return false }
-    if signal.isSmall, own.prose > Self.smallText { return false }
+    if signal.isForSmallElements, stats.prose > Self.smallTextBytes { return false }
     // A visible suspect in a data table or in a sentence is kept, because a date or an author's name is content there.
     // Up to 3 bytes of surrounding text count as a separator rather than a sentence.
     let isInSentence = !element.role.isBlock && max(outline[element.parent].ownText, outline[element.block].ownText) > 3
@@ -110,6 +113,6 @@ struct BoilerplateCandidates {
   }
 
   private func isTooMuchToRemove(_ text: Int, prose: Int, fraction: Double) -> Bool {
-    Double(text) > fraction * Double(total.text) && (prose > 0 || text > Self.smallText)
+    Double(text) > fraction * Double(total.text) && (prose > 0 || text > Self.smallTextBytes)
   }
 }

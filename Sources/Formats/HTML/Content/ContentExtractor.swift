@@ -14,7 +14,7 @@ struct ContentExtractor {
     static let article = 0.5
     /// The maximum fraction in the paragraphs and articles that are siblings of that article. Above it, they count as
     /// content too, so the article does not become the root.
-    static let peers = 0.25
+    static let siblings = 0.25
     /// The maximum fraction in all link blocks together. Above it, the links are the content and none is removed.
     static let linkBlocks = 0.2
     /// The fraction of a block's text that must be in links for it to count as a link block.
@@ -39,7 +39,7 @@ struct ContentExtractor {
   /// The outline index of the page's `h1`, if it precedes the root.
   private(set) var title: Int?
   /// The boilerplate signal of each descendant of the main landmark, by outline index.
-  private var signals: [Boilerplate?] = []
+  private var signals: [BoilerplateSignal?] = []
 
   var stats: PageOutline.ContentStatistics { outline[root].stats }
   private var document: HTMLDocument { outline.document }
@@ -50,19 +50,19 @@ struct ContentExtractor {
     root = largestMain() ?? 0
     signals = Array(repeating: nil, count: outline[root].end)
     var declared: [Int] = []
-    let total = stats.plainText
+    let total = stats.nonLinkText
     outline.search(in: root) { index in
       let element = outline[index]
       guard element.role != .preformatted, element.role != .code else { return false }
-      signals[index] = Boilerplate(element, parent: outline[element.parent], in: document)
+      signals[index] = BoilerplateSignal(element, parent: outline[element.parent], in: document)
       // An element that holds all of the text is kept. It is probably an unclosed `nav` that encloses the rest of the
       // page.
-      guard signals[index] == .declared, element.stats.plainText < total || total == 0 else { return true }
+      guard signals[index] == .declared, element.stats.nonLinkText < total || total == 0 else { return true }
       declared.append(index)
       return false
     }
     outline.remove(declared, from: root)
-    if root != 0, stats.titles == 0 { title = titleBeforeMain() }
+    if root != 0, stats.h1Count == 0 { title = titleBeforeMain() }
   }
 
   mutating func applyHeuristics() {
@@ -82,13 +82,14 @@ struct ContentExtractor {
     var largest: Int?
     outline.search(in: 0) { index in
       let element = outline[index]
-      let own = outline[index].stats
-      guard Double(own.plainText) > Threshold.main * Double(stats.plainText) || own.titles > 0 else { return false }
+      let elementStats = outline[index].stats
+      guard Double(elementStats.nonLinkText) > Threshold.main * Double(stats.nonLinkText) || elementStats.h1Count > 0
+      else { return false }
       guard element.tag == .main || document.attribute(.role, of: element.node)?.equals("main") == true else {
         return true
       }
       guard document.attribute(.hidden, of: element.node) == nil else { return false }
-      if own.text > largest.map({ outline[$0].stats.text }) ?? 0 { largest = index }
+      if elementStats.text > largest.map({ outline[$0].stats.text }) ?? 0 { largest = index }
       return true
     }
     return largest
@@ -112,9 +113,9 @@ struct ContentExtractor {
     var firstTitle = Int?.none
     outline.search(in: root) { index in
       let element = outline[index]
-      if element.tag == .h1, element.stats.titles > 0, article == nil { firstTitle = index }
-      guard Double(element.stats.plainText) > Threshold.article * Double(stats.plainText) else {
-        return element.stats.titles > 0
+      if element.tag == .h1, element.stats.h1Count > 0, article == nil { firstTitle = index }
+      guard Double(element.stats.nonLinkText) > Threshold.article * Double(stats.nonLinkText) else {
+        return element.stats.h1Count > 0
       }
       let isBody = document.attribute(.itemProperty, of: element.node)?.equals("articlebody") == true
       if isBody || element.tag == .article && article == nil { article = index }
@@ -122,15 +123,16 @@ struct ContentExtractor {
     }
     guard let article, !hasContent(outside: article) else { return }
     root = article
-    if stats.titles == 0, let firstTitle, outline[firstTitle].end <= article { title = firstTitle }
+    if stats.h1Count == 0, let firstTitle, outline[firstTitle].end <= article { title = firstTitle }
   }
 
   private func hasContent(outside article: Int) -> Bool {
-    let peers = outline.children(of: outline[article].parent).filter {
+    let siblings = outline.children(of: outline[article].parent).filter {
       $0 != article && (outline[$0].tag == .article || outline[$0].role == .paragraph)
     }
     return outline[article].stats.codeBlocks < stats.codeBlocks
-      || Double(peers.reduce(0) { $0 + outline[$1].stats.plainText }) > Threshold.peers * Double(stats.plainText)
+      || Double(siblings.reduce(0) { $0 + outline[$1].stats.nonLinkText }) > Threshold.siblings
+        * Double(stats.nonLinkText)
   }
 
   /// Removes the columns next to the content. Descends while one child has nearly all the prose and its siblings look
@@ -140,14 +142,14 @@ struct ContentExtractor {
     var parent = root
     var others = [Int]()
     // On a page without an `h1`, the text before the content column may be its title, so that text is kept.
-    let hasTitle = title != nil || stats.titles > 0
+    let hasTitle = title != nil || stats.h1Count > 0
     while outline[parent].ownText == 0, case let children = outline.children(of: parent),
       let column = children.first(where: { Double(outline[$0].stats.prose) >= Threshold.column * Double(stats.prose) }),
       outline[column].isLayout
     {
       let siblings = children.filter { $0 != column && outline[$0].stats.text > 0 }
       guard siblings.allSatisfy({ isColumn(outline[$0], beside: outline[column]) }) else { break }
-      others += siblings.filter { outline[$0].stats.titles == 0 && (hasTitle || $0 > column) }
+      others += siblings.filter { outline[$0].stats.h1Count == 0 && (hasTitle || $0 > column) }
       parent = column
     }
     outline.remove(others, from: root)
@@ -167,20 +169,20 @@ struct ContentExtractor {
     var sections = Set<SiblingKey>()
     outline.search(in: root) { index in
       let element = outline[index]
-      let own = outline[index].stats
-      if element.role == .paragraph, own.plainText > 0 { hasParagraph[element.parent] = true }
-      if own.headings > 0, own.prose > 0 { sections.insert(siblingKey(of: element)) }
-      return own.plainText > 0
+      let elementStats = outline[index].stats
+      if element.role == .paragraph, elementStats.nonLinkText > 0 { hasParagraph[element.parent] = true }
+      if elementStats.headings > 0, elementStats.prose > 0 { sections.insert(siblingKey(of: element)) }
+      return elementStats.nonLinkText > 0
     }
     outline.search(in: root) { index in
       let element = outline[index]
-      let own = outline[index].stats
-      guard own.links > 1, !element.isDataTable, !hasParagraph[element.parent] else { return false }
-      if own.headings > 0, own.prose == 0, sections.contains(siblingKey(of: element)) { return false }
+      let elementStats = outline[index].stats
+      guard elementStats.links > 1, !element.isDataTable, !hasParagraph[element.parent] else { return false }
+      if elementStats.headings > 0, elementStats.prose == 0, sections.contains(siblingKey(of: element)) { return false }
       guard element.role == .list || element.role.isBlock && element.isLayout,
-        own.prose + own.tables + own.sentences == 0,
-        !own.isProtected(in: stats),
-        Double(own.linkText) > Threshold.linkDensity * Double(own.text)
+        elementStats.prose + elementStats.tables + elementStats.sentencesWithLinks == 0,
+        !elementStats.isProtected(in: stats),
+        Double(elementStats.linkText) > Threshold.linkDensity * Double(elementStats.text)
       else { return true }
       found.append(index)
       return false

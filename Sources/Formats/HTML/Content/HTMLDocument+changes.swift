@@ -5,7 +5,7 @@ extension HTMLDocument {
   ///
   /// A footer inside an `article` belongs to the article and may contain a price, so it is kept. Only its `time`
   /// elements are omitted, because they often show a relative time such as "2 hours ago".
-  package var watchedText: [UInt8] {
+  package var textForChangeDetection: [UInt8] {
     let time = nameID("time")
     var articles = 0
     var footers = 0

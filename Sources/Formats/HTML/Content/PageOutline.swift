@@ -12,26 +12,26 @@ struct PageOutline {
     var links = 0
     /// The number of blocks that have links and more other text than separators would account for. Such a block is a
     /// sentence or a function signature rather than a menu.
-    var sentences = 0
+    var sentencesWithLinks = 0
     /// The number of code blocks and formulas.
     var codeBlocks = 0
     var tables = 0
     var headings = 0
     /// The number of `h1` elements.
-    var titles = 0
+    var h1Count = 0
     var buttons = 0
     /// The number of images outside links and controls.
     var pictures = 0
 
     /// The amount of text outside links.
-    var plainText: Int { text - linkText }
+    var nonLinkText: Int { text - linkText }
     var isMostlyControls: Bool { 2 * controlText > text }
     var isMostlyLinksOrControls: Bool { 2 * (linkText + controlText) > text }
 
     /// Returns whether the element contains code or the only `h1`, which no heuristic may remove.
     ///
     /// - Parameter total: the statistics of all the content, which includes this element.
-    func isProtected(in total: Self) -> Bool { codeBlocks > 0 || titles > 0 && total.titles == 1 }
+    func isProtected(in total: Self) -> Bool { codeBlocks > 0 || h1Count > 0 && total.h1Count == 1 }
 
     fileprivate static func += (sum: inout Self, part: Self) {
       sum.text += part.text
@@ -41,8 +41,8 @@ struct PageOutline {
       sum.codeBlocks += part.codeBlocks
       sum.tables += part.tables
       sum.headings += part.headings
-      sum.titles += part.titles
-      sum.sentences += part.sentences
+      sum.h1Count += part.h1Count
+      sum.sentencesWithLinks += part.sentencesWithLinks
       sum.buttons += part.buttons
       sum.pictures += part.pictures
       sum.controlText += part.controlText
@@ -184,20 +184,20 @@ extension PageOutline.Element {
   fileprivate mutating func addOwnCounts() {
     if role == .image, !isInLink { stats.pictures += 1 }
     if isControl {
-      stats.controlText = stats.plainText
+      stats.controlText = stats.nonLinkText
       stats.pictures = 0
     }
     if tag == .button { stats.buttons += 1 }
     guard stats.text > 0 else { return }
     if role.isBlock, inlineText >= PageOutline.minProse { stats.prose += inlineText }
-    if role.isBlock, inlineLinks > 0, inlineText > inlineLinks + 1 { stats.sentences += 1 }
+    if role.isBlock, inlineLinks > 0, inlineText > inlineLinks + 1 { stats.sentencesWithLinks += 1 }
     if role == .math { stats.codeBlocks += 1 }
     if role == .link, isInLink {
       stats.links += 1
       inlineLinks += 1
     }
     if role == .heading { stats.headings += 1 }
-    if tag == .h1 { stats.titles += 1 }
+    if tag == .h1 { stats.h1Count += 1 }
     if isDataTable { stats.tables += 1 }
     // Links in code point to definitions, so they do not count as navigation.
     if role == .preformatted {

@@ -1,14 +1,14 @@
 /// Finds collapsible panels (accordions, tabs and `details`) and their labels, which a user clicks to reveal them.
 ///
 /// Panels and labels look like boilerplate, because they are hidden, are buttons, or have the class of a widget. Their
-/// structure shows that they are content, so this type clears their `Boilerplate` signals.
+/// structure shows that they are content, so this type clears their `BoilerplateSignal` signals.
 struct Panels {
   /// The maximum size, in bytes, of a text that is only an expansion marker after a heading, such as a `+` or an arrow.
-  private static let markerBytes = 3
+  private static let maxMarkerBytes = 3
 
   private let outline: PageOutline
   /// The boilerplate signal of each element, by outline index.
-  private var signals: [Boilerplate?]
+  private var signals: [BoilerplateSignal?]
   /// The elements that contain a panel or its label.
   private var wrappers: Set<Int> = []
   /// The outline indexes of the labels seen so far, keyed by the ID in their `aria-controls`. A label must precede its
@@ -21,7 +21,7 @@ struct Panels {
   private var section: (heading: Int, start: Int)?
 
   /// Returns `signals` without the signals of panels, their labels and their wrappers.
-  static func clearing(_ signals: [Boilerplate?], in outline: PageOutline, root: Int) -> [Boilerplate?] {
+  static func clearing(_ signals: [BoilerplateSignal?], in outline: PageOutline, root: Int) -> [BoilerplateSignal?] {
     var panels = Panels(outline: outline, signals: signals)
     outline.search(in: root) { index in
       guard outline[index].stats.text > 0, outline[index].role != .preformatted else { return false }
@@ -54,10 +54,10 @@ struct Panels {
     }
     let heading = heading(before: index, isToggle: isToggle && !opensPopup(element))
     guard isPanel || label != nil || heading != nil, isText(index) else { return }
-    clear(index)
-    if let heading { clear(heading) }
+    clearSignals(index)
+    if let heading { clearSignals(heading) }
     guard let label else { return }
-    clear(label)
+    clearSignals(label)
     for part in label..<outline[label].end where signals[part] == .widget { signals[part] = nil }
   }
 
@@ -71,21 +71,21 @@ struct Panels {
       section = (index, element.end)
     }
     guard let (heading, start) = section, index >= start else { return nil }
-    guard signals[index] == .hidden, element.role.isBlock, element.stats.text > Self.markerBytes else {
-      if element.ownText > Self.markerBytes { section = nil }
+    guard signals[index] == .hidden, element.role.isBlock, element.stats.text > Self.maxMarkerBytes else {
+      if element.ownText > Self.maxMarkerBytes { section = nil }
       return nil
     }
     // A container such as `div` holds the whole panel, so the section ends with it. A paragraph may be one of several,
     // so the heading also applies to the next hidden block.
     section = element.role == .division ? nil : (heading, element.end)
-    return outline[element.parent].ownText > Self.markerBytes || isStatus(element) ? nil : heading
+    return outline[element.parent].ownText > Self.maxMarkerBytes || isStatus(element) ? nil : heading
   }
 
   /// Returns whether the element is a status message that a script reveals, such as "Your message has been sent".
   private func isStatus(_ element: PageOutline.Element) -> Bool {
     let document = outline.document
     let node = element.node
-    return document.has(.role, "alert", node) || document.has(.role, "status", node)
+    return document.hasAttribute(.role, "alert", node) || document.hasAttribute(.role, "status", node)
       || document.attribute(.ariaLive, of: node) != nil
   }
 
@@ -96,14 +96,14 @@ struct Panels {
   /// Returns whether the element is text rather than a menu, form or dialog, which are revealed in the same ways.
   private func isText(_ index: Int) -> Bool {
     if case .overlay = signals[index] { return false }
-    let own = outline[index].stats
-    let isReference = own.links == 1 && own.sentences == 1
-    return (isReference || !own.isMostlyLinksOrControls) && !outline[index].hasTextField
+    let stats = outline[index].stats
+    let isSentenceWithOneLink = stats.links == 1 && stats.sentencesWithLinks == 1
+    return (isSentenceWithOneLink || !stats.isMostlyLinksOrControls) && !outline[index].hasTextField
   }
 
   /// Clears the element's signal if it is `hidden`, `widget` or `control`, and the `widget` signals of its ancestors.
-  private mutating func clear(_ index: Int) {
-    if signals[index]?.isSmall == true { signals[index] = nil }
+  private mutating func clearSignals(_ index: Int) {
+    if signals[index]?.isForSmallElements == true { signals[index] = nil }
     var wrapper = outline[index].parent
     while wrappers.insert(wrapper).inserted {
       if signals[wrapper] == .widget { signals[wrapper] = nil }

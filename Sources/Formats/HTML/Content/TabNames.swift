@@ -16,15 +16,15 @@ struct TabNames {
   /// The tabs seen so far, keyed by their own ID.
   private var tabsByID: [ArraySlice<UInt8>: Node] = [:]
   /// The tabs of the latest `tablist`.
-  private var listed: [Node] = []
+  private var listedTabs: [Node] = []
   /// The latest `tablist` element.
   private var list: Node?
 
   /// Returns the document with the tab names moved. A tab is moved only if its panel is below the same root. The result
   /// is incomplete if `work` becomes negative.
   static func moved(in document: HTMLDocument, below roots: [Node], work: inout Int) -> HTMLDocument {
-    let hasSwitches = document.containsAttribute(Tag.type.name) { $0.equals("radio") || $0.equals("checkbox") }
-    guard hasSwitches || document.containsAttribute(.role, where: { $0.equals("tab") }) else { return document }
+    let hasRadioOrCheckbox = document.containsAttribute(Tag.type.name) { $0.equals("radio") || $0.equals("checkbox") }
+    guard hasRadioOrCheckbox || document.containsAttribute(.role, where: { $0.equals("tab") }) else { return document }
     var panels: [(key: Node, value: Node)] = []
     for root in roots {
       var search = TabNames(document: document)
@@ -48,14 +48,16 @@ struct TabNames {
     let document = document
     document.walk(root) { node, visit in
       guard work >= 0, node != root else { return work >= 0 }
-      guard visit == .end else { return document.kind(of: node) == .element && start(node, root: root, work: &work) }
+      guard visit == .end else {
+        return document.kind(of: node) == .element && handleStart(node, root: root, work: &work)
+      }
       if node == list { pairByPosition(after: node, root: root, work: &work) }
       return false
     }
   }
 
   /// Records the element if it is a tab, a tab list or a panel. Returns whether to visit its children.
-  private mutating func start(_ element: Node, root: Node, work: inout Int) -> Bool {
+  private mutating func handleStart(_ element: Node, root: Node, work: inout Int) -> Bool {
     guard document.name(of: element) != .label else {
       pair(label: element, root: root, work: &work)
       return false
@@ -64,17 +66,17 @@ struct TabNames {
     if role?.equals("tab") == true {
       // If several tabs share one panel, the panel contains the text of the selected tab, so that tab takes precedence.
       if let id = document.attribute(.ariaControls, of: element),
-        tabsByPanelID[id] == nil || document.has(.ariaSelected, "true", element)
+        tabsByPanelID[id] == nil || document.hasAttribute(.ariaSelected, "true", element)
       {
         tabsByPanelID[id] = element
       }
       if let id = document.attribute(.id, of: element) { tabsByID[id] = element }
-      listed.append(element)
+      listedTabs.append(element)
       return false
     }
     if role?.equals("tablist") == true {
       list = element
-      listed = []
+      listedTabs = []
     }
     if !tabsByPanelID.isEmpty, let id = document.attribute(.id, of: element),
       let tab = tabsByPanelID.removeValue(forKey: id)
@@ -97,11 +99,11 @@ struct TabNames {
     guard let first else { return }
     let found = Array(sequence(first: first, next: document.nextElement).prefix(while: isPanel))
     work -= found.count
-    guard found.count == listed.count else { return }
-    for (tab, panel) in zip(listed, found) where panels[tab] == nil { panels[tab] = panel }
+    guard found.count == listedTabs.count else { return }
+    for (tab, panel) in zip(listedTabs, found) where panels[tab] == nil { panels[tab] = panel }
   }
 
-  private func isPanel(_ element: Node) -> Bool { document.has(.role, "tabpanel", element) }
+  private func isPanel(_ element: Node) -> Bool { document.hasAttribute(.role, "tabpanel", element) }
 
   /// Pairs CSS-only tabs, which are the labels of radio buttons or checkboxes. Either each panel follows its label, or
   /// the labels share one wrapper and the panels another.
@@ -110,17 +112,17 @@ struct TabNames {
     if let next = document.nextElement(after: label) {
       let previous = sequence(first: label, next: document.previousSibling).dropFirst()
         .first { document.kind(of: $0) == .element }
-      if isDivision(next), previous.map(isSwitch) == true { panels[label] = next }
+      if isDivision(next), previous.map(isRadioOrCheckbox) == true { panels[label] = next }
       return
     }
-    guard parent != root, let set = document.parent(of: parent), let wrapper = document.nextElement(after: parent),
+    guard parent != root, let tabSet = document.parent(of: parent), let wrapper = document.nextElement(after: parent),
       document.nextElement(after: wrapper) == nil
     else { return }
-    let strip = Array(document.elements(in: set).dropLast(2)) + document.elements(in: parent)
-    let labels = strip.filter { !isSwitch($0) }
+    let labelsAndInputs = Array(document.elements(in: tabSet).dropLast(2)) + document.elements(in: parent)
+    let labels = labelsAndInputs.filter { !isRadioOrCheckbox($0) }
     let found = Array(document.elements(in: wrapper))
-    work -= strip.count + found.count
-    guard strip.count == 2 * labels.count, labels.count == found.count, found.allSatisfy(isDivision),
+    work -= labelsAndInputs.count + found.count
+    guard labelsAndInputs.count == 2 * labels.count, labels.count == found.count, found.allSatisfy(isDivision),
       labels.allSatisfy({ document.name(of: $0) == .label })
     else { return }
     for (label, panel) in zip(labels, found) { panels[label] = panel }
@@ -128,8 +130,9 @@ struct TabNames {
 
   private func isDivision(_ element: Node) -> Bool { ElementRole(of: element, in: document) == .division }
 
-  private func isSwitch(_ element: Node) -> Bool {
+  private func isRadioOrCheckbox(_ element: Node) -> Bool {
     document.name(of: element) == Tag.input.name
-      && (document.has(Tag.type.name, "radio", element) || document.has(Tag.type.name, "checkbox", element))
+      && (document.hasAttribute(Tag.type.name, "radio", element)
+        || document.hasAttribute(Tag.type.name, "checkbox", element))
   }
 }

@@ -10,12 +10,12 @@ struct TextExtent {
   /// only if such a block precedes it.
   private var lines: Range<Int>?
   /// The range of all text. It is used only if `lines` is nil, as in a table of contents.
-  private var words: Range<Int>?
+  private var allText: Range<Int>?
 
   init(of root: Int, in outline: PageOutline) {
     outline.search(in: root) { index in
       let element = outline[index]
-      if element.ownText > 0 { Self.extend(&words, to: index..<index + 1) }
+      if element.ownText > 0 { Self.extend(&allText, to: index..<index + 1) }
       guard element.role.isBlock, element.stats.text > 0 else { return element.stats.text > 0 }
       let isProse = element.role == .preformatted || element.inlineText >= PageOutline.minProse
       let isLine =
@@ -31,7 +31,7 @@ struct TextExtent {
   /// - Parameter proseOnly: whether to use the range of the prose, if there is any. Otherwise a short line at the
   ///   bottom of the page would extend the main text over the reader comments above that line.
   func surrounds(_ index: Int, proseOnly: Bool) -> Bool {
-    ((proseOnly ? prose : nil) ?? lines ?? words)?.contains(index) ?? true
+    ((proseOnly ? prose : nil) ?? lines ?? allText)?.contains(index) ?? true
   }
 
   private static func extend(_ range: inout Range<Int>?, to block: Range<Int>) {

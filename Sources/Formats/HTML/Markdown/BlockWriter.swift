@@ -18,7 +18,7 @@ struct BlockWriter {
     /// The last character of a list item's marker. A different delimiter starts a new list.
     var delimiter = ""
     /// The length of `prefix` outside this container.
-    var outerPrefix = 0
+    var outerPrefixLength = 0
     var hasBlankLine = false
   }
 
@@ -29,11 +29,11 @@ struct BlockWriter {
   private var output: [UInt8] = []
   private var levels: [Level] = []
   /// The number of `levels` into which a block has been written.
-  private var started = 0
+  private var startedCount = 0
   /// The prefix that continues the started containers on a new line.
   private var prefix: [UInt8] = []
   /// The outermost container that has ended since the last block.
-  private var ended: Level?
+  private var endedLevel: Level?
   private var lastKind: Kind?
   /// The length of `output` before the last thematic break.
   private var endBeforeRule = 0
@@ -51,16 +51,16 @@ struct BlockWriter {
   }
 
   mutating func close() {
-    guard let level = levels.popLast(), levels.count < started else { return }
-    started = levels.count
-    ended = level
-    prefix.removeLast(prefix.count - level.outerPrefix)
+    guard let level = levels.popLast(), levels.count < startedCount else { return }
+    startedCount = levels.count
+    endedLevel = level
+    prefix.removeLast(prefix.count - level.outerPrefixLength)
   }
 
   mutating func writeRule(work: inout Int) {
     // A rule is skipped at the start of the output, after another rule, and as the first block of a container. After a
     // bullet (`- ---`), its dashes would turn the whole line into a thematic break, and the item would be lost.
-    guard started == levels.count, lastKind != nil, lastKind != .rule else { return }
+    guard startedCount == levels.count, lastKind != nil, lastKind != .rule else { return }
     endBeforeRule = output.count
     write(Array("---".utf8), as: .rule, work: &work)
   }
@@ -69,10 +69,10 @@ struct BlockWriter {
   mutating func write(_ block: [UInt8], as kind: Kind, work: inout Int) {
     if lastKind != nil, !isTight {
       writeBlankLine()
-      if started > 0 { levels[started - 1].hasBlankLine = true }
+      if startedCount > 0 { levels[startedCount - 1].hasBlankLine = true }
     }
     output += prefix
-    while started < levels.count { startLevel() }
+    while startedCount < levels.count { startLevel() }
     block.withUnsafeBufferPointer { block in
       var start = 0
       while start < block.count, work >= 0 {
@@ -89,40 +89,41 @@ struct BlockWriter {
       }
     }
     lastKind = kind
-    ended = nil
+    endedLevel = nil
   }
 
   /// Whether the next block starts an item that needs no blank line before it.
   private var isTight: Bool {
-    guard started < levels.count, case .item(_, let number) = levels[started].container else { return false }
-    if let ended { return continuesList && !ended.hasBlankLine }
+    guard startedCount < levels.count, case .item(_, let number) = levels[startedCount].container else { return false }
+    if let endedLevel { return continuesList && !endedLevel.hasBlankLine }
     // A list can interrupt a paragraph only if it is a bullet list or starts at 1.
-    return lastKind == .paragraph && number ?? 1 == 1 && started > 0 && levels[started - 1].container != .quote
+    return lastKind == .paragraph && number ?? 1 == 1 && startedCount > 0
+      && levels[startedCount - 1].container != .quote
   }
 
   /// Whether the next item continues the list of the previous item. Parsers count up from a list's first number, so a
   /// gap in the numbers starts a new list.
   private var continuesList: Bool {
-    guard case .item(let list, let number) = ended?.container else { return false }
-    return levels[started].container == .item(list: list, number: number.map { $0 + 1 })
+    guard case .item(let list, let number) = endedLevel?.container else { return false }
+    return levels[startedCount].container == .item(list: list, number: number.map { $0 + 1 })
   }
 
   private mutating func startLevel() {
-    levels[started].outerPrefix = prefix.count
-    switch levels[started].container {
+    levels[startedCount].outerPrefixLength = prefix.count
+    switch levels[startedCount].container {
     case .quote:
       output += "> ".utf8
       prefix += "> ".utf8
     case .item(_, let number):
       let (usual, other) = number == nil ? ("-", "*") : (".", ")")
-      let delimiter = continuesList ? ended?.delimiter ?? usual : ended?.delimiter == usual ? other : usual
+      let delimiter = continuesList ? endedLevel?.delimiter ?? usual : endedLevel?.delimiter == usual ? other : usual
       let marker = "\(number.map(String.init) ?? "")\(delimiter) ".utf8
-      levels[started].delimiter = delimiter
+      levels[startedCount].delimiter = delimiter
       output += marker
       prefix += repeatElement(0x20, count: marker.count)
     }
-    started += 1
-    ended = nil
+    startedCount += 1
+    endedLevel = nil
   }
 
   private mutating func writeBlankLine() {

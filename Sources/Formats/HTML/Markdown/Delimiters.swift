@@ -26,13 +26,13 @@ struct Delimiters {
     var strong = Int?.none
     var emphasis = Int?.none
     for (index, mark) in line.marks.enumerated() where mark.style.followsFlankingRules {
-      if mark.style == .strong { strong = mark.start == nil ? index : nil }
-      if mark.style == .emphasis { emphasis = mark.start == nil ? index : nil }
+      if mark.style == .strong { strong = mark.startMarkIndex == nil ? index : nil }
+      if mark.style == .emphasis { emphasis = mark.startMarkIndex == nil ? index : nil }
       if strong != nil, let emphasis { forms[emphasis] = .alternative }
-      guard let start = mark.start else { continue }
-      let allowsWord = forms[start] == .usual
-      if line.marks[start].isSuppressed || followsEnd(start) || !isDelimiter(start, inward: 1, allowsWord)
-        || !isDelimiter(index, inward: -1, allowsWord)
+      guard let start = mark.startMarkIndex else { continue }
+      let worksInsideWord = forms[start] == .usual
+      if line.marks[start].isSuppressed || followsEnd(start) || !isDelimiter(start, inward: 1, worksInsideWord)
+        || !isDelimiter(index, inward: -1, worksInsideWord)
       {
         forms[start] = mark.style.isCosmetic ? .omitted : .alternative
       }
@@ -47,8 +47,9 @@ struct Delimiters {
     guard let link = line.marks.firstIndex(where: { !$0.style.isCosmetic }), line.marks[link].style.isLink,
       line.marks[link].offset == 0
     else { return }
-    for (index, mark) in line.marks.enumerated().prefix(while: { $1.start != link }) where mark.style == .code {
-      guard let start = mark.start, case let code = line.text[line.marks[start].offset..<mark.offset],
+    for (index, mark) in line.marks.enumerated().prefix(while: { $1.startMarkIndex != link }) where mark.style == .code
+    {
+      guard let start = mark.startMarkIndex, case let code = line.text[line.marks[start].offset..<mark.offset],
         zip(code, code.dropFirst()).contains(where: { "]" ~= $0 && ":" ~= $1 })
       else { continue }
       forms[start] = .omitted
@@ -62,19 +63,19 @@ struct Delimiters {
     line.marks[..<index].reversed().lazy.prefix {
       $0.style.followsFlankingRules && $0.offset == line.marks[index].offset
     }
-    .contains { $0.start != nil }
+    .contains { $0.startMarkIndex != nil }
   }
 
   /// Returns whether a parser would read the mark at `index` as a delimiter.
   ///
   /// - Parameters:
   ///   - inward: the direction toward the span's content: 1 for a start mark, -1 for an end mark.
-  ///   - allowsWord: whether the delimiter works inside a word, which an underscore does not.
-  private func isDelimiter(_ index: Int, inward: Int, _ allowsWord: Bool) -> Bool {
+  ///   - worksInsideWord: whether the delimiter works inside a word, which an underscore does not.
+  private func isDelimiter(_ index: Int, inward: Int, _ worksInsideWord: Bool) -> Bool {
     let inner = neighbor(of: index, step: inward)
     let outer = neighbor(of: index, step: -inward)
     if outer.kind == .space || outer.kind == .punctuation { return inner.kind != .space }
-    return allowsWord && inner.kind == .word && inner.isAdjacent
+    return worksInsideWord && inner.kind == .word && inner.isAdjacent
   }
 
   /// Classifies the character next to a mark in the direction of `step`. Skips other emphasis and strikethrough marks,

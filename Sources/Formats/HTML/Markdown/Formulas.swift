@@ -74,7 +74,7 @@ extension HTMLDocument {
   /// Returns whether the element is a preview of the formula script after it, which is shown until MathJax has loaded.
   func isFormulaPreview(_ node: Node) -> Bool {
     kind(of: node) == .element && nextSibling(of: node).map(isFormulaScript) == true
-      && has(.class, "mathjax_preview", node)
+      && hasAttribute(.class, "mathjax_preview", node)
   }
 
   /// Returns the TeX source of a `math` element or formula script, or nil if it has none. The source is preferred to

@@ -7,9 +7,9 @@
 /// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct IconNames {
   /// The maximum number of bytes that are read from a `class` attribute.
-  private static let classBytes = 60
+  private static let maxClassBytes = 60
   /// The substrings of a class that suggest an icon.
-  private static let hints = ["check", "cross", "fa-", "icon", "tick", "yes"]
+  private static let iconClassHints = ["check", "cross", "fa-", "icon", "tick", "yes"]
 
   /// The number assigned to each SVG drawing, keyed by its markup.
   private var drawings: [String: Int] = [:]
@@ -35,12 +35,12 @@ struct IconNames {
       if let value = document.attribute(name, of: element), !value.allSatisfy(\.isSpace) { return Array(value) }
     }
     let tag = Tag(document.name(of: element))
-    if tag == .input, document.has(Tag.type.name, "checkbox", element) {
+    if tag == .input, document.hasAttribute(Tag.type.name, "checkbox", element) {
       return Array((document.attribute(.checked, of: element) == nil ? "☐" : "☑").utf8)
     }
     // An element with `aria-hidden` and no child elements is still visible. Its text is a glyph, or the name of a glyph
     // in an icon font.
-    let isGlyph = document.has(.ariaHidden, "true", element) && document.firstElement(in: element) == nil
+    let isGlyph = document.hasAttribute(.ariaHidden, "true", element) && document.firstElement(in: element) == nil
     let title = tag == .svg ? document.elements(in: element).first { document.name(of: $0) == Tag.title.name } : nil
     guard let source = title ?? (isGlyph ? element : nil) else { return nil }
     let text = ElementText(document).text(of: source, work: &work)
@@ -55,8 +55,8 @@ struct IconNames {
       // An empty `span` may also be a placeholder that a script fills, so it needs further evidence to count as an
       // icon.
       let isIcon =
-        tag == .i || document.has(.ariaHidden, "true", element)
-        || Self.hints.contains { classes.utf8.firstRange(of: $0.utf8) != nil }
+        tag == .i || document.hasAttribute(.ariaHidden, "true", element)
+        || Self.iconClassHints.contains { classes.utf8.firstRange(of: $0.utf8) != nil }
       return isIcon && !classes.isEmpty ? Array("(icon: \(classes))".utf8) : nil
     }
     let drawing = document.elements(in: element).map { ElementMarkup.of($0, in: document, work: &work) }.joined()
@@ -67,7 +67,7 @@ struct IconNames {
 
   /// Returns the element's classes without the name of the icon set, such as the first word of `bi bi-check`.
   private static func classes(of element: Node, in document: HTMLDocument) -> String {
-    let words = document.attribute(.class, of: element)?.prefix(classBytes).split(whereSeparator: \.isSpace) ?? []
+    let words = document.attribute(.class, of: element)?.prefix(maxClassBytes).split(whereSeparator: \.isSpace) ?? []
     let specific = words.filter { word in !words.contains { $0.count > word.count && $0.starts(with: word) } }
     return specific.map { String(decoding: $0, as: UTF8.self) }.joined(separator: " ")
   }

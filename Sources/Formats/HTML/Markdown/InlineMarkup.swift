@@ -5,9 +5,9 @@ struct InlineMarkup {
   enum Context { case paragraph, heading, cell }
 
   /// The maximum length of a character reference, such as `&amp;`, in bytes.
-  private static let referenceBytes = 34
+  private static let maxReferenceBytes = 34
   /// The maximum number of digits in an ordered list marker.
-  private static let markerDigits = 9
+  private static let maxMarkerDigits = 9
 
   private let text: Bytes
   private let context: Context
@@ -23,11 +23,11 @@ struct InlineMarkup {
       writer.output.reserveCapacity(text.count + 16)
       var offset = 0
       for (mark, form) in zip(line.marks, forms) where form != .omitted && writer.output.count <= work {
-        if mark.style == .code, mark.start != nil {
+        if mark.style == .code, mark.startMarkIndex != nil {
           writer.write(code: text.part(offset..<mark.offset))
         } else {
           writer.write(escaping: offset..<mark.offset)
-          writer.write(mark.style, form, isStart: mark.start == nil)
+          writer.write(mark.style, form, isStart: mark.startMarkIndex == nil)
         }
         offset = mark.offset
       }
@@ -74,25 +74,25 @@ struct InlineMarkup {
       case 0...0x20, 0x7F, "<", ">", "`":
         output += "%\(byte < 0x10 ? "0" : "")\(String(byte, radix: 16, uppercase: true))".utf8
       case "\\", "(", ")": output += [UInt8(ascii: "\\"), byte]
-      case "&" where Self.isReference(at: index, in: url): output += "\\&".utf8
+      case "&" where Self.isCharacterReference(at: index, in: url): output += "\\&".utf8
       default: output.append(byte)
       }
     }
   }
 
   private mutating func write(escaping range: Range<Int>) {
-    var plain = range.lowerBound
+    var pendingStart = range.lowerBound
     for index in range where !text[index].isAlphanumeric && text[index] != 0x20 && text[index] < 0x80 {
-      output += text.part(plain..<index)
-      plain = index
+      output += text.part(pendingStart..<index)
+      pendingStart = index
       if text[index] == 0x0A {
         breakLine()
-        plain += 1
+        pendingStart += 1
       } else if isMarkup(at: index, in: range) {
         output.append(UInt8(ascii: "\\"))
       }
     }
-    output += text.part(plain..<range.upperBound)
+    output += text.part(pendingStart..<range.upperBound)
   }
 
   private mutating func breakLine() {
@@ -115,7 +115,7 @@ struct InlineMarkup {
     case "\\", "`", "*", "[", "]", "~": true
     case "_": !(index > range.lowerBound && text[index - 1].isAlphanumeric && next?.isAlphanumeric == true)
     case "<": next != 0x20
-    case "&": Self.isReference(at: index, in: text)
+    case "&": Self.isCharacterReference(at: index, in: text)
     case "#": isFirst || context == .heading && index == text.count - 1 && !text[max(0, index - 1)].isAlphanumeric
     case ">", "=", "|", ":": isFirst
     case "-", "+": isFirst && next?.isAlphanumeric != true
@@ -125,12 +125,12 @@ struct InlineMarkup {
   }
 
   private var isAfterListNumber: Bool {
-    guard let lineStart, (1...Self.markerDigits).contains(output.count - lineStart) else { return false }
+    guard let lineStart, (1...Self.maxMarkerDigits).contains(output.count - lineStart) else { return false }
     return output[lineStart...].allSatisfy { $0 &- 0x30 < 10 }
   }
 
-  private static func isReference(at index: Int, in text: Bytes) -> Bool {
-    text[(index + 1)...].prefix(referenceBytes).first { !$0.isAlphanumeric && !("#" ~= $0) } == UInt8(ascii: ";")
+  private static func isCharacterReference(at index: Int, in text: Bytes) -> Bool {
+    text[(index + 1)...].prefix(maxReferenceBytes).first { !$0.isAlphanumeric && !("#" ~= $0) } == UInt8(ascii: ";")
   }
 }
 

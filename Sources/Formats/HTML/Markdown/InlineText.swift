@@ -18,7 +18,7 @@ struct InlineText {
     let style: Style
     let offset: Int
     /// The index of the matching start mark; nil if this is a start mark.
-    let start: Int?
+    let startMarkIndex: Int?
     /// Whether the span's delimiters must not be written. It is set only on a start mark.
     var isSuppressed = false
   }
@@ -103,7 +103,7 @@ struct InlineText {
     if gap != .none, !isEmpty { text.append(gap == .line ? 0x0A : 0x20) }
     for style in wanted[kept...] {
       open.append(marks.count)
-      marks.append(Mark(style: style, offset: text.count, start: nil))
+      marks.append(Mark(style: style, offset: text.count, startMarkIndex: nil))
     }
     gap = .none
     continuingSpanCount = open.count
@@ -126,7 +126,7 @@ struct InlineText {
 
   private mutating func close(keeping count: Int) {
     while open.count > count, let start = open.popLast() {
-      marks.append(Mark(style: marks[start].style, offset: text.count, start: start))
+      marks.append(Mark(style: marks[start].style, offset: text.count, startMarkIndex: start))
     }
   }
 }

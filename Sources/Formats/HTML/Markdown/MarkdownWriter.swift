@@ -2,7 +2,7 @@
 /// syntax: `sup`, `sub`, `del`, and `br` in a cell.
 struct MarkdownWriter {
   /// The action at the end of an element.
-  private enum Ending {
+  private enum EndAction {
     case nothing, space, division, block, heading, container, list, table, tableSection, row, caption
     case style(InlineText.Style)
     case cell(Node)
@@ -16,7 +16,7 @@ struct MarkdownWriter {
   /// The inline content of the current paragraph, heading or cell.
   private var line = InlineText()
   /// The pending action of each open element.
-  private var endings: [Ending] = []
+  private var endActions: [EndAction] = []
   private var lists: [OpenList] = []
   /// The level of the open heading; nil once it has been written.
   private var headingLevel: Int?
@@ -61,18 +61,18 @@ struct MarkdownWriter {
     }
     if role == .text { document.data(of: node).withUnsafeBufferPointer { append(text: $0) } }
     if document.isFormulaPreview(node) { return false }
-    let isCodeBlock = role == .preformatted || role == .code && hasLines(node)
+    let isCodeBlock = role == .preformatted || role == .code && isMultilineCode(node)
     if isCodeBlock { write(CodeBlock(node, in: document, isOmitted: isOmitted, work: &work)) }
     guard role != .text, !isCodeBlock else { return false }
     // A list item that is converted without its list is an ordinary block.
-    let ending =
+    let endAction =
       role.isBlock ? startBlock(node, isRoot && role == .item ? .division : role) : startInline(node, role, resolve)
-    if let ending { endings.append(ending) }
-    return ending != nil
+    if let endAction { endActions.append(endAction) }
+    return endAction != nil
   }
 
   private mutating func end() {
-    switch endings.removeLast() {
+    switch endActions.removeLast() {
     case .nothing: break
     case .space: line.separate(by: .space)
     case .style(let style): line.end(style)
@@ -104,7 +104,7 @@ struct MarkdownWriter {
   // MARK: Inline elements
 
   /// Starts an inline element and returns the action for its end, or nil if the element has been handled completely.
-  private mutating func startInline(_ node: Node, _ role: ElementRole, _ resolve: URLResolver) -> Ending? {
+  private mutating func startInline(_ node: Node, _ role: ElementRole, _ resolve: URLResolver) -> EndAction? {
     switch role {
     case .strong: return begin(.strong)
     case .emphasis: return begin(.emphasis)
@@ -130,7 +130,7 @@ struct MarkdownWriter {
     return nil
   }
 
-  private mutating func begin(_ style: InlineText.Style) -> Ending { line.begin(style) ? .style(style) : .nothing }
+  private mutating func begin(_ style: InlineText.Style) -> EndAction { line.begin(style) ? .style(style) : .nothing }
 
   /// Appends text, writing TeX formulas as code spans so that they need no escaping.
   private mutating func append(text: Bytes) {
@@ -177,7 +177,7 @@ struct MarkdownWriter {
 
   // MARK: Blocks
 
-  private mutating func startBlock(_ node: Node, _ role: ElementRole) -> Ending {
+  private mutating func startBlock(_ node: Node, _ role: ElementRole) -> EndAction {
     if role == .division {
       endDivision()
       return .division
@@ -208,7 +208,7 @@ struct MarkdownWriter {
     return .block
   }
 
-  private mutating func startItem(_ node: Node) -> Ending {
+  private mutating func startItem(_ node: Node) -> EndAction {
     guard let last = lists.indices.last else { return blocks.open(.item(list: 0, number: nil)) ? .container : .block }
     let item = lists[last].next(node, in: document)
     guard lists[last].element == document.parent(of: node) else { return blocks.open(item) ? .container : .block }
@@ -219,7 +219,7 @@ struct MarkdownWriter {
 
   /// Returns whether a `code` element is a code block. Some highlighters put a `div` for each line in `code`, without
   /// `pre`.
-  private func hasLines(_ code: Node) -> Bool {
+  private func isMultilineCode(_ code: Node) -> Bool {
     document.firstElement(in: code).map(document.name) == Tag.div.name
   }
 

@@ -2,7 +2,7 @@
 struct OpenList {
   /// The highest item number, since a Markdown list marker has at most nine digits. A marker has no sign either, so the
   /// lowest is 0.
-  private static let highestNumber = 999_999_999
+  private static let maxNumber = 999_999_999
 
   let element: Node
   /// Whether an item is open. An item stays open until the next one starts, because some pages put a nested list after
@@ -21,8 +21,8 @@ struct OpenList {
   }
 
   mutating func next(_ item: Node, in document: HTMLDocument) -> BlockWriter.Container {
-    let own = number.map { min(max(0, document.number(in: .value, of: item) ?? $0), Self.highestNumber) }
-    number = own.map { $0 + step }
-    return .item(list: element, number: own)
+    let itemNumber = number.map { min(max(0, document.number(in: .value, of: item) ?? $0), Self.maxNumber) }
+    number = itemNumber.map { $0 + step }
+    return .item(list: element, number: itemNumber)
   }
 }

@@ -3,14 +3,14 @@ enum TablePurpose {
   case data, layout
 
   /// The maximum text size of a data cell. A cell with more text is a column of the page layout.
-  private static let cellBytes = 1_000
+  private static let maxCellBytes = 1_000
 
   /// Classifies a table. Nested tables are skipped, so that classifying all tables of a page takes linear time.
   init(of table: Node, in document: HTMLDocument) {
     var cells = 0
     var columns = 0
-    var cellsOfRow = 0
-    var textOfCell = 0
+    var cellsInRow = 0
+    var bytesInCell = 0
     var hasHeader = false
     var hasBlocks = false
     var hasCode = false
@@ -19,18 +19,18 @@ enum TablePurpose {
     document.walk(table) { node, visit in
       guard visit == .start, node != table else { return true }
       switch ElementRole(of: node, in: document) {
-      case .text: textOfCell += document.data(of: node).count { $0 > 0x20 }
+      case .text: bytesInCell += document.data(of: node).count { $0 > 0x20 }
       case .row:
-        cellsOfRow = 0
+        cellsInRow = 0
         isHeaderRow = document.parent(of: node).map(document.name) == Tag.thead.name
       case .cell:
         cells += 1
-        cellsOfRow += 1
-        textOfCell = 0
-        columns = max(columns, cellsOfRow)
+        cellsInRow += 1
+        bytesInCell = 0
+        columns = max(columns, cellsInRow)
         isHeaderRow = isHeaderRow || document.name(of: node) == Tag.th.name
         hasHeader = hasHeader || isHeaderRow
-        hasColumnHeader = hasColumnHeader || isHeaderRow && cellsOfRow > 1
+        hasColumnHeader = hasColumnHeader || isHeaderRow && cellsInRow > 1
       case .heading: hasBlocks = true
       case .table, .preformatted:
         hasBlocks = true
@@ -39,14 +39,14 @@ enum TablePurpose {
       case .hidden, .caption: return false
       default: break
       }
-      hasBlocks = hasBlocks || textOfCell > Self.cellBytes
+      hasBlocks = hasBlocks || bytesInCell > Self.maxCellBytes
       return true
     }
-    let isDeclared = document.attribute(.role, of: table).map { $0.equals("presentation") || $0.equals("none") }
+    let isPresentational = document.attribute(.role, of: table).map { $0.equals("presentation") || $0.equals("none") }
     // A table with block content is a data table only if it has column headers. If it contains code, a header cell
     // alone in its row does not count: highlighters use one for the code's title, above a column of line numbers and a
     // column of code.
-    let isLabelled = hasCode ? hasColumnHeader : hasHeader && columns > 1
-    self = isDeclared == true || cells < 2 || hasBlocks && !isLabelled ? .layout : .data
+    let hasUsableHeaders = hasCode ? hasColumnHeader : hasHeader && columns > 1
+    self = isPresentational == true || cells < 2 || hasBlocks && !hasUsableHeaders ? .layout : .data
   }
 }

@@ -34,16 +34,18 @@ struct AttributeTest: Sendable {
 
   func matches(_ value: ArraySlice<UInt8>, work: inout Int) -> Bool {
     let start = value.startIndex
-    let spare = value.count - expected.count
-    guard spare >= 0 else { return false }
+    let extraBytes = value.count - expected.count
+    guard extraBytes >= 0 else { return false }
     switch kind {
-    case .equals: return spare == 0 && occurs(in: value, at: start, &work)
+    case .equals: return extraBytes == 0 && occurs(in: value, at: start, &work)
     case .dashPrefix:
-      return (spare == 0 || value[start + expected.count] == UInt8(ascii: "-")) && occurs(in: value, at: start, &work)
+      return (extraBytes == 0 || value[start + expected.count] == UInt8(ascii: "-"))
+        && occurs(in: value, at: start, &work)
     case .prefix: return !expected.isEmpty && occurs(in: value, at: start, &work)
-    case .suffix: return !expected.isEmpty && occurs(in: value, at: start + spare, &work)
+    case .suffix: return !expected.isEmpty && occurs(in: value, at: start + extraBytes, &work)
     case .substring:
-      return !expected.isEmpty && (start...start + spare).contains { work >= 0 && occurs(in: value, at: $0, &work) }
+      return !expected.isEmpty
+        && (start...start + extraBytes).contains { work >= 0 && occurs(in: value, at: $0, &work) }
     case .word: return !expected.isEmpty && isWord(of: value, &work)
     }
   }

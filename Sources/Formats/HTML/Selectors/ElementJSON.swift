@@ -20,8 +20,8 @@ enum ElementJSON {
       return document.kind(of: node) == .element && work >= 0
     }
     work -= text.count / 8
-    guard work >= 0, let whole = try? JSONValue.parse(text, depthLimit: depthLimit) else { return nil }
-    return pointer.value(in: whole, work: &work)
+    guard work >= 0, let root = try? JSONValue.parse(text, depthLimit: depthLimit) else { return nil }
+    return pointer.value(in: root, work: &work)
   }
 }
 
@@ -34,9 +34,9 @@ extension JSONPointer {
   }
 
   /// Returns the value at this pointer, without insignificant whitespace. Charges its steps to the `work` budget.
-  package func value(in whole: JSONValue, work: inout Int) -> JSONValue? {
-    work -= 1 + tokens.count * whole.bytes.count / 32
-    guard work >= 0, let value = whole.at(self) else { return nil }
+  package func value(in root: JSONValue, work: inout Int) -> JSONValue? {
+    work -= 1 + tokens.count * root.bytes.count / 32
+    guard work >= 0, let value = root.at(self) else { return nil }
     work -= value.bytes.count
     return value.compacted
   }

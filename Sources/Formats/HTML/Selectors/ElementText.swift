@@ -34,11 +34,11 @@ struct ElementText {
   /// Returns the element's text. The result is incomplete if `work` becomes negative.
   ///
   /// - Parameters:
-  ///   - isOwn: whether to omit the text of child elements.
+  ///   - ownTextOnly: whether to omit the text of child elements.
   ///   - includes: called at the start and end of each descendant element that is not hidden. Returning false at the
   ///     start skips that element's content and its end.
   func text(
-    of element: HTMLDocument.Node, isOwn: Bool = false, work: inout Int,
+    of element: HTMLDocument.Node, ownTextOnly: Bool = false, work: inout Int,
     includes: (HTMLDocument.Node, HTMLDocument.Visit) -> Bool = { _, _ in true }
   ) -> String {
     var text: [UInt8] = []
@@ -51,7 +51,7 @@ struct ElementText {
         return false
       }
       if separatesWords(node) { Self.endLine(&text) }
-      return !isOwn && !isHidden(node) && includes(node, visit)
+      return !ownTextOnly && !isHidden(node) && includes(node, visit)
     }
     let isVerbatim = role(of: element).map { $0 != .block } ?? false
     if !isVerbatim { Self.collapseWhitespace(&text) }

@@ -42,9 +42,9 @@ package struct ItemRows {
 
   package var count: Int { items.elements.count }
 
-  /// Makes a field search `others`, which are the same items in the tree that the HTML parser built from the XML.
-  mutating func search(field: Int, in others: PageItems) {
-    columns[field] = (ItemSearch(fields[field].selector, in: others, limit: fields[field].limit), others.elements)
+  /// Makes a field search `htmlItems`, which are the same items in the tree that the HTML parser built from the XML.
+  mutating func search(field: Int, in htmlItems: PageItems) {
+    columns[field] = (ItemSearch(fields[field].selector, in: htmlItems, limit: fields[field].limit), htmlItems.elements)
   }
 
   /// Returns a field's values for one item in document order, or nil if the `work` budget is exhausted.
@@ -77,7 +77,7 @@ package struct ItemRows {
     // This is the HTML parser in XHTML mode, so that an empty element such as `<author/>` does not enclose its
     // siblings.
     let html = HTMLDocument(
-      Self.removingCDATADelimiters(markup), isXML: true, inside: xml.parent(of: element) ?? 0, of: xml, work: &work)
+      Self.removingCDATADelimiters(markup), isXHTML: true, inside: xml.parent(of: element) ?? 0, of: xml, work: &work)
     let name = html.nameID(xml.text(of: xml.name(of: element)))
     let nodes = 0..<HTMLDocument.Node(html.nodeCount)
     guard let root = nodes.first(where: { html.name(of: $0) == name }) else { return nil }

@@ -41,17 +41,17 @@ package struct ItemSearch {
   private struct Frame {
     let element: Node
     /// The steps that may match at each of the element's children.
-    let below: Steps
+    let stepsForChildren: Steps
     /// The steps that the element and its earlier siblings pass on to its next sibling.
-    let after: Steps
+    let stepsForNextSibling: Steps
     /// The number of values that had been found before the element's descendants were searched.
     let valuesBefore: Int
   }
 
   /// The cache key for a search of a nested item's descendants.
-  private struct InnerSearch: Hashable {
+  private struct NestedSearchKey: Hashable {
     let item: Node
-    let below: Steps
+    let stepsForChildren: Steps
   }
 
   private let selector: ItemSelector
@@ -61,7 +61,7 @@ package struct ItemSearch {
   private var frames: [Frame] = []
   /// The first value, or nil, that an outer item's search found inside each nested item. Items without end tags are all
   /// nested in each other, so searching them would take quadratic time without this cache.
-  private var cachedResults: [InnerSearch: String?] = [:]
+  private var cachedResults: [NestedSearchKey: String?] = [:]
 
   /// Creates a search that yields at most `limit` values per item.
   package init(_ selector: ItemSelector, in items: PageItems, limit: Int) {
@@ -84,36 +84,41 @@ package struct ItemSearch {
     var values = [String]()
     var next = Node?.some(item)
     // The steps that the earlier siblings pass on to the next node.
-    var passed = first
+    var siblingSteps = first
     matcher.work = work
     while values.count < limit, matcher.work >= 0 {
-      let inherited = frames.last?.below ?? 0
-      guard let node = next, passed | inherited != 0 else {
+      let inherited = frames.last?.stepsForChildren ?? 0
+      guard let node = next, siblingSteps | inherited != 0 else {
         guard let frame = frames.popLast() else { break }
         if values.count == frame.valuesBefore { cacheResult(nil, in: frame, of: item) }
         next = matcher.document.nextSibling(of: frame.element)
-        passed = frame.after
+        siblingSteps = frame.stepsForNextSibling
         continue
       }
       next = matcher.document.nextSibling(of: node)
       matcher.work -= 1
       guard matcher.document.kind(of: node) == .element else { continue }
-      if frames.isEmpty, node != item, items.contains(node) { passed &= ~selector.laterSiblingSteps }
-      let steps = passed | inherited
+      if frames.isEmpty, node != item, items.contains(node) { siblingSteps &= ~selector.laterSiblingSteps }
+      let steps = siblingSteps | inherited
       let matched = matching(steps, at: node)
       if matched & selector.lastSteps != 0 { collect(matched, at: node, into: &values, resolve) }
       // A selector's steps have consecutive bits, so shifting left gives the step after each one that matched.
       let enabled = (matched & ~selector.lastSteps) << 1
-      let below = (steps | enabled) & selector.descendantSteps | enabled & selector.childSteps
-      passed = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
-      if node == item { passed &= selector.anchoredSteps }
-      guard values.count < limit, below != 0, let child = matcher.firstChild(of: node) else { continue }
-      if items.contains(node), let known = cachedResults[InnerSearch(item: node, below: below)] {
-        if let value = known { values.append(value) }
+      let stepsForChildren = (steps | enabled) & selector.descendantSteps | enabled & selector.childSteps
+      siblingSteps = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
+      if node == item { siblingSteps &= selector.anchoredSteps }
+      guard values.count < limit, stepsForChildren != 0, let child = matcher.firstChild(of: node) else { continue }
+      if items.contains(node),
+        let cached = cachedResults[NestedSearchKey(item: node, stepsForChildren: stepsForChildren)]
+      {
+        if let value = cached { values.append(value) }
       } else {
-        frames.append(Frame(element: node, below: below, after: passed, valuesBefore: values.count))
+        frames.append(
+          Frame(
+            element: node, stepsForChildren: stepsForChildren, stepsForNextSibling: siblingSteps,
+            valuesBefore: values.count))
         next = child
-        passed = 0
+        siblingSteps = 0
       }
     }
     while let frame = frames.popLast() { if limit == 1 { cacheResult(values.first, in: frame, of: item) } }
@@ -123,12 +128,12 @@ package struct ItemSearch {
 
   /// Returns the subset of `steps` that match the element.
   private mutating func matching(_ steps: Steps, at element: Node) -> Steps {
-    var left = steps
+    var remaining = steps
     var matched = Steps.zero
-    while left != 0 {
-      let step = left.trailingZeroBitCount
+    while remaining != 0 {
+      let step = remaining.trailingZeroBitCount
       // This clears the lowest set bit.
-      left &= left - 1
+      remaining &= remaining - 1
       if matcher.matches(selector.compounds[step], element) { matched |= 1 << step }
     }
     return matched
@@ -143,6 +148,6 @@ package struct ItemSearch {
 
   private mutating func cacheResult(_ value: String?, in frame: Frame, of item: Node) {
     guard frame.element != item, items.contains(frame.element) else { return }
-    cachedResults[InnerSearch(item: frame.element, below: frame.below)] = .some(value)
+    cachedResults[NestedSearchKey(item: frame.element, stepsForChildren: frame.stepsForChildren)] = .some(value)
   }
 }

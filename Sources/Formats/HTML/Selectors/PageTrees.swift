@@ -54,7 +54,8 @@ package struct PageTrees {
   /// Returns the values of `Selector.values`, falling back to the HTML parser's tree if the XML has none.
   package mutating func values(of selector: Selector, limit: Int, work: inout Int, resolve: URLResolver) -> [String]? {
     let values = selector.values(in: primary, limit: limit, work: &work, resolve: resolve)
-    guard source != nil, let values, !selector.groups.map(\.output).match(values), let html = fallback(work: &work)
+    guard source != nil, let values, !selector.groups.map(\.output).countAsMatch(values),
+      let html = htmlTree(work: &work)
     else { return values }
     return selector.values(in: html, limit: limit, work: &work, resolve: resolve).map { $0.isEmpty ? values : $0 }
   }
@@ -65,13 +66,13 @@ package struct PageTrees {
     var rows = ItemRows(items, fields: fields, source: source)
     guard source != nil else { return rows }
     let unmatched = fields.indices.filter { !Self.matches(fields[$0].selector, in: items, work: &work) }
-    guard !unmatched.isEmpty, let html = fallback(work: &work) else { return rows }
-    guard let others = selector.items(in: html, work: &work) else { return nil }
-    guard !items.elements.isEmpty else { return ItemRows(others, fields: fields, source: nil) }
-    for index in unmatched where Self.matches(fields[index].selector, in: others, work: &work) {
+    guard !unmatched.isEmpty, let html = htmlTree(work: &work) else { return rows }
+    guard let htmlItems = selector.items(in: html, work: &work) else { return nil }
+    guard !items.elements.isEmpty else { return ItemRows(htmlItems, fields: fields, source: nil) }
+    for index in unmatched where Self.matches(fields[index].selector, in: htmlItems, work: &work) {
       // The item counts must agree, or a row could get another item's field.
-      if others.elements.count == items.elements.count {
-        rows.search(field: index, in: others)
+      if htmlItems.elements.count == items.elements.count {
+        rows.search(field: index, in: htmlItems)
       } else if !(0..<rows.count).contains(where: { rows.hasMatchInCDATA(field: index, row: $0, work: &work) }) {
         hasLostField = true
       }
@@ -80,7 +81,7 @@ package struct PageTrees {
   }
 
   /// Returns the HTML parser's tree of the XML source, or nil if the body is not XML.
-  private mutating func fallback(work: inout Int) -> HTMLDocument? {
+  private mutating func htmlTree(work: inout Int) -> HTMLDocument? {
     if html == nil, let source { html = HTMLDocument(source, inside: 0, of: primary, work: &work) }
     return html
   }
@@ -90,7 +91,7 @@ package struct PageTrees {
   private static func matches(_ field: ItemSelector, in items: PageItems, work: inout Int) -> Bool {
     var search = ItemSearch(field, in: items, limit: 1)
     let outputs = field.outputs.map(\.output)
-    return items.elements.contains { search.values(of: $0, work: &work).map(outputs.match) ?? true }
+    return items.elements.contains { search.values(of: $0, work: &work).map(outputs.countAsMatch) ?? true }
   }
 }
 
@@ -100,7 +101,7 @@ extension [SelectorOutput] {
   /// For `::own-text`, empty strings do not count, so that the HTML parser's tree is tried. HTML's `link` is a void
   /// element, so in that tree the URL in a feed's `link` becomes the item's own text. In the XML tree, the item's own
   /// text is empty.
-  fileprivate func match(_ values: [String]) -> Bool {
+  fileprivate func countAsMatch(_ values: [String]) -> Bool {
     self == [.ownText] ? values.contains { !$0.isEmpty } : !values.isEmpty
   }
 }

@@ -19,10 +19,10 @@ struct SelectorMatcher {
   private let template: NameID?
   /// The cached search results, indexed by the compound that is searched for and then by node ID. Each compound is
   /// searched for along only one axis, so the axis is not part of the key. Allocated on first use.
-  private var searches: [[Bool?]]
+  private var searchResults: [[Bool?]]
   private var positions = SiblingPositions()
   /// The index for `:contains()`, built on first use.
-  private var texts: TextIndex?
+  private var textIndex: TextIndex?
 
   init(_ program: SelectorProgram, in document: HTMLDocument, work: Int) {
     self.document = document
@@ -31,7 +31,7 @@ struct SelectorMatcher {
     names = program.names.map(document.nameID)
     types = compounds.map { [names] in if case .type(let name) = $0.first { names[name] } else { nil } }
     template = document.nameID("template")
-    searches = Array(repeating: [], count: compounds.count)
+    searchResults = Array(repeating: [], count: compounds.count)
   }
 
   /// Returns the node's first child, or nil for a `template`: as in browsers, selectors do not see its contents.
@@ -70,8 +70,8 @@ struct SelectorMatcher {
     case .root: return document.parent(of: element) == 0
     case .empty: return isEmpty(element)
     case .contains(let phrase):
-      if texts == nil { texts = TextIndex(document, work: &work) }
-      return texts?.text(of: element, contains: phrase, work: &work) == true
+      if textIndex == nil { textIndex = TextIndex(document, work: &work) }
+      return textIndex?.text(of: element, contains: phrase, work: &work) == true
     case .language(let test, let name):
       return search(from: element, along: .ancestor, for: compound) { matcher, node in
         guard matcher.document.kind(of: node) == .element else { return nil }
@@ -94,7 +94,7 @@ struct SelectorMatcher {
 
   private mutating func hasMatch(_ compound: Compound, along axis: SelectorProgram.Axis, from element: Node) -> Bool {
     if axis == .descendant { return hasMatch(compound, below: element) }
-    let first = axis == .child ? firstChild(of: element) : step(axis, from: element)
+    let first = axis == .child ? firstChild(of: element) : nextNode(axis, from: element)
     return search(from: first, along: axis, for: compound) { matcher, node in
       if matcher.matches(compound, node) { return true }
       let isAdjacent = axis == .parent || axis == .previousSibling || axis == .nextSibling
@@ -102,7 +102,7 @@ struct SelectorMatcher {
     }
   }
 
-  private func step(_ axis: SelectorProgram.Axis, from node: Node) -> Node? {
+  private func nextNode(_ axis: SelectorProgram.Axis, from node: Node) -> Node? {
     switch axis {
     case .parent, .ancestor: document.parent(of: node)
     case .previousSibling, .earlierSibling: document.previousSibling(of: node)
@@ -120,16 +120,16 @@ struct SelectorMatcher {
     var result = false
     while let node = last {
       work -= 1
-      if let known = searches[compound][Int(node)] ?? decide(&self, node) {
+      if let known = searchResults[compound][Int(node)] ?? decide(&self, node) {
         result = known
         break
       }
-      last = step(axis, from: node)
+      last = nextNode(axis, from: node)
     }
     var next = first
     while let node = next {
-      searches[compound][Int(node)] = result
-      next = node == last ? nil : step(axis, from: node)
+      searchResults[compound][Int(node)] = result
+      next = node == last ? nil : nextNode(axis, from: node)
     }
     return result
   }
@@ -139,14 +139,14 @@ struct SelectorMatcher {
     guard allocateCache(for: compound) else { return false }
     var node = root
     while work >= 0 {
-      let known = searches[compound][Int(node)]
+      let known = searchResults[compound][Int(node)]
       if known == true { break }
       if known == nil, let child = firstChild(of: node) {
         node = child
       } else {
         while node != root, document.nextSibling(of: node) == nil {
           node = document.parent(of: node) ?? root
-          searches[compound][Int(node)] = false
+          searchResults[compound][Int(node)] = false
         }
         guard node != root, let sibling = document.nextSibling(of: node) else { return false }
         node = sibling
@@ -155,7 +155,7 @@ struct SelectorMatcher {
     }
     while node != root {
       node = document.parent(of: node) ?? root
-      searches[compound][Int(node)] = true
+      searchResults[compound][Int(node)] = true
     }
     return true
   }
@@ -163,9 +163,9 @@ struct SelectorMatcher {
   /// Allocates the compound's cache if necessary, and returns false if `work` does not cover that. Charging for the
   /// cache makes `work` a bound on memory too.
   private mutating func allocateCache(for compound: Compound) -> Bool {
-    guard searches[compound].isEmpty else { return true }
+    guard searchResults[compound].isEmpty else { return true }
     work -= document.nodeCount / 2
-    if work >= 0 { searches[compound] = Array(repeating: nil, count: document.nodeCount) }
+    if work >= 0 { searchResults[compound] = Array(repeating: nil, count: document.nodeCount) }
     return work >= 0
   }
 }

@@ -40,7 +40,7 @@ enum SelectorOutput: Equatable, Sendable {
   private func value(of element: Node, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
     switch self {
     case .text, .ownText:
-      return ElementText(matcher.document).text(of: element, isOwn: self == .ownText, work: &matcher.work)
+      return ElementText(matcher.document).text(of: element, ownTextOnly: self == .ownText, work: &matcher.work)
     case .html: return ElementMarkup.of(element, in: matcher.document, work: &matcher.work)
     case .markdown:
       guard let embedded = matcher.document.embeddedHTML(in: element, work: &matcher.work) else {

@@ -45,8 +45,8 @@ struct SelectorParser {
   }
 
   private mutating func forEachSelector(_ parse: (inout Self) throws(SelectorError) -> Void) throws(SelectorError) {
-    guard scanner.count <= SelectorLimits.bytes else {
-      throw SelectorError(message: "it has more than \(SelectorLimits.bytes) bytes; shorten it")
+    guard scanner.count <= SelectorLimits.maxBytes else {
+      throw SelectorError(message: "it has more than \(SelectorLimits.maxBytes) bytes; shorten it")
     }
     scanner.skipWhitespace()
     if scanner.next == "/" || scanner.next == "." && scanner.peek(1) == "/" {
@@ -117,11 +117,11 @@ struct SelectorParser {
   private mutating func path() throws(SelectorError) -> ItemSelector.Path {
     scanner.skipWhitespace()
     var lookahead = scanner
-    let namesItem = lookahead.skip(":") && lookahead.keyword() == "scope"
-    if namesItem { scanner = lookahead }
-    let isAtItem = namesItem || isAtPseudoElement || [">", "+", "~"].contains(scanner.next)
-    let first = isAtItem ? try subclasses() : try compound()
-    var steps: [(axis: SelectorProgram.Axis?, compound: Compound)] = [(isAtItem ? nil : .descendant, try add(first))]
+    let startsWithScope = lookahead.skip(":") && lookahead.keyword() == "scope"
+    if startsWithScope { scanner = lookahead }
+    let isAnchored = startsWithScope || isAtPseudoElement || [">", "+", "~"].contains(scanner.next)
+    let first = isAnchored ? try subclasses() : try compound()
+    var steps: [(axis: SelectorProgram.Axis?, compound: Compound)] = [(isAnchored ? nil : .descendant, try add(first))]
     var endsInSpace = false
     while let axis = combinator()?.forward {
       endsInSpace = axis == .descendant && isAtPseudoElement
@@ -156,8 +156,8 @@ struct SelectorParser {
   }
 
   private mutating func add(_ conditions: [Condition]) throws(SelectorError) -> Compound {
-    guard program.compounds.count < SelectorLimits.compounds else {
-      throw scanner.error("it has more than \(SelectorLimits.compounds) parts; simplify it")
+    guard program.compounds.count < SelectorLimits.maxCompounds else {
+      throw scanner.error("it has more than \(SelectorLimits.maxCompounds) parts; simplify it")
     }
     return program.add(conditions)
   }
@@ -233,13 +233,13 @@ struct SelectorParser {
     let start = scanner.offset - 1
     guard let name = scanner.keyword() else { throw scanner.expected("a pseudo-class such as :first-child") }
     if scanner.skip("(") {
-      guard depth < SelectorLimits.depth else {
-        throw scanner.error("it has more than \(SelectorLimits.depth) levels of parentheses; simplify it")
+      guard depth < SelectorLimits.maxDepth else {
+        throw scanner.error("it has more than \(SelectorLimits.maxDepth) levels of parentheses; simplify it")
       }
       depth += 1
       defer { depth -= 1 }
       scanner.skipWhitespace()
-      guard let condition = try function(name) else { throw unknown(name, at: start) }
+      guard let condition = try function(name) else { throw unsupportedPseudoClass(name, at: start) }
       try scanner.expect(")")
       return [condition]
     }
@@ -255,7 +255,7 @@ struct SelectorParser {
     // There is no user interaction, so these never match.
     case "visited", "hover", "active", "focus", "target": return [.any([])]
     default:
-      guard let definition = Self.definition(of: name) else { throw unknown(name, at: start) }
+      guard let definition = Self.definition(of: name) else { throw unsupportedPseudoClass(name, at: start) }
       return [try expand(definition, at: start)]
     }
   }
@@ -340,7 +340,7 @@ struct SelectorParser {
     return .any(subjects)
   }
 
-  private func unknown(_ name: String, at start: Int) -> SelectorError {
+  private func unsupportedPseudoClass(_ name: String, at start: Int) -> SelectorError {
     let fix =
       switch name {
       case "text", "attr": "write ::text or ::attr(name), with two colons"

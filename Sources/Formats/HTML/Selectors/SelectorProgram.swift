@@ -59,7 +59,7 @@ struct SelectorProgram: Sendable {
   }
 
   /// Whether any selector uses `:contains()`.
-  var readsText: Bool { compounds.joined().contains { if case .contains = $0 { true } else { false } } }
+  var usesContains: Bool { compounds.joined().contains { if case .contains = $0 { true } else { false } } }
 
   mutating func add(_ conditions: [Condition]) -> Compound {
     compounds.append(conditions)
@@ -75,9 +75,9 @@ struct SelectorProgram: Sendable {
 
 enum SelectorLimits {
   /// The maximum length of a selector list.
-  static let bytes = 4_096
+  static let maxBytes = 4_096
   /// The maximum number of compound selectors, which bounds the matcher's recursion.
-  static let compounds = 256
+  static let maxCompounds = 256
   /// The maximum nesting depth of parentheses, which bounds the parser's recursion.
-  static let depth = 16
+  static let maxDepth = 16
 }

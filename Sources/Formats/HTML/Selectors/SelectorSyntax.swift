@@ -16,7 +16,7 @@ package enum SelectorSyntax: Comparable {
     let parts =
       (try? Selector(text)).map { ($0.program, $0.groups.map(\.output)) }
       ?? (try? ItemSelector(text)).map { ($0.program, $0.outputs.map(\.output)) }
-    self = max(parts?.0.readsText == true ? .extended : .basic, parts?.1.map(Self.init).max() ?? .basic)
+    self = max(parts?.0.usesContains == true ? .extended : .basic, parts?.1.map(Self.init).max() ?? .basic)
   }
 
   private init(_ output: SelectorOutput) {

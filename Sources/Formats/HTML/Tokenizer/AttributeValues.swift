@@ -30,12 +30,12 @@ extension Tokenizer {
   func hasToken(_ word: StaticString, in name: StaticString) -> Bool {
     guard let value = attribute(name) else { return false }
     var start = 0
-    var isValue = false
+    var followsKey = false
     for end in 0...value.count where end == value.count || value[end].isSpace || value.has(",", at: end) {
-      if !isValue, value.part(start..<end).equals(word) { return true }
+      if !followsKey, value.part(start..<end).equals(word) { return true }
       // A token that follows `key:` is that key's value and must not match. For example, the robots directive
       // `max-image-preview: none` must not be taken for the directive `none`.
-      if end > start { isValue = value.has(":", at: end - 1) }
+      if end > start { followsKey = value.has(":", at: end - 1) }
       start = end + 1
     }
     return false

@@ -8,7 +8,7 @@ struct Doctype {
 
   /// The public identifier prefixes that trigger quirks mode, separated by `|`. The HTML Standard lists each DTD
   /// separately. Here one shorter prefix covers a family of them, because no other identifier in use starts with it.
-  private static let quirkyPrefixes = """
+  private static let quirksModePrefixes = """
     +//silmaril//|-//as//|-//advasoft ltd//|-//ietf//dtd html|-//metrius//|-//microsoft//dtd internet explorer|\
     -//netscape comm. corp.//|-//o'reilly and associates//|-//sq//|-//softquad|-//spyglass//|\
     -//sun microsystems corp.//|-//w3c//dtd html 3|-//w3c//dtd html 4.0 frameset//|\
@@ -42,7 +42,7 @@ struct Doctype {
     let needsSystemID = ["frameset", "transitional"].contains { id.hasPrefix("-//w3c//dtd html 4.01 \($0)//") }
     return forcesQuirks || name != "html" || id == "html" || (needsSystemID && systemID == nil)
       || systemID?.lowercased() == "http://www.ibm.com/data/dtd/v11/ibmxhtml1-transitional.dtd"
-      || Self.quirkyPrefixes.utf8.split(separator: UInt8(ascii: "|")).contains { id.utf8.starts(with: $0) }
+      || Self.quirksModePrefixes.utf8.split(separator: UInt8(ascii: "|")).contains { id.utf8.starts(with: $0) }
   }
 
   /// Reads a quoted identifier. Returns false if the opening or closing quote is missing.

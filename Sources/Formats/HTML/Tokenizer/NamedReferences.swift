@@ -7,9 +7,9 @@ enum NamedReferences {
   }
 
   /// The maximum length of a name.
-  private static let longestName = 32
+  private static let maxNameLength = 32
   /// The maximum length of a legacy name, such as `copy`. Only legacy names may omit the semicolon.
-  private static let longestLegacyName = 6
+  private static let maxLegacyNameLength = 6
 
   private static var text: Bytes { Bytes(start: table.utf8Start, count: table.utf8CodeUnitCount) }
 
@@ -26,9 +26,9 @@ enum NamedReferences {
   /// Matches the longest name that begins at `start`, just after the ampersand.
   static func match(_ source: Bytes, at start: Int) -> (end: Int, utf8: [UInt8])? {
     var end = start
-    while end < source.count, end - start < longestName, source[end].isAlphanumeric { end += 1 }
+    while end < source.count, end - start < maxNameLength, source[end].isAlphanumeric { end += 1 }
     if source.has(";", at: end), let utf8 = value(of: source.part(start..<end + 1)) { return (end + 1, utf8) }
-    for end in stride(from: min(end, start + longestLegacyName), to: start + 1, by: -1) {
+    for end in stride(from: min(end, start + maxLegacyNameLength), to: start + 1, by: -1) {
       if let utf8 = value(of: source.part(start..<end)) { return (end, utf8) }
     }
     return nil

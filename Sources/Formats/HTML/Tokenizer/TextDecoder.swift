@@ -3,10 +3,10 @@ struct TextDecoder {
   /// Whether character references are expanded, and by the rules of which context.
   enum References { case none, inText, inAttribute }
   /// Whether a NUL byte is dropped or replaced with U+FFFD.
-  enum Null { case dropped, replaced }
+  enum NULHandling { case dropped, replaced }
 
   let references: References
-  var null = Null.replaced
+  var nulHandling = NULHandling.replaced
 
   static let raw = TextDecoder(references: .none)
   static let attribute = TextDecoder(references: .inAttribute)
@@ -27,7 +27,7 @@ struct TextDecoder {
       index = stop + 1
       switch source[stop] {
       case "\r": if !source.has("\n", at: index) { output.append(0x0A) }
-      case "\0": if null == .replaced { output += [0xEF, 0xBF, 0xBD] }
+      case "\0": if nulHandling == .replaced { output += [0xEF, 0xBF, 0xBD] }
       default: index = decodeReference(source, at: index, into: &output)
       }
     }

@@ -60,21 +60,21 @@ struct Tokenizer {
   mutating func skipTags(unless isWanted: (Bytes) -> Bool) {
     guard state == .data else { return }
     let source = source
-    var open = position
-    defer { position = min(open, source.count) }
+    var tagStart = position
+    defer { position = min(tagStart, source.count) }
     while true {
-      if !source.has("<", at: open) { open = source.find("<", from: open) }
-      guard open &+ 2 < source.count else { return }
-      let isEndTag = "/" ~= source[open &+ 1]
-      let start = open &+ (isEndTag ? 2 : 1)
+      if !source.has("<", at: tagStart) { tagStart = source.find("<", from: tagStart) }
+      guard tagStart &+ 2 < source.count else { return }
+      let isEndTag = "/" ~= source[tagStart &+ 1]
+      let start = tagStart &+ (isEndTag ? 2 : 1)
       guard source[start].isLetter else { return }
       if isEndTag, case let close = source.find(">", "=", "=", from: start), source.has(">", at: close) {
-        open = close &+ 1
+        tagStart = close &+ 1
         continue
       }
       let index = Self.endOfName(from: start, in: source)
       if !isEndTag, isWanted(source.part(start..<index)) { return }
-      open = Self.endOfAttributes(from: index, in: source) &+ 1
+      tagStart = Self.endOfAttributes(from: index, in: source) &+ 1
     }
   }
 

@@ -23,8 +23,8 @@ struct FormattingElements {
 
   mutating func push(_ entry: Entry) {
     // The standard's "Noah's Ark clause" allows at most three entries with the same tag and attributes.
-    let alike = indices.filter { entries[$0].tag == entry.tag && entries[$0].signature == entry.signature }
-    if alike.count >= 3 { remove(at: alike[0]) }
+    let duplicates = indices.filter { entries[$0].tag == entry.tag && entries[$0].signature == entry.signature }
+    if duplicates.count >= 3 { remove(at: duplicates[0]) }
     if indices.count >= Limits.formattingElements { remove(at: indices.lowerBound) }
     entries.append(entry)
   }

@@ -2,7 +2,7 @@
 struct OpenElements {
   private var elements: [OpenElement] = []
   /// The number of open elements with each name, indexed by `NameID`. A zero avoids searching the stack for that name.
-  private var counts = [Int32](repeating: 0, count: Int(Tag.other.rawValue))
+  private var countsByName = [Int32](repeating: 0, count: Int(Tag.other.rawValue))
   /// Whether each node is on the stack, indexed by node ID.
   private var isOpen: [Bool] = []
 
@@ -15,7 +15,7 @@ struct OpenElements {
   func contains(_ node: Node) -> Bool { node >= 0 && node < isOpen.count && isOpen[Int(node)] }
 
   /// Returns whether an element with this name is open, in any namespace.
-  func contains(name: NameID) -> Bool { name.index < counts.count && counts[Int(name.index)] > 0 }
+  func contains(name: NameID) -> Bool { name.index < countsByName.count && countsByName[Int(name.index)] > 0 }
 
   func index(of node: Node) -> Int? { contains(node) ? elements.lastIndex { $0.node == node } : nil }
 
@@ -110,14 +110,14 @@ struct OpenElements {
   }
 
   private mutating func register(_ element: OpenElement) {
-    while counts.count <= element.name.index { counts.append(0) }
+    while countsByName.count <= element.name.index { countsByName.append(0) }
     if isOpen.count <= element.node { isOpen += repeatElement(false, count: Int(element.node) + 256) }
-    counts[Int(element.name.index)] += 1
+    countsByName[Int(element.name.index)] += 1
     isOpen[Int(element.node)] = true
   }
 
   private mutating func unregister(_ element: OpenElement) {
-    counts[Int(element.name.index)] -= 1
+    countsByName[Int(element.name.index)] -= 1
     isOpen[Int(element.node)] = false
   }
 }

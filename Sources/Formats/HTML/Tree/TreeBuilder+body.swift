@@ -6,10 +6,10 @@ extension TreeBuilder {
     case .text(let text):
       editor.reopenFormatting()
       editor.insertText(text)
-      if allowsFrameset, !isBlank(text) { allowsFrameset = false }
+      if allowsFrameset, !isWhitespace(text) { allowsFrameset = false }
     case .start(let kind, let tag):
       if !startStructure(kind, tag), !startBlock(kind, tag) { startPhrasing(kind, tag) }
-    case .end(let kind, let name): end(kind, name)
+    case .end(let kind, let name): handleEndTag(kind, name)
     default: break
     }
     return nil
@@ -134,7 +134,7 @@ extension TreeBuilder {
     switch kind {
     case .area, .br, .embed, .img, .image, .keygen, .wbr, .input:
       editor.insertEmpty(kind == .image ? StartTag(name: Tag.img.name, attributes: tag.attributes) : tag)
-      if allowsFrameset { allowsFrameset = kind == .input && editor.has(.type, "hidden", tag) }
+      if allowsFrameset { allowsFrameset = kind == .input && editor.hasAttribute(.type, "hidden", tag) }
     case .applet, .marquee, .object, .button, .select:
       editor.insert(tag)
       if kind != .button, kind != .select { editor.formatting.pushMarker() }
@@ -146,7 +146,7 @@ extension TreeBuilder {
     }
   }
 
-  private mutating func end(_ kind: Tag, _ name: NameID) {
+  private mutating func handleEndTag(_ kind: Tag, _ name: NameID) {
     switch kind {
     case .template: closeTemplate()
     case .body, .html:

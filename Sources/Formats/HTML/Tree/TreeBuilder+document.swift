@@ -95,7 +95,7 @@ extension TreeBuilder {
 
   mutating func afterBody(_ token: TreeToken) -> TreeToken? {
     switch token {
-    case .text(let text) where isBlank(text): return inBody(token)
+    case .text(let text) where isWhitespace(text): return inBody(token)
     case .start(.html, _): return inBody(token)
     case .end(.html, _):
       mode = .afterAfterBody

@@ -19,7 +19,7 @@ extension TreeBuilder {
     switch token {
     case .text(let text):
       editor.insertText(text)
-      if allowsFrameset, !isBlank(text) { allowsFrameset = false }
+      if allowsFrameset, !isWhitespace(text) { allowsFrameset = false }
       return nil
     case .start(let kind, let tag) where !kind.endsForeignContent && !isHTMLFont(kind, tag):
       insertForeign(tag, namespace: editor.open.current.namespace)

@@ -6,7 +6,7 @@ extension TreeBuilder {
   mutating func inTable(_ token: TreeToken) -> TreeToken? {
     let current = editor.open.current.tag
     switch token {
-    case .text(let text) where (current.isTablePart || current == .table || current == .template) && isBlank(text):
+    case .text(let text) where (current.isTablePart || current == .table || current == .template) && isWhitespace(text):
       editor.insertText(text)
     case .start(let kind, let tag) where kind.isTablePart:
       editor.open.clear { $0 == .table }
@@ -23,12 +23,12 @@ extension TreeBuilder {
       if case .start = token { return token }
     case .end(let kind, _) where kind.isTablePart || kind == .body || kind == .html: break
     case .start(.style, _), .start(.script, _), .start(.template, _), .end(.template, _): return inBody(token)
-    case .start(.input, let tag) where editor.has(.type, "hidden", tag): editor.insertEmpty(tag)
+    case .start(.input, let tag) where editor.hasAttribute(.type, "hidden", tag): editor.insertEmpty(tag)
     case .start(.form, let tag):
       if form == nil, editor.open.index(of: .template) == nil { form = editor.insertEmpty(tag) }
     default:
-      editor.fosterParents = true
-      defer { editor.fosterParents = false }
+      editor.isFosterParenting = true
+      defer { editor.isFosterParenting = false }
       return inBody(token)
     }
     return nil

@@ -23,22 +23,22 @@ struct TreeBuilder {
   var form: Node?
   private var reader: TokenReader
   /// Whether the input is XHTML, in which CDATA sections are recognized and `<script/>` is an empty element.
-  private var isXML = false
+  private var isXHTML = false
   private var modeAfterText = InsertionMode.inBody
   /// The attributes of repeated `html` and `body` tags, by the element that receives them. They are merged once, at the
   /// end of the input, because every merge copies all of the element's attributes.
-  private var lateAttributes: [Node: [Range<Int>]] = [:]
+  private var pendingAttributes: [Node: [Range<Int>]] = [:]
 
   /// Parses `source` into a document.
   ///
   /// - Parameter shouldStop: Called with the partial tree at checkpoints, whose input offsets at least double each
   ///   time, provided that the remaining input can only append to that tree. If it returns true, the partial tree is
   ///   returned, unless a later `html` or `body` tag might still add attributes to it.
-  static func build(_ source: Bytes, isXML: Bool, collectsLinks: Bool, until shouldStop: ((HTMLDocument) -> Bool)?)
+  static func build(_ source: Bytes, isXHTML: Bool, collectsLinks: Bool, until shouldStop: ((HTMLDocument) -> Bool)?)
     -> HTMLDocument
   {
     var builder = TreeBuilder(source.part(0..<min(source.count, Limits.inputBytes)), collectsLinks: collectsLinks)
-    builder.isXML = isXML
+    builder.isXHTML = isXHTML
     var checkpoint = shouldStop == nil ? Int.max : Limits.firstCheckpoint
     while builder.processNextToken() {
       guard builder.reader.offset >= checkpoint, builder.mode == .inBody, builder.editor.formatting.indices.isEmpty
@@ -49,7 +49,7 @@ struct TreeBuilder {
       guard builder.reader.mayHaveRootTags else { return start }
       checkpoint = .max
     }
-    for (node, ranges) in builder.lateAttributes.sorted(by: { $0.key < $1.key }) {
+    for (node, ranges) in builder.pendingAttributes.sorted(by: { $0.key < $1.key }) {
       builder.editor.tree.addAttributes(ranges, to: node)
     }
     builder.editor.tree.mergeText()
@@ -58,12 +58,12 @@ struct TreeBuilder {
 
   /// Whether the remaining input can only append to the tree. If this is false, later markup could insert nodes before
   /// an open table, move them out of an open formatting element, or replace the body with a frameset, or there are
-  /// `lateAttributes` left to merge.
+  /// `pendingAttributes` left to merge.
   private var isAppendOnly: Bool {
-    let unsettled = editor.open.index(in: []) {
+    let blockingElement = editor.open.index(in: []) {
       $0.tag == .table || $0.tag.isTablePart || $0.tag == .template || $0.tag.isFormatting
     }
-    return unsettled == nil && !allowsFrameset && lateAttributes.isEmpty
+    return blockingElement == nil && !allowsFrameset && pendingAttributes.isEmpty
   }
 
   private init(_ source: Bytes, collectsLinks: Bool) {
@@ -75,12 +75,12 @@ struct TreeBuilder {
   private mutating func processNextToken() -> Bool {
     let isForeign = editor.open.isInForeignElement
     let containsHTML = !isForeign || editor.open.current.containsHTML
-    var token = reader.next(into: &editor.tree, allowsCDATA: isForeign || isXML, containsHTML: containsHTML)
-    let followsPre = skipsNewline
+    var token = reader.next(into: &editor.tree, allowsCDATA: isForeign || isXHTML, containsHTML: containsHTML)
+    let dropsLeadingNewline = skipsNewline
     skipsNewline = false
     switch token {
     case .text(var text):
-      if followsPre, !text.isEmpty, editor.tree.bytes[text.lowerBound] == 0x0A { text = text.dropFirst() }
+      if dropsLeadingNewline, !text.isEmpty, editor.tree.bytes[text.lowerBound] == 0x0A { text = text.dropFirst() }
       if text.isEmpty { return true }
       token = .text(text)
     case .start where editor.open.count >= Limits.openElements:
@@ -94,13 +94,15 @@ struct TreeBuilder {
     }
     var pending = isForeign && followsForeignRules(token) ? inForeignContent(token) : token
     while let token = pending { pending = process(token) }
-    if isXML, !isForeign, case .start(let tag, let start) = token, start.isSelfClosing { endEmpty(tag, start.name) }
+    if isXHTML, !isForeign, case .start(let tag, let start) = token, start.isSelfClosing {
+      closeSelfClosingElement(tag, start.name)
+    }
     return true
   }
 
   /// Closes an XHTML element that was written as `<name/>`, by processing an end tag for it. Does nothing if the start
   /// tag did not leave the element open, as with `br`.
-  private mutating func endEmpty(_ tag: Tag, _ name: NameID) {
+  private mutating func closeSelfClosingElement(_ tag: Tag, _ name: NameID) {
     guard editor.tree[editor.open.current.node].name == name else { return }
     reader.readContent(as: .data)
     var pending: TreeToken? = .end(tag, name)
@@ -174,7 +176,7 @@ struct TreeBuilder {
 
   /// Records the tag's attributes, which are added to `node` at the end of the input.
   mutating func mergeAttributes(of tag: StartTag, into node: Node) {
-    if !tag.attributes.isEmpty { lateAttributes[node, default: []].append(tag.attributes) }
+    if !tag.attributes.isEmpty { pendingAttributes[node, default: []].append(tag.attributes) }
   }
 
   mutating func reprocess(_ token: TreeToken, in mode: InsertionMode) -> TreeToken? {
@@ -186,7 +188,7 @@ struct TreeBuilder {
     text.lowerBound..<(text.first { !editor.tree.bytes[$0].isSpace } ?? text.upperBound)
   }
 
-  func isBlank(_ text: Range<Int>) -> Bool { leadingSpaces(of: text) == text }
+  func isWhitespace(_ text: Range<Int>) -> Bool { leadingSpaces(of: text) == text }
 
   /// Returns the token without its leading whitespace, or nil if nothing is left. Many insertion modes treat that
   /// whitespace differently from the text after it.

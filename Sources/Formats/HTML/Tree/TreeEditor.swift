@@ -5,13 +5,13 @@ struct TreeEditor {
   var open = OpenElements()
   var formatting = FormattingElements()
   /// Whether foster parenting is enabled: content that a table cannot hold is inserted before the table.
-  var fosterParents = false
+  var isFosterParenting = false
   /// The number of formatting elements that may still be cloned. The limit keeps misnested tags from producing a tree
   /// that is far larger than the input.
-  private var clonesLeft: Int
+  private var remainingClones: Int
 
   init(inputBytes: Int) {
-    clonesLeft = Limits.clones(inputBytes: inputBytes)
+    remainingClones = Limits.clones(inputBytes: inputBytes)
     tree.bytes.reserveCapacity(inputBytes)
   }
 
@@ -20,7 +20,7 @@ struct TreeEditor {
   mutating func insert(_ tag: StartTag, namespace: OpenElement.Namespace = .html) -> Node {
     var element = OpenElement(insertEmpty(tag), name: tag.name, namespace: namespace)
     if namespace == .mathML, Tag(tag.name) == .annotationXML,
-      has(.encoding, "text/html", tag) || has(.encoding, "application/xhtml+xml", tag)
+      hasAttribute(.encoding, "text/html", tag) || hasAttribute(.encoding, "application/xhtml+xml", tag)
     {
       element.traits.insert(.htmlIntegrationPoint)
     }
@@ -53,7 +53,7 @@ struct TreeEditor {
   }
 
   /// Returns whether `tag` has `attribute` with the lowercase `value`, ignoring ASCII case.
-  func has(_ attribute: Tag, _ value: StaticString, _ tag: StartTag) -> Bool {
+  func hasAttribute(_ attribute: Tag, _ value: StaticString, _ tag: StartTag) -> Bool {
     tree.attribute(attribute.name, in: tag.attributes)?.withUnsafeBufferPointer { $0.equals(value) } ?? false
   }
 
@@ -62,7 +62,7 @@ struct TreeEditor {
     let indices = formatting.indices
     var first = indices.upperBound
     while first > indices.lowerBound, !open.contains(formatting[first - 1].node) { first -= 1 }
-    for index in first..<indices.upperBound where clonesLeft > 0 {
+    for index in first..<indices.upperBound where remainingClones > 0 {
       let node = clone(formatting[index].node)
       tree.insert(node, at: position(in: open.current))
       open.push(OpenElement(node, name: formatting[index].tag.name))
@@ -91,7 +91,7 @@ struct TreeEditor {
         open.pop(through: index)
         return formatting.remove(at: entry)
       }
-      guard clonesLeft > 0 else { return formatting.remove(at: entry) }
+      guard remainingClones > 0 else { return formatting.remove(at: entry) }
       adopt(block: block, from: index, entry: entry)
     }
   }
@@ -137,16 +137,18 @@ struct TreeEditor {
   }
 
   private mutating func clone(_ node: Node) -> Node {
-    clonesLeft -= 1
+    remainingClones -= 1
     return tree.makeElement(tree[node].name, attributes: tree[node].attributes)
   }
 
   /// The standard's "appropriate place for inserting a node".
   private func position(in target: OpenElement) -> NodeArena.Position {
-    guard fosterParents, target.tag == .table || target.tag == .tr || target.tag.isTableSection else {
+    guard isFosterParenting, target.tag == .table || target.tag == .tr || target.tag.isTableSection else {
       return .init(parent: target.node)
     }
-    let host = open[open.index(in: []) { $0.traits.contains(.tableScope) } ?? 0]
-    return host.tag == .table ? .init(parent: tree[host.node].parent, before: host.node) : .init(parent: host.node)
+    let tableOrTemplate = open[open.index(in: []) { $0.traits.contains(.tableScope) } ?? 0]
+    return tableOrTemplate.tag == .table
+      ? .init(parent: tree[tableOrTemplate.node].parent, before: tableOrTemplate.node)
+      : .init(parent: tableOrTemplate.node)
   }
 }

@@ -52,7 +52,7 @@ struct TokenReader {
     tokenizer.allowsCDATA = allowsCDATA
     switch tokenizer.next() {
     case .text(let range):
-      let decoder = TextDecoder(references: .inText, null: containsHTML ? .dropped : .replaced)
+      let decoder = TextDecoder(references: .inText, nulHandling: containsHTML ? .dropped : .replaced)
       return .text(decoder.decode(source.part(range), into: &tree.bytes))
     case .rawText(let range, let hasReferences):
       let decoder = TextDecoder(references: hasReferences ? .inText : .none)

@@ -40,7 +40,8 @@ struct ChangeStep: PageStep {
     let latest = Self.page(
       page, whole: HTTPClientResponse(received.response, to: page.request, body: Array(received.body)))
     let former = Self.page(before, whole: whole)
-    output.hasSameContent = try latest.document(for: nil).watchedText == former.document(for: nil).watchedText
+    output.hasSameContent =
+      try latest.document(for: nil).textForChangeDetection == former.document(for: nil).textForChangeDetection
     if output.hasSameContent == true { try Self.checkScripts(of: latest, since: former, &output) }
   }
 

@@ -116,7 +116,7 @@ struct LinkStep: PageStep {
       evidence.doubt = .truncated
     } else if ScriptShell.matches(try page.text() ?? [], links: found.links) {
       evidence.doubt = .scripts
-    } else if found.isForwarding || response.headers.contains("refresh") {
+    } else if found.hasMetaRedirect || response.headers.contains("refresh") {
       evidence.doubt = .forwarding
     }
     evidence.setIDs(found.ids)

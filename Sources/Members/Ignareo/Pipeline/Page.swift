@@ -143,7 +143,7 @@ final class Page: @unchecked Sendable {
       isEnough = { selectors.areDecided(by: $0, work: &work) }
     }
     let document = try HTMLDocument(
-      text() ?? [], isXML: isXHTML, collectsLinks: collectsLinks && !isXHTML, until: isEnough)
+      text() ?? [], isXHTML: isXHTML, collectsLinks: collectsLinks && !isXHTML, until: isEnough)
     cachedDocument = document
     return document
   }
@@ -162,9 +162,9 @@ final class Page: @unchecked Sendable {
     throw TaskFailure(.tooLarge, "\(URLTarget.forPeople(response.url)) \(size); raise max_body_bytes")
   }
 
-  func links() throws -> PageLinks { try cachedDocument?.links ?? PageLinks(text() ?? [], isXML: isXHTML) }
+  func links() throws -> PageLinks { try cachedDocument?.links ?? PageLinks(text() ?? [], isXHTML: isXHTML) }
 
-  func references() throws -> PageReferences { try PageReferences(text() ?? [], isXML: isXHTML) }
+  func references() throws -> PageReferences { try PageReferences(text() ?? [], isXHTML: isXHTML) }
 
   private var isXHTML: Bool { response.head.mediaType == "application/xhtml+xml" }
 

@@ -1,6 +1,6 @@
 /// A signal in an element's markup that the element is boilerplate (navigation, ads, dialogs and so on) rather than
 /// content. No rule is site-specific.
-enum Boilerplate: Hashable {
+enum BoilerplateSignal: Hashable {
   /// The element's tag or ARIA role declares it to be boilerplate.
   case declared
   /// The element is not displayed, although it may be content that a click reveals.
@@ -40,13 +40,13 @@ enum Boilerplate: Hashable {
     "admonition callout caution danger endnotes footnote footnotes note notes sidenote tip topic warning")
   /// Words that mark collapsible panels. Their buttons (questions or captions) and their hidden parts are content.
   private static let panels = words("accordion answer collapsible faq pane tabpanel")
-  private static let names = regions.union(widgets)
+  private static let boilerplateWords = regions.union(widgets)
 
   /// Whether a class or an ID is the only evidence.
   var isNameBased: Bool { if case .region = self { true } else { self == .widget } }
   /// Whether this signal applies only to small elements, so that an element with a lot of prose is content in spite of
   /// it.
-  var isSmall: Bool { self == .hidden || self == .widget || self == .control }
+  var isForSmallElements: Bool { self == .hidden || self == .widget || self == .control }
 
   /// Returns whether this is a `region` signal from the element's class, and the element's ID has the same word. A
   /// class may be there only for styling, so a matching ID is stronger evidence.
@@ -60,7 +60,7 @@ enum Boilerplate: Hashable {
   /// Classifies an element. Returns nil if nothing in its markup suggests boilerplate.
   init?(_ element: PageOutline.Element, parent: PageOutline.Element, in document: borrowing HTMLDocument) {
     let markup = Attributes(of: element.node, in: document)
-    let name = markup.classes ?? (Self.isNamed(element, by: markup.id, in: document) ? markup.id : [])
+    let name = markup.classes ?? (Self.isDescribed(element, by: markup.id, in: document) ? markup.id : [])
     func has(_ words: Set<Word>) -> Bool {
       Self.first(of: words, in: name) ?? Self.first(of: words, in: markup.role) != nil
     }
@@ -72,18 +72,19 @@ enum Boilerplate: Hashable {
     if markup.isHidden || element.tag == .button, has(Self.panels) || parent.role == .heading && !markup.isHidden {
       return nil
     }
-    let isNamed = element.tag != .dt && element.tag != .dd && Self.first(of: Self.names, in: name) != nil
+    let hasBoilerplateName =
+      element.tag != .dt && element.tag != .dd && Self.first(of: Self.boilerplateWords, in: name) != nil
     if markup.isDialog || Self.isDeclared(element, parent: parent, in: document)
       || Self.first(of: Self.roles, in: markup.role) != nil
     {
       self = .declared
-    } else if isNamed, markup.isHidden || markup.isFocusable || element.stats.buttons > 0,
+    } else if hasBoilerplateName, markup.isHidden || markup.isFocusable || element.stats.buttons > 0,
       let word = Self.first(of: markup.isHidden ? Self.overlays : Self.dialogs, in: name)
     {
       self = .overlay(word)
     } else if element.tag == .noscript || markup.isHidden {
       self = .hidden
-    } else if isNamed {
+    } else if hasBoilerplateName {
       self = Self.first(of: Self.regions, in: name).map(Self.region) ?? .widget
     } else if element.isControl && !markup.role.equals("tab") || element.tag == .form && element.hasTextField {
       self = .control
@@ -96,7 +97,7 @@ enum Boilerplate: Hashable {
   ///
   /// A multi-word ID on an element that starts with a heading may not, because such IDs are generated from the
   /// heading's text. For example, `cookie-objects` is a section about cookies and not a cookie banner.
-  private static func isNamed(_ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument)
+  private static func isDescribed(_ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument)
     -> Bool
   {
     guard !id.isEmpty, element.tag == .div || element.role == .list else { return false }
@@ -160,7 +161,7 @@ enum Boilerplate: Hashable {
   }
 }
 
-/// The attributes that determine an element's `Boilerplate` signal, read in one pass.
+/// The attributes that determine an element's `BoilerplateSignal` signal, read in one pass.
 private struct Attributes {
   var classes: ArraySlice<UInt8>?
   var id: ArraySlice<UInt8> = []
