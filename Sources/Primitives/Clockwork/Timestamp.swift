@@ -17,7 +17,7 @@ package struct Timestamp: Comparable, Hashable, Sendable {
     // The digits are written in place, because this runs for every task result and concatenation is ten times slower.
     return String(unsafeUninitializedCapacity: 24) { text in
       var end = 0
-      func add(_ value: Int64, _ width: Int, _ separator: Unicode.Scalar) {
+      func appendDigits(_ value: Int64, _ width: Int, _ separator: Unicode.Scalar) {
         var rest = value
         for index in (end..<end + width).reversed() {
           text[index] = UInt8(truncatingIfNeeded: 0x30 + rest % 10)
@@ -26,13 +26,13 @@ package struct Timestamp: Comparable, Hashable, Sendable {
         text[end + width] = UInt8(ascii: separator)
         end += width + 1
       }
-      add(date.year, 4, "-")
-      add(date.month, 2, "-")
-      add(date.day, 2, "T")
-      add(seconds / 3600, 2, ":")
-      add(seconds / 60 % 60, 2, ":")
-      add(seconds % 60, 2, ".")
-      add(fraction, 3, "Z")
+      appendDigits(date.year, 4, "-")
+      appendDigits(date.month, 2, "-")
+      appendDigits(date.day, 2, "T")
+      appendDigits(seconds / 3600, 2, ":")
+      appendDigits(seconds / 60 % 60, 2, ":")
+      appendDigits(seconds % 60, 2, ".")
+      appendDigits(fraction, 3, "Z")
       return end
     }
   }

@@ -14,8 +14,10 @@ extension TaskLimit {
   private static func formatted(rate: Double) -> String {
     for (unit, seconds) in [("s", 1.0), ("min", 60), ("h", 3_600)] {
       let thousandths = rate * seconds * 1_000
-      if abs(thousandths - thousandths.rounded()) < 1e-6 { return "\((rate * seconds).toThousandths)/\(unit)" }
+      if abs(thousandths - thousandths.rounded()) < 1e-6 {
+        return "\((rate * seconds).formattedToThreeDecimals)/\(unit)"
+      }
     }
-    return "\(rate.toThousandths)/s"
+    return "\(rate.formattedToThreeDecimals)/s"
   }
 }

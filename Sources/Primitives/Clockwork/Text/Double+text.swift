@@ -1,6 +1,6 @@
 extension Double {
   /// The number with thousands separators and up to three decimals: `1,200`, `0.25`. A dash if it is too large or NaN.
-  package var toThousandths: String {
+  package var formattedToThreeDecimals: String {
     guard isFinite, magnitude < 1e12 else { return "-" }
     let thousandths = Int((magnitude * 1000).rounded())
     // Adding 1000 and dropping the leading 1 pads the fraction with zeros to three digits.

@@ -56,7 +56,7 @@ enum Quantity {
   }
 
   /// To a thousandth, and no more digits than it takes: for a value that stands beside its limit.
-  static func exact(_ value: Double) -> String { value.toThousandths }
+  static func exact(_ value: Double) -> String { value.formattedToThreeDecimals }
 
   static func counted(_ value: Int, _ noun: String) -> String { value.counted(noun) }
 
