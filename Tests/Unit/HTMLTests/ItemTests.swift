@@ -38,14 +38,14 @@ private func cells(_ field: String, ofEach each: String, in page: String, limit:
   @Test(arguments: [
     ("+ dd", ["1", "", "3"]), (":scope + dd i", ["", "", "3"]), ("* + *", ["", "", ""]), ("~ dd", ["1 2", "", "3"]),
   ])
-  func siblingsEndAtTheNextItem(field: String, expected: [String]) throws {
+  func siblingCombinatorsStopAtTheNextItem(field: String, expected: [String]) throws {
     #expect(try cells(field, ofEach: "dt", in: shop) == expected)
   }
 
   /// Searching an item gives the same matches as searching a page that contains only that item, regardless of the
   /// results cached for nested items.
   @Test(arguments: 0..<200 as Range<UInt64>)
-  func aFieldHasTheMatchesOfItsItemAlone(seed: UInt64) throws {
+  func searchingAnItemEqualsSearchingAPageWithOnlyThatItem(seed: UInt64) throws {
     var random = SplitMix64(seed: seed)
     func pick(_ choices: String...) -> String { choices.randomElement(using: &random) ?? "" }
     let tags = (0..<60).map { pick("<x-a id=\($0)>", "<x-b id=\($0)>", "<x-c id=\($0)>", "</x-a>", "</x-b>", "</x-c>") }
@@ -77,7 +77,7 @@ private func cells(_ field: String, ofEach each: String, in page: String, limit:
     #expect(steps[1] <= steps[0] * 9 / 2)
   }
 
-  @Test func tooLittleWorkGivesNoValues() throws {
+  @Test func exhaustedWorkBudgetReturnsNil() throws {
     var work = 300
     let page = "<p>" + String(repeating: "x", count: 1_000)
     #expect(try fields("::text", ofEach: "p", in: page, work: &work) == [nil])
@@ -87,7 +87,7 @@ private func cells(_ field: String, ofEach each: String, in page: String, limit:
     ("li :scope", "can only begin"), (">", "expected a selector"), (".//a", "XPath"),
     (String(repeating: "a ", count: 65), "64 parts"),
   ])
-  func errorsHaveTheFix(field: String, message: String) {
+  func errorMessagesExplainTheProblem(field: String, message: String) {
     #expect(#expect(throws: SelectorError.self) { try ItemSelector(field) }?.message.contains(message) == true)
   }
 }

@@ -64,7 +64,7 @@ private func content(_ page: String) throws -> String {
     "<figure class=social><img src=a alt=Kept></figure>", "<a href=a><div class=date>Kept</div><h2>Evening</h2></a>",
     "<div class=meta>Kept, and more <div class=share>\(links)</div> words than the links have</div>",
   ])
-  func aNameAloneRemovesNothingFromTheMidstOfTheText(part: String) throws {
+  func suspiciousClassAloneDoesNotRemoveAnElementWithinTheMainText(part: String) throws {
     let markdown = try content("<h1>Tea</h1>\(text)\(part)\(text)")
     #expect(markdown.contains("Kept") && !markdown.contains("Extra"))
   }
@@ -83,22 +83,22 @@ private func content(_ page: String) throws -> String {
     "<h2>Help</h2><div class=modal hidden>Extra</div>", "<h2>Help</h2><p>Ask us.<div hidden>Extra</div>",
     "<h2>Help</h2><div hidden>Ask us.</div><div hidden>Extra</div>", "<h2 hidden>Extra</h2><p hidden>Extra</p>",
   ])
-  func linksControlsAndDialogsAreRemovedFromTheMidstOfTheText(part: String) throws {
+  func linksControlsAndDialogsAreRemovedWithinTheMainText(part: String) throws {
     #expect(try !content("<h1>Tea</h1>\(text)\(part)\(text)").contains("Extra"))
   }
 
-  @Test func aNameRemovesWhatPrecedesOrFollowsAllText() throws {
+  @Test func suspiciousClassRemovesAnElementOutsideTheMainText() throws {
     let comments = "<div class=comments><p>Extra \(sentence)</div><p>This line closes the page."
     #expect(try !content("<h1>Tea</h1><div class=byline>Extra</div>\(text)\(comments)").contains("Extra"))
   }
 
-  @Test func aTableOfContentsLosesItsNavigationToo() throws {
+  @Test func navigationIsRemovedFromATableOfContentsPage() throws {
     let (bar, entries) = ("<div class=navheader>Extra <a href=a>Up</a></div>", "<a href=a>Kettles and pots</a>")
     #expect(try content("\(bar)<h2>Tea</h2><p>\(entries)</p>\(bar)") == "## Tea\n\n[Kettles and pots](a)")
   }
 
   @Test(arguments: ["", "<p>\(sentence)</p>"])
-  func everyEventHasItsDate(introduction: String) throws {
+  func datesInAListOfEventsAreAllKept(introduction: String) throws {
     let events = String(repeating: "<div><div class=date>Kept</div><h2>An evening</h2><p>Waltzes.</div>", count: 3)
     #expect(try content("<h1>Concerts</h1>\(introduction)\(events)").ranges(of: "Kept").count == 3)
   }
@@ -130,11 +130,11 @@ private func content(_ page: String) throws -> String {
     "<div><ul role=tablist><li role=tab>A<li role=tab>B</ul></div>"
       + "<div><div role=tabpanel>one</div><div role=tabpanel hidden>two</div></div>",
   ])
-  func eachTabHasItsName(tabs: String) throws {
+  func tabNamesAreMovedIntoTheirPanels(tabs: String) throws {
     #expect(try content("\(text)\(tabs)").hasSuffix(".\n\n**A**\n\none\n\n**B**\n\ntwo"))
   }
 
-  @Test func tabsAreNotPairedByGuessing() throws {
+  @Test func tabsAreNotPairedIfTabAndPanelCountsDiffer() throws {
     let tabs = "<div role=tablist><button role=tab>A</button><button role=tab>B</button></div><p role=tabpanel>two"
     #expect(try content("\(text)\(tabs)").hasSuffix(".\n\nA B\n\ntwo"))
   }
@@ -144,7 +144,7 @@ private func content(_ page: String) throws -> String {
     #expect(try content("\(text)\(tabs.joined())<div id=p>two</div>").hasSuffix("**B**\n\ntwo"))
   }
 
-  @Test func aStreamedPageIsCompletedForTheMarkdownOnly() throws {
+  @Test func streamedReactSegmentsAreInsertedForMarkdownButNotForSelectors() throws {
     let page = """
       <main><h1>Tea</h1><!--$?--><template id=xB:0></template><!--$-->Loading<!--/$-->…<!--/$--><p>End</main>
       <div hidden id=xS:0><p>One <template id=xP:1></template> three</div><div hidden id=xS:1>two</div>
@@ -162,7 +162,7 @@ private func content(_ page: String) throws -> String {
   @Test(arguments: [
     "<div class=menu-item>Kept, 3 euros</div>", "<div>\(links) Kept</div>", "<p hidden>Kept \(sentence)</p>",
   ])
-  func whatMakesUpThePageIsItsContent(item: String) throws {
+  func suspectedBoilerplateIsKeptIfItIsMostOfThePage(item: String) throws {
     let page = "<nav>Home</nav><div><p>\(sentence) \(sentence)</div><div>\(String(repeating: item, count: 100))</div>"
     let markdown = try content(page)
     #expect(markdown.ranges(of: "Kept").count == 100)
@@ -173,14 +173,14 @@ private func content(_ page: String) throws -> String {
     "<nav>Kept</nav>", "<main>&nbsp;<img src=a></main><footer>Kept</footer>", "<div class=modal hidden>Kept</div>",
     "<main>Loading</main><aside>Kept \(sentence)</aside>", "<nav>Home<p>Kept \(sentence)",
   ])
-  func aPageWithTextHasContent(page: String) throws { #expect(try content(page).contains("Kept")) }
+  func textIsKeptIfThePageHasOnlyBoilerplate(page: String) throws { #expect(try content(page).contains("Kept")) }
 
-  @Test func aShortPageLosesItsNavigationToo() throws {
+  @Test func boilerplateIsRemovedFromAShortPage() throws {
     #expect(try content("<nav>\(links)</nav><h1>Hi<a href=#hi>¶</a></h1><footer>Extra</footer>") == "# Hi")
     #expect(try content("<p>\(sentence)</p><main><h1>Hi</h1></main>") == "# Hi")
   }
 
-  @Test func copiesOfAnUnclosedElementRunOutOfSteps() {
+  @Test func clonesOfAnUnclosedElementExhaustTheWorkBudget() {
     let page = "<p><b style=\(String(repeating: "a;", count: 2_000))>\(String(repeating: "<p>x", count: 2_000))"
     var work = 1 << 20
     #expect(MainContent(of: HTMLDocument(Array(page.utf8)), work: &work) == nil)

@@ -21,7 +21,7 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<math><semantics><msup><mi>x</mi><mn>2</mn></msup><annotation>x^2</annotation></semantics></math>", "`x^2`"),
     ("a<script>b</script><style>c</style><!-- d --><noscript>e</noscript>", "a"),
   ])
-  func inlineElements(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
+  func convertsInlineElements(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
 
   @Test(arguments: [
     ("<a href='a b(c).html'>x</a>", #"[x](http://h/a%20b\(c\).html)"#),
@@ -35,7 +35,9 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<a href=' JavaScript:go()'>x</a> <a name=n>y</a><a href=a> </a>", "x y"),
     ("<a href=a><h2>x</h2><p>y</a>", "## [x](http://h/a)\n\n[y](http://h/a)"),
   ])
-  func linksAreAbsoluteAndHarmless(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
+  func linksAreResolvedAndUnsafeSchemesAreDropped(page: String, expected: String) throws {
+    #expect(try markdown(page) == expected)
+  }
 
   @Test(arguments: [
     ("<p># a<p><span>1984</span>. b<p>- c<br>===<br>&gt; d", "\\# a\n\n1984\\. b\n\n\\- c  \n\\===  \n\\> d"),
@@ -67,7 +69,7 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<svg><path d=a /></svg><svg><path d=b /></svg>", "<svg><path d=a /></svg>", "(icon 1) (icon 2) | (icon 1)"),
     ("a<i class=icon></i>", "<span class=skeleton></span><i hidden class=icon></i>", "a |"),
   ])
-  func aCellWithOnlyAnIconNamesIt(first: String, second: String, expected: String) throws {
+  func iconOnlyCellGetsATextDescription(first: String, second: String, expected: String) throws {
     let row = try markdown("<table><tr><td>\(first)<td>\(second)</table>")?.prefix { $0 != "\n" }
     #expect(row == "| \(expected) |")
   }
@@ -80,7 +82,9 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<blockquote>a<pre>b\n\n c</pre></blockquote>", "> a\n>\n> ```\n> b\n>\n>  c\n> ```"),
     ("<hr><h3><div>1</div>a<p>b</h3><hr><hr>c<hr>", "### 1 a\n\nb\n\n---\n\nc"),
   ])
-  func blocks(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
+  func convertsListsQuotesHeadingsAndRules(page: String, expected: String) throws {
+    #expect(try markdown(page) == expected)
+  }
 
   @Test(arguments: [
     ("<pre>\n```\n&lt;a&gt;\n</pre>", "````\n```\n<a>\n````"),
@@ -102,16 +106,18 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<caption>t</caption><tr><td colspan=999>a<tr><td>b<td>c", "t\n\n| a | |\n| --- | --- |\n| b | c |"),
     ("<tr><td>menu<td><h1>a</h1><table><tr><td>b<td>c</table>", "menu\n\n# a\n\n| b | c |\n| --- | --- |"),
   ])
-  func tables(rows: String, expected: String) throws { #expect(try markdown("<table>\(rows)</table>") == expected) }
+  func convertsTables(rows: String, expected: String) throws {
+    #expect(try markdown("<table>\(rows)</table>") == expected)
+  }
 
   @Test(arguments: ["<div>", "<blockquote>", "<ul><li>", "<table><tr><td>", "<b><a href=a>"])
-  func depthCostsNeitherTextNorStack(tags: String) throws {
+  func deepNestingLosesNoTextAndDoesNotOverflowTheStack(tags: String) throws {
     let text = try #require(try markdown(String(repeating: "\(tags)x ", count: 20_000)))
     #expect(text.utf8.count { $0 == UInt8(ascii: "x") } == 20_000)
     #expect(text.utf8.count < 60 * 20_000)
   }
 
-  @Test func aRepeatedURLRunsOutOfSteps() throws {
+  @Test func longURLRepeatedInManyBlocksExhaustsTheWorkBudget() throws {
     let page = "<a href=\(String(repeating: "u", count: 10_000))>\(String(repeating: "<div>x</div>", count: 10_000))"
     #expect(try markdown(page, work: 1 << 20) == nil)
   }
@@ -121,7 +127,7 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     #expect(try markdown("<table><tr><td>a<td>b</table>", selector: "tr") == "a\n\nb")
   }
 
-  @Test func xhtmlHasEmptyElementsAndCDATA() {
+  @Test func xhtmlSupportsSelfClosingTagsAndCDATA() {
     let page = Array("<html><head><title/><script src='a'/></head><body><a href='b'/>c<br/><![CDATA[d]]></body>".utf8)
     var work = Int.max
     let content = MainContent(of: HTMLDocument(page, isXHTML: true), work: &work)

@@ -12,17 +12,17 @@ import Testing
     ("a<footer><article><footer>x</footer></article></footer>", "a"),
     ("<main><section>a<footer>x</footer></section></main><time>May</time>", "a May"),
   ])
-  func onlyAnArticlesFooterCounts(source: String, expected: String) {
+  func changeDetectionIgnoresFootersOutsideArticles(source: String, expected: String) {
     #expect(text(document(source).textForChangeDetection) == expected)
   }
 
-  @Test func onlyScriptsOfJSONAreData() {
+  @Test func jsonScriptsIncludeOnlyScriptsWithAJSONType() {
     let page =
       "<script>1</script><script type=application/json>2</script><p><script type=application/ld+json>3</script>"
     #expect(document(page).jsonScripts.map(text) == ["2", "3"])
   }
 
-  @Test func theHeadingsHaveNoSidebar() {
+  @Test func headingsAreTheTitleTheFirstH1AndTheFirstH1InMain() {
     let page = "<title> A\n page</title><h1>Logo</h1><aside><h1>Recent</h1></aside><main><h1><b>Tea</b></h1><h1>x</h1>"
     #expect(document(page).headings.map { $0.map(text) } == ["A page", "Logo", "Tea"])
     #expect(document("<p>text").headings == [nil, nil, nil])

@@ -18,28 +18,28 @@ import Testing
     #expect(page(source).links.map(\.href) == ["yes"])
   }
 
-  @Test func followsARefresh() {
+  @Test func extractsTheURLOfAMetaRefresh() {
     let contents = ["0;url=1", " 2.5 , URL = '2' x", "0; 3", "5", "0;url='4", "0;url="]
     let source = contents.map { "<meta http-equiv=Refresh content=\"\($0)\">" }.joined() + "<meta content='0;no'>"
     #expect(page(source).links.map(\.href) == ["1", "2", "3", "4"])
   }
 
-  @Test func anyElementClosesItselfInXHTML() {
+  @Test func anyElementCanBeSelfClosingInXHTML() {
     let source = "<script src='a.js'/><a href='1'/><script><a href='no'/></script>"
     #expect(PageLinks(Array(source.utf8), isXHTML: true).links.map(\.href) == ["1"])
   }
 
-  @Test func onlyForeignElementsCloseThemselves() {
+  @Test func onlyForeignElementsCanBeSelfClosingInHTML() {
     let source = "<svg><title/><a href=1></svg><script/><a href=no></script><noscript><a href=2>"
     #expect(page(source).links.map(\.href) == ["1", "2"])
   }
 
-  @Test func theFirstBaseWithAnHrefCounts() {
+  @Test func usesTheFirstBaseWithAnHref() {
     #expect(page("<base target=x><base href=/a/><base href=/b/>").base == "/a/")
     #expect(page("<a href=x>").base == nil)
   }
 
-  @Test func nofollowIsAWordOfRel() {
+  @Test func nofollowMustBeAWholeTokenOfRel() {
     let links = page("<a href=1 rel='ugc NoFollow'><a href=2 rel=nofollowing><a href=3>").links
     #expect(links.map(\.isNofollow) == [true, false, false])
   }

@@ -15,7 +15,7 @@ import Testing
     ("data:image/gif;base64,AA 1x, a.png?x=1&amp;y=2 2x", ["data:image/gif;base64,AA", "a.png?x=1&y=2"]),
     (" , ", []),
   ])
-  func splitsASourceSet(value: String, urls: [String]) {
+  func splitsSrcsetIntoURLs(value: String, urls: [String]) {
     #expect(references("<img srcset='\(value)'>").assets == urls)
   }
 
@@ -42,7 +42,7 @@ import Testing
     #expect(references("<template/><script/><img src='yes'/>", isXML: true).assets == ["yes"])
   }
 
-  @Test func aPageThatReloadsItselfDoesNotForward() {
+  @Test func metaRefreshWithoutAURLIsNotARedirect() {
     #expect(!references("<meta http-equiv=refresh content=30>").hasMetaRedirect)
     #expect(references("<meta http-equiv=refresh content='0; /new'>").hasMetaRedirect)
   }

@@ -21,5 +21,5 @@ import Testing
     "<frameset><frame src=a.html></frameset><script></script>",
     "<div id=app></div><script src=chat.js></script>" + String(repeating: "<p>Green tea is steamed.", count: 20),
   ])
-  func aPageWithContentIsNone(source: String) { #expect(!matches(source)) }
+  func pageWithContentOrWithoutScriptsIsNotAShell(source: String) { #expect(!matches(source)) }
 }

@@ -18,7 +18,7 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     "<div><script>a < b && c</script><template><p>x</p></template><textarea>&lt;</textarea></div>",
     "<div><svg><style>&lt;img&gt;</style><link></link><foreignobject><style>a>b</style></foreignobject></svg></div>",
   ])
-  func htmlIsTheElementWithItsTags(markup: String) throws {
+  func htmlPseudoElementReturnsOuterHTML(markup: String) throws {
     #expect(try select("div::html", "<p>before</p>\(markup)after") == [markup])
   }
 
@@ -27,7 +27,7 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     ("script::json( '/c)~1' )", ["true"]), ("script::json(/none)", []), ("p::json()", [#"["a  b"]"#]),
     ("p::json(/), h1", [#"["a  b"]"#, #""\"Tea\"""#]), ("script::json(/line)", [#""a b""#]),
   ])
-  func jsonIsTheValueAtItsPointer(selector: String, expected: [String]) throws {
+  func jsonPseudoElementReturnsTheValueAtThePointer(selector: String, expected: [String]) throws {
     let page = """
       <script>var a = {"n":0}</script><script>{"n": 1.50, "c)/": true}</script>
       <script> {"a": [ {"b":\n "x  y"} ], "n": null, "line": "a\nb"} </script><p>[&quot;a  b"]</p><h1>"Tea"</h1>
@@ -39,12 +39,12 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     ("a ::attr(href)", ["1", "2"]), ("a ::url(href), img ::attr(src)", ["<1>", "i", "<2>"]),
     ("div ::attr(id)", ["inner"]), ("a > ::attr(href)", []),
   ])
-  func aSpaceIncludesTheElementIfNothingElseMatches(selector: String, expected: [String]) throws {
+  func spaceBeforeAttrFallsBackToTheElementIfNoDescendantMatches(selector: String, expected: [String]) throws {
     let page = "<div id=outer><a href=1><img src=i id=inner></a></div><div id=empty></div><a href=2></a>"
     #expect(try select(selector, page) == expected)
   }
 
-  @Test func aSpaceIncludesTheElementInLinksAndItems() throws {
+  @Test func spaceBeforeAttrAlsoFallsBackForLinksAndItems() throws {
     let document = HTMLDocument(Array("<li id=a><a href=1 id=b></a><li id=c><a href=2></a>".utf8))
     var work = Int.max
     #expect(try Selector("a ::attr(href)").links(in: document, work: &work)?.map(\.href) == ["1", "2"])
@@ -53,7 +53,7 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     #expect(items.elements.map { search.values(of: $0, work: &work) } == [["b"], ["c"]])
   }
 
-  @Test func onlyURLsAreResolved() throws {
+  @Test func urlPseudoElementResolvesURLsButAttrDoesNot() throws {
     #expect(try select("a::url(HREF), a::attr(href)", "<a>1</a><a href=x>2</a>") == ["<x>", "x"])
     #expect(try Selector("a::url(href)").looksAhead)
     #expect(HTMLDocument(Array("<base target=a><p><base href=/b><base href=/c>".utf8)).baseReference == "/b")
@@ -71,7 +71,7 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
   }
 
   @Test(arguments: 0..<200 as Range<UInt64>)
-  func containsAgreesWithText(seed: UInt64) throws {
+  func containsAgreesWithExtractedTextOnRandomPages(seed: UInt64) throws {
     var random = SplitMix64(seed: seed)
     let pieces = ["a", "b", "a", " ", "\n", "<div>", "</div>", "<i>", "</i>", "<br>", "<style>ab</style>", "<!--a-->"]
     let page = (0..<40).compactMap { _ in pieces.randomElement(using: &random) }.joined()
@@ -83,7 +83,7 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     ("a.next", "/2"), ("nav", "/1 /2 /f"), ("nav, nav a", "/1 /2 /f"), ("link[rel=next]", "/n"), ("p", ""),
     ("button::attr(data-url)", "/more"), ("a:contains(Out)", "!/out"), ("template", ""),
   ])
-  func linksAreThoseOfAMatchAndInsideIt(selector: String, expected: String) throws {
+  func linksComeFromMatchingElementsAndTheirDescendants(selector: String, expected: String) throws {
     let page = """
       <link rel=next href=/n><nav><a href=" /1 ">1</a><a class=next href=/2></a><iframe src=/f></iframe></nav><p></p>
       <template><a href=/t></a></template><button data-url=/more></button><a rel="x NOFOLLOW" href=/out>Out</a>
@@ -93,7 +93,7 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     #expect(links?.map { ($0.isNofollow ? "!" : "") + $0.href }.joined(separator: " ") == expected)
   }
 
-  @Test func onlyNewSyntaxIsExtended() throws {
+  @Test func syntaxLevelIsExtendedOnlyIfExtendedFeaturesAreUsed() throws {
     for text in ["a::url(href)", "p::HTML", "p::own-text", ":not(:contains(x))"] {
       #expect(SelectorSyntax(of: text) == .extended)
     }

@@ -89,7 +89,7 @@ private func rows(_ table: String) -> [(String, String)] {
     }
   }
 
-  @Test func textIsWhatAReaderSees() throws {
+  @Test func textPseudoElementReturnsVisibleText() throws {
     let page =
       "<h1>\n Green <b>t</b>ea&amp;<script>a  b</script><br>milk </h1><div><p>1</p>2<p>3</div><pre> x\n  y</pre><i>"
     for selector in ["h1", "h1::text", "h1 ::text"] { #expect(try select(selector, page) == ["Green tea& milk"]) }
@@ -102,7 +102,7 @@ private func rows(_ table: String) -> [(String, String)] {
     #expect(try select("a::attr(HREF), [title]::text, body ::attr('title')", page) == ["/b", "2", "B", "/c"])
   }
 
-  @Test func errorsHaveThePositionAndTheFix() {
+  @Test func errorMessagesGiveThePositionAndAFix() {
     let table = """
        => 1: expected a selector such as
       a, => 3: expected a selector such as
@@ -127,7 +127,7 @@ private func rows(_ table: String) -> [(String, String)] {
   }
 
   @Test(arguments: [(":not(", 17, "levels"), ("a ", 257, "parts"), ("a", 4_097, "bytes")])
-  func aSelectorIsBounded(piece: String, count: Int, limit: String) {
+  func selectorOverADepthOrSizeLimitIsRejected(piece: String, count: Int, limit: String) {
     let error = #expect(throws: SelectorError.self) { try Selector(String(repeating: piece, count: count)) }
     #expect(error?.message.contains(limit) == true)
   }
@@ -144,7 +144,7 @@ private func rows(_ table: String) -> [(String, String)] {
   }
 
   @Test(arguments: ["a::attr(href)", "a[href]", "a:lang(en)"])
-  func attributesThatCopiesShareCostWork(selector: String) throws {
+  func attributeLookupsInClonedElementsExhaustTheWorkBudget(selector: String) throws {
     let attributes = (0..<4_000).map { "a\($0)" }.joined(separator: " ")
     let page = "<i href lang><p><a \(attributes)>" + String(repeating: "<p>x", count: 2_000)
     #expect(try select(selector, page) == nil)

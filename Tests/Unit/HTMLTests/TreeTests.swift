@@ -33,7 +33,7 @@ private func body(_ source: String, doctype: String = "<!doctype html>") -> Stri
     ("<template><td>a", "<html><head><template><td>a</td></template></head><body></body></html>"),
     ("<frameset><frame>a", "<html><head></head><frameset><frame></frame></frameset></html>"),
   ])
-  func impliesTheDocumentsStructure(source: String, expected: String) {
+  func insertsImpliedHTMLHeadAndBodyElements(source: String, expected: String) {
     #expect(markup(HTMLDocument(Array(source.utf8)), 0) == expected)
   }
 
@@ -92,7 +92,7 @@ private func body(_ source: String, doctype: String = "<!doctype html>") -> Stri
   }
 
   @Test(arguments: ["<p>x", "<div>x</div>", "<i><div></i>x", "<table><td>", "<template><tr>", "<svg><desc>"])
-  func theTreeIsNoLargerThanItsInput(repeated: String) {
+  func nodeCountDoesNotExceedTheInputSize(repeated: String) {
     let source = "<p>" + (0..<100).map { "<b id=\($0)>" }.joined() + String(repeating: repeated, count: 2000)
     #expect(HTMLDocument(Array(source.utf8)).nodeCount <= source.utf8.count)
   }

@@ -39,7 +39,7 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     // These selectors match only in the tree that the HTML parser builds.
     ("img::attr(src)", ["b.png"]), ("body channel > title", ["Tea"]), ("item + item::own-text", ["http://h/b"]),
   ])
-  func selectors(selector: String, expected: [String]) throws {
+  func selectorsMatchInAFeed(selector: String, expected: [String]) throws {
     var (trees, work) = (try trees(feed), Int.max)
     #expect(trees.values(of: try Selector(selector), limit: .max, work: &work) { url, _ in url } == expected)
   }
@@ -54,13 +54,13 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     #expect(try rows("row", ["name"], in: "<rows><row/><row><name>a</name></row></rows>") == [[nil], ["a"]])
   }
 
-  @Test func itemsOfDifferentTreesAreNotMixed() throws {
+  @Test func fieldsStayInTheirRowsIfTheXMLAndHTMLTreesDiffer() throws {
     let text = "<r><e><n>1</n><![CDATA[<p><b>x</b>]]><title/></e><e><n>2</n></e></r>"
     #expect(try rows("e", ["n", "b"], in: text) == [["1", "x"], ["2", nil]])
   }
 
   @Test(arguments: [("b", false), ("tbody", true)])
-  func aFieldThatOnlyOtherItemsHaveIsReported(field: String, isLost: Bool) throws {
+  func fieldThatMatchesOnlyInAnHTMLTreeWithDifferentItemsIsReportedAsLost(field: String, isLost: Bool) throws {
     let text = "<r><e><![CDATA[<p><b>x</b>]]></e><e><table><tr/></table><title/></e><e/></r>"
     var (trees, work) = (try trees(text), Int.max)
     _ = trees.rows(try Selector("e"), fields: [ItemRows.Field(try ItemSelector(field), limit: 1)], work: &work)
@@ -77,12 +77,12 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     #expect(found == [["a"], [nil], ["b"], ["c"], [nil]])
   }
 
-  @Test func anEmptyElementTakesNoValueFromItsSiblingInAnItemWithCDATA() throws {
+  @Test func emptyElementDoesNotEncloseItsSiblingsInAnItemWithCDATA() throws {
     let text = "<f><e><by><n>Ann</n></by></e><e><by/><with><n>Bob</n></with><d><![CDATA[<p>]]></d></e></f>"
     #expect(try rows("e", ["by n"], in: text) == [["Ann"], [nil]])
   }
 
-  @Test func htmlInCDATADoesNotStandInForAnElementOfTheFeed() throws {
+  @Test func htmlInCDATAIsNotMistakenForAFeedElementOfTheSameName() throws {
     let html = "<![CDATA[<svg><title>Icon</title></svg><details><summary>More</summary></details><img src=a>]]>"
     let text =
       "<f><e><title>A</title><summary>B</summary></e><e><d>\(html)</d></e><e><summary>\(html)</summary></e></f>"
@@ -90,12 +90,12 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     #expect(found.map { $0[0] } == ["A", nil, nil] && found[1][1] == nil && found[2][2] == "a")
   }
 
-  @Test func theBaseOfAnEmptyElementEndsWithIt() throws {
+  @Test func xmlBaseOfAnEmptyElementDoesNotApplyToItsSiblings() throws {
     let text = "<f xml:base='f'><e><summary xml:base='no'/><d><![CDATA[<p><img src=a>]]></d></e></f>"
     #expect(try rows("e", ["img::url(src)"], in: text) == [["f+a"]])
   }
 
-  @Test func urlsHaveTheBasesAroundThem() throws {
+  @Test func urlsAreResolvedAgainstEnclosingXMLBases() throws {
     let text = """
       <feed xml:base="f"><entry xml:base="e"><link xml:base="l" href="1"/><id href="2"/>
       <summary xml:base="s">&lt;a href="3">a&lt;/a></summary><body><p xml:base="p"><a href="4">a</a></p></body>
@@ -108,7 +108,7 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
       found == [["f+e+l+1", "f+e+2", "[a](f+e+s+3)", "[a](f+e+p+4)", "f+e+c+5"], ["f+6", nil, nil, nil, "f+7"]])
   }
 
-  @Test func aPageHasNoXMLBase() throws {
+  @Test func xmlBaseIsIgnoredInHTML() throws {
     var (trees, work) = (PageTrees(html: HTMLDocument(Array("<p xml:base=b><a href=1>".utf8))), Int.max)
     #expect(trees.values(of: try Selector("a::url(href)"), limit: 1, work: &work) { $1.joined() + $0 } == ["1"])
   }
@@ -117,14 +117,14 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     "<!DOCTYPE a>", #"<!DOCTYPE a PUBLIC "-//A>//EN" 'file:///a.dtd'>"#,
     #"<!DOCTYPE a [<!-- it's > --><?p "> ?><!ENTITY e "]><b>'"><!ENTITY f SYSTEM "file:///f"> %g; ]>"#,
   ])
-  func aDoctypeIsSkippedAndExpandsNothing(doctype: String) throws {
+  func doctypeIsSkippedAndItsEntitiesAreNotExpanded(doctype: String) throws {
     #expect(try rows("a", ["link"], in: doctype + "<a><link>&e;&f;&amp;</link></a>") == [["&e;&f;&"]])
   }
 
   @Test(arguments: [
     ("<![CDATA[It&#8217;s]]>", "It’s"), ("&lt;img src=a&gt; Hi", "![](a) Hi"), ("List&lt;T&gt;", #"List\<T>"#),
   ])
-  func htmlInATextBecomesMarkdown(text: String, expected: String) throws {
+  func embeddedHTMLIsConvertedToMarkdown(text: String, expected: String) throws {
     #expect(try rows("a", ["::markdown"], in: "<a>\(text)</a>") == [[expected]])
   }
 
@@ -132,7 +132,7 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     "<!DOCTYPE a [<a/>", "<a><!DOCTYPE a></a>", "<a><b></a>", "<a>", "<a b=c/>", "<a b/>", "<a b c='d'/>", "<a ='b'/>",
     "",
   ])
-  func whatIsNotXMLIsRefused(text: String) {
+  func malformedXMLIsRejected(text: String) {
     #expect(throws: XMLError.self) { try HTMLDocument(xml: Array(text.utf8)) }
   }
 
@@ -145,7 +145,7 @@ private func rows(_ each: String, _ fields: [String], in text: String) throws ->
     ("<rdf:RDF xmlns:rdf='r'>", true, true), ("<?xml version='1.0'?><rows>", true, false), ("<rows>", false, false),
     ("<!DOCTYPE html><html><rss>", false, false), ("Use <rss>.", false, false), ("<feedback>", false, false),
   ])
-  func theStartAndTheTypeChooseTheParser(start: String, underOtherTypes: Bool, underHTML: Bool) {
+  func prologAndMediaTypeDetermineTheParser(start: String, underOtherTypes: Bool, underHTML: Bool) {
     func verdicts(_ types: String?...) -> Set<Bool> {
       Set(types.map { PageTrees.isXML(Array(start.utf8), mediaType: $0) })
     }

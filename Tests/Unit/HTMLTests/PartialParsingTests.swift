@@ -4,7 +4,7 @@ import Testing
 
 @testable import HTML
 
-@Suite struct PageStartTests {
+@Suite struct PartialParsingTests {
   private func first(_ selector: Selector, in document: HTMLDocument) -> String? {
     var work = Int.max
     return selector.values(in: document, limit: 1, work: &work)?.first
