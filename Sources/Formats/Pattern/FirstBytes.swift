@@ -31,7 +31,7 @@ enum FirstBytes {
     // This is a depth-first search. A state is an instruction index (`pc`) and whether the path to it has passed a
     // start-of-text anchor, so `seen` has two entries per instruction.
     var seen = [Bool](repeating: false, count: 2 * program.instructions.count)
-    var stack = [(place: 0, isBehindStart: false)]
+    var stack = [(pc: 0, isAfterStartAnchor: false)]
     while let (pc, isAfterStartAnchor) = stack.popLast() {
       let state = 2 * pc + (isAfterStartAnchor ? 1 : 0)
       if seen[state] { continue }

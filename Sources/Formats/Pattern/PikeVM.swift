@@ -37,7 +37,7 @@ struct PikeVM {
   private var classLookupCache: [UInt64]
   /// The offset of the last word boundary test and whether a boundary is there, cached for other threads at the same
   /// offset.
-  private var wordBoundaryCache = (place: -1, isThere: false)
+  private var wordBoundaryCache = (offset: -1, isBoundary: false)
   /// The capture slots of the thread that `follow` is advancing, with -1 for an unset slot.
   private var captured: [Int32]
   /// The capture slots of the best match so far.
@@ -159,11 +159,11 @@ struct PikeVM {
     guard assertion == .wordBoundary || assertion == .noWordBoundary else {
       return assertion.holds(at: offset, in: bytes)
     }
-    if wordBoundaryCache.place != offset {
+    if wordBoundaryCache.offset != offset {
       stepsLeft &-= 2 * InputCharacter.classLookupSteps
       wordBoundaryCache = (offset, PatternNode.Assertion.wordBoundary.holds(at: offset, in: bytes))
     }
-    return wordBoundaryCache.isThere == (assertion == .wordBoundary)
+    return wordBoundaryCache.isBoundary == (assertion == .wordBoundary)
   }
 
   /// Adds to `next` a thread for each instruction that is reachable from `start` without consuming input, in priority

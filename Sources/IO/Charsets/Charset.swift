@@ -62,7 +62,7 @@ package enum Charset: Sendable, Equatable {
       ("iso2022jp csiso2022jp", .multiByte(.iso2022JP)),
     ]
     for (labels, charset) in others
-      + SingleByteTable.all.map({ ($0.labels, .singleByte(SingleByteTable.parsed($0.letters))) })
+      + SingleByteTable.all.map({ ($0.labels, .singleByte(SingleByteTable.parsed($0.characters))) })
     {
       for label in labels.split(separator: " ") { named[String(label)] = charset }
     }

@@ -10,7 +10,7 @@ enum SingleByteTable {
   ///
   /// In the characters, `‥` joins the two ends of an inclusive range, `_` is the no-break space and `-` is the soft
   /// hyphen. `�` marks an unmapped byte or, below 0xA0, the control character with the same value as the byte.
-  static let all: [(labels: String, letters: String)] = [
+  static let all: [(labels: String, characters: String)] = [
     (
       "ibm866 866 cp866 csibm866",
       "А‥п░▒▓│┤╡╢╖╕╣║╗╝╜╛┐└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀р‥яЁёЄєЇїЎў°∙·√№¤■_"

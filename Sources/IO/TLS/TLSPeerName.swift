@@ -39,13 +39,14 @@ enum TLSPeerName {
 
   private static func names(in certificate: OpaquePointer?) -> [String] {
     let names = alternativeNames(in: certificate)
-    guard names.isThere else { return commonName(of: certificate).map { [$0] } ?? [] }
+    guard names.hasExtension else { return commonName(of: certificate).map { [$0] } ?? [] }
     return names.hosts
   }
 
-  /// Returns the subject alternative names (SANs): DNS names and IP addresses in `hosts`, and URIs in `uris`. `isThere`
+  /// Returns the subject alternative names (SANs): DNS names and IP addresses in `hosts`, and URIs in `uris`. `hasExtension`
   /// is false if the certificate has no SAN extension.
-  static func alternativeNames(in certificate: OpaquePointer?) -> (isThere: Bool, hosts: [String], uris: [String]) {
+  static func alternativeNames(in certificate: OpaquePointer?) -> (hasExtension: Bool, hosts: [String], uris: [String])
+  {
     guard let list = X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil) else { return (false, [], []) }
     let names = OpaquePointer(list)
     defer { shim_free_names(names) }

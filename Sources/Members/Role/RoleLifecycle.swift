@@ -97,7 +97,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     let credentials: LoadedCredentials
     do throws(UsageError) {
       credentials = try LoadedCredentials(reading: options.credentials)
-      try credentials.name(&options.membership)
+      try credentials.resolveMemberName(&options.membership)
     } catch {
       printError(error.text, as: role)
       return UsageError.exitStatus

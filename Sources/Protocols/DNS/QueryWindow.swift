@@ -17,7 +17,7 @@ struct QueryWindow {
 
   /// The number of responses needed to grow the window by one slot while `shrinkCount` is not 0. The window therefore
   /// settles where about one query in this many is refused or lost. The number also sets the smoothing of the moving
-  /// average `served`.
+  /// average `observedConcurrency`.
   private static let responsesPerSlot = 32.0
   /// The window does not shrink below `share` of the peak concurrency that the servers handled. A peak is remembered
   /// for `time`.
@@ -30,9 +30,9 @@ struct QueryWindow {
   private var shrinkCount = 0
   private var responses = 0
   /// A moving average of the concurrency that the servers handle: the number of slots whose queries get a response.
-  private var served = 0.0
-  /// The highest recent value of `served`, and the time at which that record expires.
-  private var peak = (served: 0.0, until: Instant.zero)
+  private var observedConcurrency = 0.0
+  /// The highest recent value of `observedConcurrency`, and the time at which that record expires.
+  private var peak = (observedConcurrency: 0.0, until: Instant.zero)
 
   var hasSlot: Bool { usedSlots < Int(size) }
 
@@ -49,16 +49,20 @@ struct QueryWindow {
     // By Little's law, the concurrency equals the number of responses that arrive while one query holds its slot. A
     // slow query loses its slot after `DNSLimits.slotTimeout`, so only that fraction of the responses counts.
     let fractionInSlot = DNSLimits.slotTimeout.inSeconds / max(now - mark.time, DNSLimits.slotTimeout).inSeconds
-    served += (Double(responses - mark.responses) * fractionInSlot - served) / Self.responsesPerSlot
-    if served >= peak.served || now >= peak.until { peak = (served, now + Self.floor.time) }
-    guard size < 2 * served + DNSLimits.windowSizeRange.lowerBound else { return }
+    observedConcurrency +=
+      (Double(responses - mark.responses) * fractionInSlot - observedConcurrency) / Self.responsesPerSlot
+    if observedConcurrency >= peak.observedConcurrency || now >= peak.until {
+      peak = (observedConcurrency, now + Self.floor.time)
+    }
+    guard size < 2 * observedConcurrency + DNSLimits.windowSizeRange.lowerBound else { return }
     resize(by: shrinkCount == 0 ? 1 : 1 / Self.responsesPerSlot)
   }
 
   /// Shrinks the window by one slot. Returns false, and changes nothing, if the window is at its floor.
   @discardableResult
   mutating func shrink(at now: Instant) -> Bool {
-    let floor = max(now < peak.until ? peak.served * Self.floor.share : 0, DNSLimits.windowSizeRange.lowerBound)
+    let floor = max(
+      now < peak.until ? peak.observedConcurrency * Self.floor.share : 0, DNSLimits.windowSizeRange.lowerBound)
     guard size - 1 >= floor else { return false }
     shrinkCount += 1
     resize(by: -1)

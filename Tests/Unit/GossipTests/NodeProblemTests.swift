@@ -14,7 +14,7 @@ import Testing
 
   private static func failed(_ history: PollHistory, times: Int = 3) -> PollHistory {
     var history = history
-    for _ in 0..<times { history.recordFailure("no route", took: .zero, at: .zero) }
+    for _ in 0..<times { history.recordFailure("no route", duration: .zero, at: .zero) }
     return history
   }
 
@@ -69,7 +69,7 @@ import Testing
   @Test("one poll timeout marks a node unreachable only if it is known to be running", arguments: [true, false])
   func hang(hasJustJoined: Bool) {
     var history = PollHistory(hasJustJoined: hasJustJoined)
-    history.recordFailure("timed out", took: .seconds(5), at: .zero)
+    history.recordFailure("timed out", duration: .seconds(5), at: .zero)
     #expect((history.silence(in: .suspect, at: .zero) != nil) == hasJustJoined)
   }
 

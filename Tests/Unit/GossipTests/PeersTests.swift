@@ -95,7 +95,7 @@ import Testing
       try await Party.start("n1", join: [first.gossip]), try await Party.start("n2", join: [first.gossip]),
     ]
     try await first.sees("c", "n1", "n2")
-    // Peers do not redial a member that left and do not know its new address, so only the peers file can reconnect it.
+    // Peers do not reconnect to a member that left, nor know its new address, so it needs the peers file to rejoin.
     await first.leave()
     let remembered = folder.read("peers")
     #expect(remembered.contains("\(others[0].gossip) ") && remembered.contains(" n2\n") && !remembered.contains(" c\n"))

@@ -13,7 +13,7 @@ final class ExitWatch: @unchecked Sendable {
   private let pid: pid_t
   private let loop: EventLoop
   private var watch: Watch?
-  private let onExit: (_ isOurs: Bool) -> Void
+  private let onExit: (_ isReapable: Bool) -> Void
 
   /// Starts watching `pid`.
   ///
@@ -21,7 +21,7 @@ final class ExitWatch: @unchecked Sendable {
   ///   - usesPidfd: pass false to poll even if pidfds are available.
   ///   - onExit: called once. Its argument is false if other code in this program has already reaped the child.
   init(
-    _ pid: pid_t, on loop: EventLoop, usesPidfd: Bool = true, onExit: @escaping (_ isOurs: Bool) -> Void
+    _ pid: pid_t, on loop: EventLoop, usesPidfd: Bool = true, onExit: @escaping (_ isReapable: Bool) -> Void
   ) {
     loop.assertCurrent()
     self.pid = pid

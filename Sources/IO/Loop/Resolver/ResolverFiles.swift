@@ -11,7 +11,7 @@ final class ResolverFiles: Sendable {
 
   private let root: String
   /// The cached hosts file. Blocklists can make it large, so it is parsed only when it changes, and once for all loops.
-  private let hosts = Lock<(stamp: FileStatus?, table: HostsFile)>((nil, HostsFile()))
+  private let hosts = Lock<(status: FileStatus?, table: HostsFile)>((nil, HostsFile()))
 
   /// Creates a reader for the files in `root/etc`.
   init(root: String) { self.root = root }
@@ -56,12 +56,12 @@ final class ResolverFiles: Sendable {
   }
 
   private func readHosts() -> HostsFile? {
-    guard let stamp = try? FileStatus(at: root + "/etc/hosts") else { return HostsFile() }
-    guard stamp.size < Self.maxFileBytes else { return nil }
+    guard let status = try? FileStatus(at: root + "/etc/hosts") else { return HostsFile() }
+    guard status.size < Self.maxFileBytes else { return nil }
     return hosts.withLock { cached in
-      if cached.stamp != stamp {
+      if cached.status != status {
         guard let text = text(of: "hosts") else { return nil }
-        cached = (stamp, HostsFile(text, address: Self.address))
+        cached = (status, HostsFile(text, address: Self.address))
       }
       return cached.table
     }

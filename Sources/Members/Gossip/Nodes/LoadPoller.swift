@@ -283,7 +283,7 @@ package final class LoadPoller: @unchecked Sendable {
       lastResponse = loop.now
       onLoad?(member, load)
     case .failure(let reason):
-      entry.history.recordFailure(reason, took: roundTrip, at: loop.now)
+      entry.history.recordFailure(reason, duration: roundTrip, at: loop.now)
       onPollFailure?(member, entry.history.failures, reason)
     }
   }

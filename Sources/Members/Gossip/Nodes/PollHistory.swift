@@ -23,7 +23,7 @@ struct PollHistory: Sendable {
   /// The number of consecutive failed polls.
   private(set) var failures = 0
   private(set) var respondedAt: Instant?
-  private var lastFailure: (reason: String, took: Duration, at: Instant)?
+  private var lastFailure: (reason: String, duration: Duration, at: Instant)?
   /// Whether gossip has shown that the process is running, and no poll has succeeded since.
   private var isSeenOnlyByGossip: Bool
 
@@ -37,9 +37,9 @@ struct PollHistory: Sendable {
     isSeenOnlyByGossip = false
   }
 
-  mutating func recordFailure(_ reason: String, took: Duration, at now: Instant) {
+  mutating func recordFailure(_ reason: String, duration: Duration, at now: Instant) {
     failures += 1
-    lastFailure = (reason, took, now)
+    lastFailure = (reason, duration, now)
   }
 
   /// Records a gossiped alive message from the node. The message counts as evidence that the node is running only if a
@@ -52,7 +52,7 @@ struct PollHistory: Sendable {
   ///   rejoins with one of its next push/pulls, so it counts as running for three intervals after its last failed poll.
   func unresponsiveness(in state: MemberState, pushPullInterval: Duration, at now: Instant) -> NodeUnresponsiveness? {
     guard failures > 0, let lastFailure,
-      failures >= Self.failureThreshold || isSeenOnlyByGossip && lastFailure.took >= Self.hangThreshold
+      failures >= Self.failureThreshold || isSeenOnlyByGossip && lastFailure.duration >= Self.hangThreshold
     else { return nil }
     switch state {
     case .alive: return NodeUnresponsiveness(reason: lastFailure.reason, isRunning: true)

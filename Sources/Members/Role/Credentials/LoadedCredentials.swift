@@ -38,7 +38,7 @@ struct LoadedCredentials: Sendable {
   /// Sets the member's name in `membership` from its certificate or, if `--name` was given, checks that the certificate
   /// covers that name. Does nothing without mTLS. The two must agree, because other members authenticate a member by
   /// the name in its certificate.
-  func name(_ membership: inout MembershipOptions) throws(UsageError) {
+  func resolveMemberName(_ membership: inout MembershipOptions) throws(UsageError) {
     guard let names, tlsCredentials != nil, let first = names.patterns.first else { return }
     guard let name = membership.name else {
       if first.contains("*") { membership.namePattern = first } else { membership.name = first }

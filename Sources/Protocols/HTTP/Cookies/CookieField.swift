@@ -11,8 +11,10 @@ package enum CookieField {
   ///   - jar: the `Cookie` header value that the jar built for this request, if any.
   package static func value(_ headers: HTTPHeaders, jar: [UInt8]?) -> [UInt8]? { value(pairs(in: headers), jar: jar) }
 
-  /// Merges two `Cookie` header values. A cookie in `own` overrides one with the same name in `jar`.
-  package static func value(_ own: [UInt8], jar: [UInt8]?) -> [UInt8]? { value(pairs(in: own[...]), jar: jar) }
+  /// Merges two `Cookie` header values. A cookie in `explicit` overrides one with the same name in `jar`.
+  package static func value(_ explicit: [UInt8], jar: [UInt8]?) -> [UInt8]? {
+    value(pairs(in: explicit[...]), jar: jar)
+  }
 
   /// Partitions the `Set-Cookie` fields of a response by a predicate on each cookie's name and value.
   package static func partition(
@@ -32,14 +34,14 @@ package enum CookieField {
     return (HTTPHeaders(bytes: response.bytes, fields: chosen), HTTPHeaders(bytes: response.bytes, fields: others))
   }
 
-  private static func value(_ own: [ArraySlice<UInt8>], jar: [UInt8]?) -> [UInt8]? {
-    guard !own.isEmpty else { return jar }
+  private static func value(_ explicit: [ArraySlice<UInt8>], jar: [UInt8]?) -> [UInt8]? {
+    guard !explicit.isEmpty else { return jar }
     var field: [UInt8] = []
     if let jar {
-      let names = Set(own.map(name))
+      let names = Set(explicit.map(name))
       for pair in pairs(in: jar[...]) where !names.contains(name(of: pair)) { append(pair, to: &field) }
     }
-    for pair in own { append(pair, to: &field) }
+    for pair in explicit { append(pair, to: &field) }
     return field
   }
 
@@ -52,9 +54,9 @@ package enum CookieField {
     for field in response.fields where bytes.equals("set-cookie", in: field.name) {
       names.insert(response.bytes[SetCookieField(bytes, field.value).name])
     }
-    let own = pairs(in: request)
-    let kept = own.filter { !names.contains(name(of: $0)) }
-    guard kept.count < own.count else { return }
+    let explicit = pairs(in: request)
+    let kept = explicit.filter { !names.contains(name(of: $0)) }
+    guard kept.count < explicit.count else { return }
     request.remove("cookie")
     guard !kept.isEmpty else { return }
     var field: [UInt8] = []

@@ -153,7 +153,7 @@ package struct CookieStore: Sendable {
   // MARK: Domains
 
   /// Finds a domain by binary search. Returns its index, or the insertion index if it is absent.
-  private func search(_ name: Span<UInt8>) -> (place: Int, isThere: Bool) {
+  private func search(_ name: Span<UInt8>) -> (index: Int, found: Bool) {
     var low = 0
     var high = domains.count
     while low < high {

@@ -21,7 +21,7 @@ package import Clockwork
 ///   enforces the timeouts of incoming streams and limits their number (`Limits.maxIncomingExchanges`).
 /// - After `.leave`, the shell keeps running until `.left`. Even after that, the state machine responds to pings and
 ///   incoming streams.
-/// - Nothing is dropped silently: an input or message that has no effect produces `.ignored(reason)`.
+/// - Nothing is dropped silently: a message or command that is rejected or redundant produces `.ignored(reason)`.
 ///
 /// **Stall compensation.** A process that was suspended or starved of CPU finds all its deadlines expired at once,
 /// while the acks wait unread in its sockets. When a timer is more than half a probe timeout late, the state machine's

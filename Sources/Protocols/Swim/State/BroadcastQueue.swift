@@ -56,7 +56,7 @@ struct BroadcastQueue: Sendable {
   ///   - maxMessages: the maximum number of messages to return.
   ///   - transmitLimit: the total number of times that each message is sent.
   mutating func dequeue(capacity: Int, maxMessages: Int, transmitLimit: Int) -> [Message] {
-    var selected: [(number: UInt64, item: Item)] = []
+    var selected: [(id: UInt64, item: Item)] = []
     var capacity = capacity
     for tier in tiers.indices {
       var bucket = 0

@@ -12,7 +12,7 @@ final class BodyThrottle {
   private let loop: EventLoop
   private var paused = LinkedList<HTTPTransfer>()
   /// The exempt transfer, the time at which its body last grew, and the bytes that it has received while exempt.
-  private var exempt: (transfer: HTTPTransfer, grewAt: Instant, bytes: Int)?
+  private var exempt: (transfer: HTTPTransfer, lastGrowthTime: Instant, bytes: Int)?
   /// The bytes that each stalled transfer received while it was exempt. They count toward the budget's overdraft.
   private var overdrafts: [ObjectIdentifier: Int] = [:]
   /// The timer that polls the budget while bodies are paused, because other threads free memory too.
@@ -61,7 +61,7 @@ final class BodyThrottle {
   /// Makes the first paused transfer exempt and resumes it, if no transfer is exempt or the exempt one has stalled.
   private func passExemption() {
     let canReassign =
-      exempt.map { loop.now - $0.grewAt >= ClientLimits.bodyStallTimeout && !budget.isOverdrawn } ?? true
+      exempt.map { loop.now - $0.lastGrowthTime >= ClientLimits.bodyStallTimeout && !budget.isOverdrawn } ?? true
     guard canReassign, !budget.isExceeded, let next = paused.popFirst() else { return }
     if let stalled = exchange(&exempt, with: (next, loop.now, 0)) {
       overdrafts[ObjectIdentifier(stalled.transfer), default: 0] += stalled.bytes

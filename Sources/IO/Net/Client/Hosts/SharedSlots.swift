@@ -26,7 +26,9 @@ package final class SharedSlots: @unchecked Sendable {
   /// owns, and the shared remainder if there is one.
   ///
   /// - Parameter loop: the event loop that manages the remainder.
-  package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (own: Int, shared: SharedSlots?) {
+  package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (
+    perClient: Int, shared: SharedSlots?
+  ) {
     let remainder = limit % clients
     return (limit / clients, remainder == 0 ? nil : SharedSlots(remainder, on: loop))
   }

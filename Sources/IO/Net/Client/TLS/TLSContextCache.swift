@@ -22,13 +22,13 @@ final class TLSContextCache: @unchecked Sendable {
   private let loop: EventLoop
   private var entries: [TLSClientSettings: Entry] = [:]
   /// The result of the latest lookup, which the next lookup is likely to repeat.
-  private var latest: (demand: TLSClientSettings, context: TLSContext)?
+  private var latest: (settings: TLSClientSettings, context: TLSContext)?
 
   init(loop: EventLoop) { self.loop = loop }
 
   /// Returns the cached context for `settings`, or nil if it has not been created yet.
   func cached(_ settings: TLSClientSettings) -> TLSContext? {
-    if let latest, latest.demand == settings { return latest.context }
+    if let latest, latest.settings == settings { return latest.context }
     guard let context = entries[settings]?.context else { return nil }
     latest = (settings, context)
     return context

@@ -7,7 +7,7 @@ import Loop
 package struct TargetRules: Sendable, Equatable {
   /// The loopback, unspecified, link-local and cloud metadata ranges, each with its description for error messages.
   /// With `deniesLocalTargets`, which a secured cluster turns on, they are denied unless an address rule allows them.
-  private static let localRanges: [(range: AddressRange, what: String)] = [
+  private static let localRanges: [(range: AddressRange, description: String)] = [
     ("127.0.0.0/8", "a loopback address"), ("::1/128", "a loopback address"),
     ("0.0.0.0/8", "an address of this machine"), ("::/128", "an address of this machine"),
     ("169.254.0.0/16", "in the link-local range of cloud metadata endpoints"),
@@ -60,9 +60,9 @@ package struct TargetRules: Sendable, Equatable {
       if let rule { return Self.denialMessage(rule) }
     }
     guard deniesLocalTargets else { return nil }
-    if let (_, what) = Self.localRanges.first(where: { $0.range.contains(address) }) {
+    if let (_, description) = Self.localRanges.first(where: { $0.range.contains(address) }) {
       return
-        "tasks may not reach \(address.ip), which is \(what): start the member with --allow-target "
+        "tasks may not reach \(address.ip), which is \(description): start the member with --allow-target "
         + "\(address.ip) to allow it"
     }
     guard isMemberAddress else { return nil }

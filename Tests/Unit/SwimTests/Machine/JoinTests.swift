@@ -2,8 +2,8 @@ import Clockwork
 import Swim
 import Testing
 
-@Suite("joining and redialing dead members")
-struct DialTests {
+@Suite("joining and reconnecting to dead members")
+struct JoinTests {
   private typealias Dial = (exchange: Swim.OutgoingExchange, to: Swim.Address, isJoin: Bool)
 
   private func dials(_ effects: [Swim.Effect]) -> [Dial] {
@@ -113,7 +113,7 @@ struct DialTests {
     #expect(14...24 ~= tries)
   }
 
-  @Test("a dead member is still redialed after it has been removed from the member list")
+  @Test("a dead member still gets reconnect attempts after it has been removed from the member list")
   func forEver() {
     var lab = Lab(.local, others: 1)
     lab.hear(.dead(Lab.accusation("n1", by: "x")))
@@ -124,7 +124,7 @@ struct DialTests {
     #expect(found.dials.allSatisfy { $0.1 == Lab.address(1) })
   }
 
-  @Test("in every profile, a member with no peers redials a dead member at least every 45 seconds, with jitter")
+  @Test("in every profile, a member with no peers dials a dead member at least every 45 seconds, with jitter")
   func everyProfile() {
     for profile in [Swim.Configuration.lan, .wan, .local] {
       var lab = Lab(profile, others: 1)
@@ -136,7 +136,7 @@ struct DialTests {
     }
   }
 
-  @Test("recently dead members are redialed soon, even if thousands died before them")
+  @Test("recently dead members get reconnect attempts soon, even if thousands died before them")
   func lastDead() {
     var lab = Lab(.lan, others: 4)
     for number in 100..<3100 {
@@ -182,7 +182,7 @@ struct DialTests {
     #expect(dials(bare.hear(.ping(Ping(sequence: 1, node: "")))).isEmpty)
   }
 
-  @Test("a dead member that responds to a redial is dialed again a second later to fetch its refutation")
+  @Test("a dead member that responds to a reconnect is dialed again a second later to fetch its refutation")
   func secondLook() throws {
     var lab = Lab(.local, others: 1)
     lab.hear(.dead(Lab.accusation("n1", by: "x")))
@@ -197,7 +197,7 @@ struct DialTests {
     #expect(lab.state("n1") == .alive)
   }
 
-  @Test("a member that left is not redialed")
+  @Test("a member that left gets no reconnect attempts")
   func left() {
     var lab = Lab(.local, others: 1)
     lab.hear(.dead(Lab.accusation("n1", by: "n1")))
