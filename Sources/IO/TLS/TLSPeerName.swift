@@ -43,8 +43,8 @@ enum TLSPeerName {
     return names.hosts
   }
 
-  /// Returns the subject alternative names (SANs): DNS names and IP addresses in `hosts`, and URIs in `uris`. `hasExtension`
-  /// is false if the certificate has no SAN extension.
+  /// Returns the subject alternative names (SANs): DNS names and IP addresses in `hosts`, and URIs in `uris`.
+  /// `hasExtension` is false if the certificate has no SAN extension.
   static func alternativeNames(in certificate: OpaquePointer?) -> (hasExtension: Bool, hosts: [String], uris: [String])
   {
     guard let list = X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil) else { return (false, [], []) }

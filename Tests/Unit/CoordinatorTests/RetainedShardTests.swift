@@ -9,7 +9,7 @@ import Testing
 @testable import Coordinator
 
 /// What a coordinator that was started again does with what the nodes still have.
-@Suite(.timeLimit(.minutes(2))) struct KeptShardTests {
+@Suite(.timeLimit(.minutes(2))) struct RetainedShardTests {
   private func list(
     _ coordinator: TestCoordinator, _ node: FakeNode
   ) async -> Result<[RetainedShard], RetainedShard.ListError> {

@@ -80,7 +80,7 @@ import Testing
   }
 }
 
-@Suite("Member restarts and timestamps") struct RestartWatchTests {
+@Suite("Member restarts and timestamps") struct RestartDetectorTests {
   @Test("a new start time counts as a restart for a live member, but not for one that was dead")
   func restarts() {
     var watch = RestartDetector()

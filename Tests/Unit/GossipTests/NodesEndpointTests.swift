@@ -9,7 +9,7 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Load board and nodes view", .timeLimit(.minutes(2))) struct NodesViewTests {
+@Suite("Load board and nodes view", .timeLimit(.minutes(2))) struct NodesEndpointTests {
   /// A stub that responds to load polls like a node, and counts them.
   private final class Answers: Sendable {
     let count = Atomic<Int>(0)

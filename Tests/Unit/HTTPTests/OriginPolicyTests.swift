@@ -3,7 +3,7 @@ import Testing
 @testable import HTTP
 
 @Suite("Origin and Host checks for browser requests")
-struct PageOriginTests {
+struct OriginPolicyTests {
   private func refusal(
     host: String, origins: [String], target: String = "/socket", ownNames: Set<String> = ["node.example", "a.example"]
   ) throws -> HTTPError? {

@@ -2,7 +2,7 @@ import Clockwork
 import Loop
 import Testing
 
-@Suite struct CoalescingRuleTests {
+@Suite struct CoalescingPolicyTests {
   private func at(_ milliseconds: Int) -> Instant { .zero + .milliseconds(milliseconds) }
 
   @Test("the first output, and the first after a quiet interval, is due at once")

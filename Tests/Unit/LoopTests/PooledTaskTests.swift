@@ -29,7 +29,7 @@ private final class Notes: @unchecked Sendable {
   var count = 0
 }
 
-@Suite("Carriers") struct CarrierTests {
+@Suite("Pooled Swift tasks") struct PooledTaskTests {
   private func on(_ body: @escaping @Sendable (EventLoop) async throws -> Void) async throws {
     let loop = try EventLoop.start(name: "carriers")
     defer { loop.stop() }

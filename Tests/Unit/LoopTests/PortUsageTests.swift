@@ -2,7 +2,7 @@ import Testing
 
 @testable import Loop
 
-@Suite("Detecting listeners on a port") struct PortUseTests {
+@Suite("Detecting listeners on a port") struct PortUsageTests {
   private static let table = """
       sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
        0: 0100007F:1F0A 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100 0 0 10 0

@@ -53,7 +53,7 @@ struct DescribedAnswerTests {
         return asker.seen
       })
     // Told elsewhere: the cluster's members, its keys, and the process in ClusterViewTests and with the node, a full
-    // disk in FullDiskTests, where a browser goes on in DoorkeeperTests.
+    // disk in FullDiskTests, where a browser goes on in RequestAuthenticatorTests.
     let elsewhere: Set = [
       "GET /nodes/{name} 200", "HEAD /nodes/{name} 200", "POST /nodes/{name}/drain 202",
       "POST /nodes/{name}/drain 404", "POST /nodes/{name}/drain 409", "POST /nodes/{name}/drain 502",

@@ -1,7 +1,7 @@
 import HTTP
 import Testing
 
-@Suite struct AnswerCodingTests {
+@Suite struct ResponseCodingTests {
   private func coding(_ values: String...) -> ResponseCoding {
     var headers: HTTPHeaders = ["Content-Type": "text/html"]
     for value in values { headers.add("content-Encoding", value) }

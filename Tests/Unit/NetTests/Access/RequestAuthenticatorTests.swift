@@ -7,7 +7,7 @@ import Testing
 
 @testable import Net
 
-@Suite("A server that requires authentication", .timeLimit(.minutes(1))) struct DoorkeeperTests {
+@Suite("A server that requires authentication", .timeLimit(.minutes(1))) struct RequestAuthenticatorTests {
   private static let tokens = AccessRole.allCases.map { (role: $0, token: AccessToken.generate()) }
 
   private static func token(_ role: AccessRole) -> String { tokens.first { $0.role == role }!.token.text }

@@ -3,7 +3,7 @@ import Swim
 import Testing
 
 @Suite("the local health multiplier")
-struct AwarenessTests {
+struct LocalHealthMultiplierTests {
   /// Returns the local health multiplier after a failed probe during which `nacks` nacks arrived. An indirect probe
   /// uses up to three relays.
   private func awareness(afterNacks nacks: Int, others: Int = 5) throws -> Int {

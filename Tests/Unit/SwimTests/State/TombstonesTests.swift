@@ -4,7 +4,7 @@ import Testing
 @testable import Swim
 
 @Suite("tombstones of dead and left members", .timeLimit(.minutes(1)))
-struct DepartedTests {
+struct TombstonesTests {
   private func member(_ number: Int, _ state: MemberState = .dead) -> Member {
     Member(
       name: "n\(number)", address: Swim.Address(version4: UInt32(number), port: 1), incarnation: 1, state: state,

@@ -3,7 +3,7 @@ import Swim
 import Testing
 
 @Suite("acking and relaying pings")
-struct AnswerTests {
+struct PingHandlingTests {
   @Test("the ack goes to the source address in the ping, or to the packet's sender if there is none")
   func answerAddress() {
     var lab = Lab(others: 1)

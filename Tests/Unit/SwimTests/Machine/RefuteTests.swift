@@ -3,7 +3,7 @@ import Swim
 import Testing
 
 @Suite("alive, suspect and dead messages about the local member")
-struct OwnNameTests {
+struct RefuteTests {
   private func refutation(_ lab: inout Lab) -> Alive? {
     for case .alive(let claim) in lab.pass(.seconds(1)).news(of: "me") { return claim }
     return nil

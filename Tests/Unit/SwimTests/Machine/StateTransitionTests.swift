@@ -3,7 +3,7 @@ import Swim
 import Testing
 
 @Suite("alive, suspect and dead messages about other members")
-struct ClaimTests {
+struct StateTransitionTests {
   @Test("an alive message about an unknown member adds it and is rebroadcast")
   func admitted() {
     var lab = Lab()
