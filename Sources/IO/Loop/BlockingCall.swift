@@ -6,7 +6,8 @@ package enum BlockingCall {
   /// - Parameters:
   ///   - name: the thread name, at most 15 bytes.
   ///   - loop: the event loop on which the caller resumes.
-  /// - Throws: `exhausted` if the thread cannot be created; `body` has not run in that case.
+  /// - Throws: a `LoopError` with the code `exhausted` if the thread cannot be created; `body` has not run in that
+  ///   case.
   package static func run<Value: Sendable>(
     _ name: String, on loop: EventLoop, _ body: @escaping @Sendable () -> Value
   ) async throws(LoopError) -> Value {

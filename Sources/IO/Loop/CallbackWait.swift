@@ -11,10 +11,11 @@ package final class CallbackWait: @unchecked Sendable {
   private var state = State.idle
   private var isCancelled = false
 
-  /// Registers a callback through `register` and suspends until it is called.
+  /// Calls `register` with a callback, and suspends until that callback is called or the task is canceled. Must be
+  /// called on `loop`.
   ///
-  /// - Parameter register: receives the callback that ends the wait, and may call it immediately. Returns a closure
-  ///   that unregisters the callback.
+  /// - Parameter register: installs the callback, and may call it immediately. It returns a closure that uninstalls the
+  ///   callback; that closure runs when the wait ends.
   /// - Returns: false if the task was canceled.
   package static func until(on loop: EventLoop, _ register: (_ end: @escaping () -> Void) -> () -> Void) async -> Bool {
     let wait = CallbackWait()

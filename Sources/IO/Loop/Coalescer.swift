@@ -1,10 +1,10 @@
 package import Clockwork
 
-/// A write coalescing policy: decides how long output may be buffered, so that a steady trickle of small writes costs
-/// one flush per interval.
+/// A write coalescing policy: decides how long output may be buffered, so that many small writes share one flush.
+/// Output is never delayed beyond `interval` after the previous flush.
 package struct CoalescingPolicy {
-  /// Output is delayed by at most 1/`ageDivisor` of the time that it took to produce. This bounds the cost for a client
-  /// that waits for each result before it sends more work: it loses at most that fraction of its throughput.
+  /// Limits the delay to 1/`ageDivisor` of the time that the output took to produce. A client that waits for each
+  /// result before it sends more work therefore loses at most that fraction of its throughput.
   private static let ageDivisor = 16
   /// The shortest delay that is worth a timer: the resolution of the event loop's timers.
   private static let minDelay = Duration.milliseconds(1)
@@ -17,7 +17,8 @@ package struct CoalescingPolicy {
   /// Returns the time by which the output must be flushed.
   ///
   /// - Parameter start: the arrival time of the work that produced the output.
-  /// - Returns: nil if the output should be flushed now, as is the case after an idle interval.
+  /// - Returns: nil if the output should be flushed now, for example because `interval` has passed since the last
+  ///   flush.
   package func deadline(forWorkSince start: Instant, at now: Instant) -> Instant? {
     guard let lastFlush else { return nil }
     let proportionalDeadline = Instant(
@@ -43,10 +44,11 @@ package final class Coalescer {
     self.loop = loop
   }
 
-  /// Schedules `flush`, replacing any flush that is pending for the same writer.
+  /// Postpones `flush` if the policy allows a delay. It replaces any pending flush of the same writer. All pending
+  /// flushes run together, at the earliest of their deadlines.
   ///
   /// - Parameter start: the arrival time of the work that produced the output.
-  /// - Returns: false if the output is due now. Nothing is scheduled, and the caller must flush the output itself.
+  /// - Returns: true if `flush` was postponed. If false, `flush` will not be called, and the caller must flush now.
   package func postpone(for writer: AnyObject, workSince start: Instant, flush: @escaping () -> Void) -> Bool {
     guard let deadline = policy.deadline(forWorkSince: start, at: loop.now) else {
       policy.recordFlush(at: loop.now)

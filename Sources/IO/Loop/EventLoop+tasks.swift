@@ -11,8 +11,8 @@ extension LoopActor {
 
 /// The actor that isolates every Swift task of an event loop.
 ///
-/// The loop runs each job with itself as the serial executor, so after each `await` a nonisolated task would have to
-/// hop off that executor to the generic one, at the cost of two extra enqueues. A task that is isolated to this actor
+/// The loop is the serial executor of every job that it runs. A nonisolated task would therefore hop from the loop to
+/// Swift's generic executor after each `await`, which costs two extra enqueues. A task that is isolated to this actor
 /// needs no hop. `nonisolated(nonsending)` callees inherit the isolation, so a whole async call chain stays on the
 /// loop.
 package actor LoopIsolation: LoopActor {
@@ -28,9 +28,9 @@ package actor LoopIsolation: LoopActor {
 }
 
 extension EventLoop {
-  /// Starts a Swift task with this event loop as its executor. All unstructured tasks are created in this file, so that
-  /// each gets the executor preference. A task without it resumes through the global thread pool, which is 25 times
-  /// slower.
+  /// Starts a Swift task with this event loop as its preferred executor. Create unstructured tasks only through the
+  /// methods in this file, which all set that preference. A task without the preference resumes through the global
+  /// thread pool, which is 25 times slower.
   @discardableResult
   package func spawn<Value: Sendable>(
     _ body: @escaping @Sendable () async -> Value
@@ -45,16 +45,16 @@ extension EventLoop {
     Task(executorPreference: self) { [isolation] in try await isolation.run(body) }
   }
 
-  /// Like `spawn`, for a closure that is created outside any task. Such a closure inherits no isolation, so it takes
-  /// the isolation as a parameter; otherwise each `await` would hop off the loop's actor and back, at two extra
-  /// enqueues.
+  /// Like `spawn`, but passes the loop's actor to `body` as an `isolated` parameter. Use it for a closure that is
+  /// created outside any task and so inherits no isolation. Without the parameter, each `await` in such a closure would
+  /// hop off the actor and back, which costs two extra enqueues.
   @discardableResult
   package func start(_ body: @escaping @Sendable (isolated LoopIsolation) async -> Void) -> Task<Void, Never> {
     Task(executorPreference: self) { [isolation] in await isolation.start(body) }
   }
 
-  /// Starts a reusable Swift task for `SwiftTaskPool`. There may be very many such tasks, so to save memory the closure
-  /// captures only one reference.
+  /// Starts a reusable Swift task for `SwiftTaskPool`. There may be very many such tasks, so to save memory the task's
+  /// closure captures only `isolation`.
   func spawnPooledTask() -> Task<Void, Never> {
     // Capture `isolation` itself. If the closure read it through `self`, the task would start on the generic executor
     // and then hop to the actor, which costs two extra enqueues.
@@ -68,7 +68,9 @@ extension EventLoop {
     let timer = SleepTimer()
     let deadline = MonotonicClock.now + duration
     try await withTaskCancellationHandler {
-      _ = isolation  // Capturing it gives the closure the caller's isolation, which saves two enqueues.
+      // Capturing `isolation` makes this closure run with the caller's isolation. That avoids an executor hop, which
+      // costs two enqueues.
+      _ = isolation
       try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
         runOnLoop { timer.start(continuation, until: deadline, on: $0) }
       }
@@ -77,8 +79,8 @@ extension EventLoop {
     }
   }
 
-  /// Runs `work` on the event loop. If the caller is already on the loop's thread, it runs inline instead of being
-  /// queued.
+  /// Runs `work` on the event loop: immediately if the caller is on the loop's thread, or else through the loop's
+  /// queue.
   private func runOnLoop(_ work: @escaping @Sendable (EventLoop) -> Void) {
     if isCurrent { work(self) } else { execute { [self] in work(self) } }
   }

@@ -2,8 +2,9 @@ import Clockwork
 
 /// Connects to a host by racing its addresses with Happy Eyeballs (RFC 8305, sections 4 and 5).
 ///
-/// Address families are interleaved, starting with the family of the first address. The next attempt starts when the
-/// previous one fails or after `LoopLimits.connectionAttemptDelay`. The first to succeed cancels all others.
+/// Address families are interleaved, starting with the family of the first address. The next attempt starts
+/// `LoopLimits.connectionAttemptDelay` after the previous one started, or earlier if an attempt fails. The first
+/// attempt to succeed cancels all others.
 package final class HappyEyeballsConnector: @unchecked Sendable {
   // Guarded by: the event loop's thread; each entry point asserts it.
   private let loop: EventLoop
@@ -15,6 +16,8 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
   private var nextAttemptTimer: LoopTimer?
   private var completion: ((Result<TCPConnection, LoopError>) -> Void)?
 
+  /// Starts the first attempt.
+  ///
   /// - Parameters:
   ///   - addresses: at least one address, in the resolver's order of preference.
   ///   - timeout: the total timeout for all attempts.
@@ -46,7 +49,7 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
     attemptCount += 1
     let number = attemptCount
     let remainingTime = max(.milliseconds(1), deadline - MonotonicClock.now)
-    // The attempts retain this object until the last one finishes.
+    // The closure captures `self` strongly, which keeps this connector alive while any attempt is running.
     attempts[number] = TCPConnector.start(address, loop, remainingTime) { [self] in attemptFinished(number, $0) }
     nextAttemptTimer =
       remainingAddresses.isEmpty
@@ -58,7 +61,8 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
     switch result {
     case .success: finish(result)
     case .failure(let error):
-      // Another address cannot help after the timeout, or if file descriptors or local ports are exhausted.
+      // Start another attempt only if it can help. It cannot after a timeout, or if file descriptors or local ports are
+      // exhausted. Exhaustion fails the connect at once; any other error does so only if no attempt is still running.
       if remainingAddresses.isEmpty || error.code == .timeout || error.code == .exhausted {
         if attempts.isEmpty || error.code == .exhausted { finish(result) }
       } else {
@@ -84,8 +88,8 @@ package final class HappyEyeballsConnector: @unchecked Sendable {
     for attempt in runningAttempts { attempt.cancel() }
   }
 
-  /// Interleaves the address families. Two IPv6 addresses followed by two IPv4 addresses, `a6 b6 c4 d4`, become `a6 c4
-  /// b6 d4`.
+  /// Alternates between the address families, starting with the family of the first address and keeping the order
+  /// within each family. For example, the IPv6 addresses A, B followed by the IPv4 addresses C, D become A, C, B, D.
   static func interleaveFamilies(_ addresses: [SocketAddress]) -> [SocketAddress] {
     let isInFirstFamily = { (address: SocketAddress) in address.isIPv6 == addresses[0].isIPv6 }
     let first = addresses.filter(isInFirstFamily)

@@ -16,7 +16,10 @@ package final class InProcessListener: @unchecked Sendable {
   /// The bytes of the `sockaddr_un` to connect to.
   package let address: [UInt8]
 
-  /// - Throws: `exhausted` if no socket can be created.
+  /// Starts listening.
+  ///
+  /// - Parameter onAccept: called at most once, with the connection or an error. The listener is closed by then.
+  /// - Throws: if the socket cannot be created, bound or watched, for example because file descriptors are exhausted.
   package init(
     on loop: EventLoop, onAccept: @escaping (Result<TCPConnection, LoopError>) -> Void
   ) throws(LoopError) {

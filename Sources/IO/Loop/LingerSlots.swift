@@ -1,5 +1,5 @@
-/// Limits the number of connections in a lingering close, since each still holds a file descriptor while it waits for
-/// its peer to close. A connection that gets no slot is closed immediately.
+/// Limits the number of connections in a lingering close. Such a connection has sent FIN and waits for its peer to
+/// close, so it still holds a file descriptor. A connection that gets no slot closes without lingering.
 ///
 /// Guarded by: the thread of the connections' event loop.
 package final class LingerSlots {

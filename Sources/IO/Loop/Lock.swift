@@ -3,9 +3,9 @@ import Glibc
 
 /// A value protected by a pthread mutex.
 ///
-/// `Synchronization.Mutex` is avoided because it uses a priority-inheritance futex: under contention the kernel
-/// transfers ownership, Thread Sanitizer sees neither the unlock nor the lock, and it reports false data races. Thread
-/// Sanitizer does intercept pthread mutexes.
+/// `Synchronization.Mutex` is avoided because it makes Thread Sanitizer report false data races. It uses a
+/// priority-inheritance futex, so under contention the kernel transfers ownership, and Thread Sanitizer sees neither
+/// the unlock nor the lock. Thread Sanitizer does intercept pthread mutexes.
 @usableFromInline package final class Lock<Value>: @unchecked Sendable {
   /// Guarded by: `mutex`.
   @exclusivity(unchecked) @usableFromInline var value: Value

@@ -8,7 +8,8 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
     case exhausted
     /// The address is already in use (`EADDRINUSE`).
     case addressInUse = "address_in_use"
-    /// The address is malformed, is not local to this machine, or may not be used.
+    /// The address is malformed, cannot be bound because it is not local, has an unsupported family, or is forbidden
+    /// (`EACCES`).
     case badAddress = "bad_address"
     /// The host name has no address, or no name server responded.
     case unresolved
@@ -16,7 +17,7 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
     case unreachable
     /// The operation timed out.
     case timeout
-    /// The peer reset the connection, or it was already closed locally.
+    /// The peer reset the connection, or the connection was already closed locally.
     case closed
     /// The TLS handshake failed, or a TLS protocol error occurred.
     case tls
@@ -25,7 +26,8 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
   }
 
   package let code: Code
-  /// The operation that failed and its target, such as `bind 127.0.0.1:80`.
+  /// The operation that failed and its target, such as `bind 127.0.0.1:80`. If `tls` is set, this is the TLS failure's
+  /// message instead.
   package let context: String
   /// The `errno` value, or 0 if the error did not come from a system call.
   package let errno: Int32
@@ -46,7 +48,7 @@ package struct LoopError: Error, Sendable, CustomStringConvertible {
     tls = failure
   }
 
-  /// Maps an `errno` value to one of the few categories that callers act on.
+  /// Creates an error whose `code` is derived from `errno`.
   package init(errno: Int32, _ context: String) {
     let code: Code =
       switch errno {

@@ -7,7 +7,7 @@
 //
 // An `EventLoop` is one thread around one epoll instance. Each iteration waits for ready file descriptors or the next
 // timer, calls their handlers, fires expired timers, runs queued jobs (closures and resumed Swift tasks), and flushes
-// the data that all of this code has written to connections.
+// the data that these handlers, timers and jobs have written to connections.
 //
 // Code runs on a loop in two ways:
 //
@@ -23,8 +23,8 @@
 // - Thread confinement replaces locks. A class that is "guarded by the loop's thread" may be used only on that thread;
 //   most check this with `EventLoop.assertCurrent`. Other threads send work to the loop with `execute` or `spawn`.
 // - A loop must not block. Disk I/O and long computations go to a `BackgroundThread` or a `BlockingCall`.
-// - An iteration is bounded. `LoopLimits` caps its events and jobs, and a timer that another timer schedules waits for
-//   the next iteration.
+// - An iteration is bounded. `LoopLimits` caps its events and jobs. A timer that is scheduled from a timer callback
+//   fires no earlier than the next iteration.
 // - Unstructured Swift tasks are created only in this target. A bare `Task { }` or `Task.sleep` would resume on another
 //   thread, so a style test rejects them in the other source targets.
 // - Received bytes are borrowed. They are in a buffer that all sockets and pipes of the loop share, and are valid only

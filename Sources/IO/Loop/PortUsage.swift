@@ -1,12 +1,13 @@
 /// Reports which local ports are listening or reserved, from `/proc/net/tcp` and related files (proc(5)).
 package enum PortUsage {
-  /// The socket states of a listening TCP socket (`0A`) and of an unconnected UDP socket (`07`).
+  /// The state codes in the kernel's socket tables that count as listening: `0A` for a listening TCP socket and `07`
+  /// for an unconnected UDP socket.
   private static let listeningStates = ["0A", "07"]
 
-  /// Returns whether a socket listens on the port, as opposed to an outgoing connection using it as its source port.
-  /// UDP sockets count if `includingUDP` is set. Also returns true if the socket tables cannot be read.
+  /// Returns whether a socket listens on `port`. An outgoing connection that uses it as its source port does not count.
+  /// Unconnected UDP sockets count if `includingUDP` is set. Returns true if none of the socket tables can be read.
   ///
-  /// This call blocks: the tables of a busy machine are large.
+  /// This call blocks, and can be slow because the tables of a busy machine are large.
   package static func hasListener(_ port: UInt16, includingUDP: Bool = false) -> Bool {
     let tables = (["tcp", "tcp6"] + (includingUDP ? ["udp", "udp6"] : [])).compactMap {
       (try? File.contents(at: "/proc/self/net/\($0)", limit: 64 << 20)).map { String(decoding: $0, as: UTF8.self) }
@@ -27,8 +28,10 @@ package enum PortUsage {
     }
   }
 
-  /// Returns the `sysctl` command that excludes `ports` from ephemeral port allocation. It repeats the ports that are
-  /// already `reservedPorts`, because the command replaces the whole list.
+  /// Returns the `sysctl` command that excludes `ports` from ephemeral port allocation.
+  ///
+  /// - Parameter reservedPorts: the current value of `ip_local_reserved_ports`. The command replaces the whole list, so
+  ///   it must include these ports too.
   package static func reservationCommand(of ports: [Int], keeping reservedPorts: String) -> String {
     let all = reservedPorts.split(whereSeparator: \.isWhitespace).map(String.init) + ports.map(String.init)
     return "sysctl -w net.ipv4.ip_local_reserved_ports=\(all.joined(separator: ","))"

@@ -3,15 +3,17 @@ struct SendQueue {
   var bytes: [UInt8] = []
   /// The offset of the first unsent byte.
   private(set) var start = 0
-  /// The number of bytes since the last `compact()` that `send` wrote straight to the socket, without queuing them.
+  /// The number of bytes that `send` has written to the socket without first copying them into `bytes`.
+  /// `TCPConnection.isCongested` counts them as if they were queued. `compact()` resets the number to 0.
   private(set) var bypassedBytes = 0
 
   var count: Int { bytes.count - start }
 
   mutating func removeFirst(_ count: Int) { start += count }
 
-  /// Sends the queued bytes and then `more` in one `sendmsg`, and queues only the part of `more` that does not fit in
-  /// the socket buffer. Errors are ignored here, because the next flush encounters them again.
+  /// Sends the queued bytes and then `more` in one `sendmsg`, and queues only the part of `more` that was not sent. An
+  /// error counts as 0 bytes sent: the data stays queued, so the connection encounters the error again when it next
+  /// writes to the socket.
   ///
   /// - Returns: the number of bytes written to the socket.
   mutating func send(followedBy more: [ArraySlice<UInt8>], to descriptor: Int32) -> Int {
@@ -26,8 +28,8 @@ struct SendQueue {
     return sent
   }
 
-  /// Reclaims the space of the bytes already sent. An empty buffer keeps its capacity for the next response, unless a
-  /// burst has made it large.
+  /// Discards the bytes already sent, if they make up more than half of the buffer. If everything was sent, the buffer
+  /// keeps its capacity for later writes, unless that capacity exceeds `LoopLimits.lowWatermark`.
   mutating func compact() {
     bypassedBytes = 0
     if count == 0 {

@@ -21,7 +21,8 @@ package final class SleepTimer: HeapTimer, @unchecked Sendable {
     loop.insert(self, at: deadline)
   }
 
-  /// Makes the sleep throw `CancellationError`, even if it has not started yet.
+  /// Makes the sleep throw `CancellationError`, even if `start` has not been called yet. Has no effect once the timer
+  /// has fired.
   package func cancel(on loop: EventLoop) {
     let previous = state
     state = .finished

@@ -9,15 +9,17 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   /// Whether this address stands for a Unix domain socket that only this process can use; see `inProcess(port:)`.
   private(set) var isInProcess = false
 
-  /// Returns an address that no other process can connect to, whichever user runs it. It prints as 127.0.0.1, but is an
-  /// abstract Unix domain socket whose listener checks each peer's PID. The port only distinguishes such listeners.
+  /// Returns an address that only this process can use; even other processes of the same user are rejected. It prints
+  /// as 127.0.0.1, but is an abstract Unix domain socket whose listener checks each peer's PID. `port` is not a TCP
+  /// port: it only distinguishes one in-process address from another.
   package static func inProcess(port: UInt16) -> SocketAddress {
     var address = SocketAddress(ipBytes: [127, 0, 0, 1], port: port)!
     address.isInProcess = true
     return address
   }
 
-  /// The prefix of the abstract socket names. It is random, so that no other process can bind them first.
+  /// The prefix of the abstract socket names. It is random, so that another process cannot guess a name and bind it
+  /// first.
   private static let inProcessNamePrefix = "\0ignareo-" + String(UInt64.random(in: .min ... .max), radix: 36)
 
   /// - Parameter ipBytes: 4 or 16 bytes. An IPv4-mapped address (`::ffff:a.b.c.d`) is converted to IPv4.
@@ -98,7 +100,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// - Parameter bytes: a `sockaddr_in` or `sockaddr_in6`.
+  /// Parses a `sockaddr_in` or `sockaddr_in6`. Returns nil for any other address family.
   package init?(sockaddrBytes bytes: UnsafeRawBufferPointer) {
     var storage = sockaddr_storage()
     withUnsafeMutableBytes(of: &storage) { buffer in
@@ -123,8 +125,10 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     self.init(ipBytes: address.bytes, port: address.port)
   }
 
-  /// Makes a system call that fills in a `sockaddr`, such as `getsockname`, `accept` or `recvfrom`, and returns its
-  /// result and the address.
+  /// Runs `call`, a system call that fills in a `sockaddr`, such as `getsockname`, `accept` or `recvfrom`.
+  ///
+  /// - Returns: the call's return value and the address. The address is nil if the call failed or the address is
+  ///   neither IPv4 nor IPv6.
   static func read(
     _ call: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Int32
   ) -> (result: Int32, address: SocketAddress?) {

@@ -1,6 +1,7 @@
 import Glibc
 
-/// Writes a server's occasional messages to standard output without blocking, even if nothing reads them.
+/// Writes a server's occasional messages to standard output without blocking, even if it is a pipe that is not being
+/// read.
 package enum StandardOutput {
   /// `PIPE_BUF`: a write of at most this size to a writable pipe does not block.
   private static let pipeBufBytes = 4_096

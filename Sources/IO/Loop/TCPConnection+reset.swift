@@ -7,8 +7,8 @@ extension TCPConnection {
     close()
   }
 
-  /// Sets `SO_LINGER` with a zero timeout, or clears it. While it is set, closing the socket sends RST, even if the
-  /// process is killed.
+  /// Sets whether closing the socket sends RST, by enabling `SO_LINGER` with a zero timeout or disabling it. The
+  /// setting also applies when the kernel closes the socket because the process was killed.
   func setResetOnClose(_ resets: Bool) {
     var option = linger(l_onoff: resets ? 1 : 0, l_linger: 0)
     setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &option, socklen_t(MemoryLayout<linger>.size))

@@ -7,7 +7,8 @@ package protocol TCPConnectionDelegate: AnyObject {
   /// Called when data arrives. `bytes` points into the event loop's shared receive buffer and is valid only during the
   /// call, so copy whatever is not consumed.
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>)
-  /// Called when the send queue of a congested connection has drained to the low watermark.
+  /// Called when the send queue has drained to `LoopLimits.lowWatermark`, if the connection was congested (see
+  /// `isCongested`) or `requestDrainCallback()` was called.
   func connectionDrained(_ connection: TCPConnection)
   /// Called at most once, at EOF (`error` is nil) or when the connection fails. After EOF the connection is
   /// half-closed: writing still works until `close()`.
@@ -17,9 +18,9 @@ package protocol TCPConnectionDelegate: AnyObject {
 /// A non-blocking TCP connection on an event loop, with optional TLS. Received data is pushed to the delegate; writes
 /// are buffered until the event loop's next flush.
 ///
-/// Until it is closed, the event loop retains the connection and the connection retains its delegate, so the owner must
-/// close it explicitly. Weak references are avoided because they move an object's reference counts to a side table,
-/// which slows down the retains and releases of both objects, several per message.
+/// The owner must close the connection explicitly: until then, the event loop retains the connection and the connection
+/// retains its delegate. These references are strong for speed. A weak reference moves its target's reference counts to
+/// a side table, which slows down every retain and release, and each message causes several of those.
 ///
 /// Guarded by: the event loop's thread; each entry point asserts it.
 package final class TCPConnection: @unchecked Sendable {
@@ -40,24 +41,28 @@ package final class TCPConnection: @unchecked Sendable {
   private var state = State.open
   private(set) var watch: Watch?
   private var interest: Readiness = []
-  /// Whether EOF and hangups are ignored. Set by `stopReading()` and cleared by `startReading()`.
+  /// Whether EOF and hangups go unreported while no output is pending. Set by `stopReading()` and cleared by
+  /// `startReading()`.
   private var ignoresEOF = false
   private var hasReportedEnd = false
-  // Exclusivity is unchecked: the closure passed to `write` receives only the buffer, so access is not reentrant.
+  // Exclusivity checks can be disabled: the closure passed to `write` receives only the byte array, not the connection,
+  // so it does not access `sendQueue` reentrantly.
   @exclusivity(unchecked) private var sendQueue = SendQueue()
   private var isFlushScheduled = false
   private var wasCongested = false
-  /// The timeout of a graceful close. It also retains the connection, which its owner may have released.
+  /// The timer that limits the `closing` or `lingering` state. Its closure retains the connection, which the owner may
+  /// have released by then.
   private var closingTimer: LoopTimer?
   private var onFlushed: (() -> Void)?
-  /// Limits the number of lingering connections; this one holds a slot while it lingers. Nil means no limit.
+  /// The shared limit on the number of lingering connections, or nil for no limit. This connection holds one slot while
+  /// it lingers.
   private var lingerSlots: LingerSlots?
   /// The total number of bytes written to the socket, including TLS overhead.
   package private(set) var sentBytes = 0
   /// The TLS layer between the send queue and the socket; nil for a plaintext connection.
   private var tlsState: TLSConnectionState?
-  /// Whether any close other than a completed `closeAfterFlush` sends a TCP RST, so that the peer can detect
-  /// truncation.
+  /// Whether closing sends a TCP RST instead of FIN, so that the peer can detect truncation. The exception is a
+  /// `closeAfterFlush` that has sent all data: it resets this property and closes normally.
   package var resetsUnlessFlushed = false { didSet { if state != .closed { setResetOnClose(resetsUnlessFlushed) } } }
 
   /// Takes ownership of a connected socket. Nothing is read until `startReading()` is called.
@@ -80,8 +85,8 @@ package final class TCPConnection: @unchecked Sendable {
 
   deinit {
     guard state != .closed else { return }
-    // Deregister before closing, and on the event loop: once closed, the file descriptor number may be reused, and the
-    // wrong socket would be removed from epoll.
+    // Remove the socket from epoll before closing it, and do both on the event loop. Once closed, its file descriptor
+    // number may be reused, so a later removal could affect another socket.
     let end = { @Sendable [descriptor, watch] in
       watch?.cancel()
       Glibc.close(descriptor)
@@ -108,12 +113,13 @@ package final class TCPConnection: @unchecked Sendable {
     if hasUnreportedCloseNotify { loop.execute { [self] in reportCloseNotify() } }
   }
 
-  /// Applies backpressure: the socket's receive buffer fills, and TCP flow control slows the peer. A close by the peer
-  /// is still reported.
+  /// Stops reading until `startReading()`, which applies backpressure: the socket's receive buffer fills, and TCP flow
+  /// control slows the peer. If the peer closes meanwhile, the delegate receives the EOF at once, even if unread data
+  /// remains.
   package func pauseReading() { setInterest(.read, false) }
 
-  /// Like `pauseReading()`, but a close by the peer is not reported either, unless output is pending. After
-  /// `startReading()`, the delegate therefore receives all data that the peer sent before it receives the EOF.
+  /// Like `pauseReading()`, but the EOF is held back too. After `startReading()`, the delegate receives all remaining
+  /// data and then the EOF. While output is pending, a connection failure is still reported.
   package func stopReading() {
     ignoresEOF = true
     setInterest([.read, .peerClosed], false)
@@ -121,8 +127,8 @@ package final class TCPConnection: @unchecked Sendable {
 
   private func handle(_ readiness: Readiness) {
     if ignoresEOF, interest.isEmpty, state == .open {
-      // `stopReading()` was called, so this event is `EPOLLHUP` or `EPOLLERR`. They cannot be masked and would wake the
-      // event loop forever, so deregister. `setInterest` registers the socket again when it is needed.
+      // No events are requested, so this event is `EPOLLHUP` or `EPOLLERR`. Those two cannot be masked and would wake
+      // the event loop forever, so remove the socket from epoll. `setInterest` adds it again when events are requested.
       watch?.cancel()
       watch = nil
       return
@@ -183,8 +189,8 @@ package final class TCPConnection: @unchecked Sendable {
 
   package var tls: TLSStream? { tlsState?.stream }
 
-  /// Whether an EOF can be trusted to come from the peer. With TLS that requires `close_notify`, because a bare FIN may
-  /// be a truncation attack. Always true without TLS.
+  /// Whether an EOF can be trusted to come from the peer. With TLS, it is true only once `close_notify` has arrived,
+  /// because an attacker can forge a FIN to truncate the data. Always true without TLS.
   package var isCleanEOF: Bool { tlsState?.stream.receivedCloseNotify ?? true }
 
   /// Decrypts the first `count` bytes of the receive buffer and delivers the plaintext to the delegate.
@@ -195,7 +201,8 @@ package final class TCPConnection: @unchecked Sendable {
       plaintextCount = try tlsState.stream.receive(
         UnsafeRawBufferPointer(start: loop.receiveBuffer.baseAddress, count: count), into: plaintext)
     } catch {
-      // Send the TLS alert, or the plaintext error response for a client that does not speak TLS. Best effort.
+      // Try to send the output that the TLS stream produced for this failure: a TLS alert, or a plaintext error
+      // response if the client does not speak TLS.
       _ = try? send(tlsState)
       return end(
         with: LoopError(error), sentErrorResponse: error.cause == .notTLS && tlsState.stream.respondsToPlaintext)
@@ -225,7 +232,8 @@ package final class TCPConnection: @unchecked Sendable {
     end(with: nil)
   }
 
-  /// Sends pending ciphertext. Encrypts the next chunk of the send queue only once the previous one is fully sent.
+  /// Encrypts and sends the send queue until it is empty or the socket buffer is full. Each chunk is encrypted only
+  /// after all earlier ciphertext has been sent. During the handshake, only handshake messages are sent.
   private func send(_ tlsState: TLSConnectionState) throws(LoopError) {
     repeat {
       tlsState.markSent(try send(tlsState.stream.pendingOutput, from: tlsState.start))
@@ -239,18 +247,23 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// The number of buffered bytes that have not yet been written to the socket.
   package var queuedBytes: Int { sendQueue.count + (tlsState?.pendingBytes ?? 0) }
-  /// Whether the send queue is above the high watermark, in which case the owner should wait for `connectionDrained`
-  /// before it writes more. Bytes that `write(slices:)` sent directly also count until the next flush. Otherwise a fast
-  /// peer would never cause congestion, and an owner that writes until congested would never return to the event loop.
+  /// Whether the send queue is above `LoopLimits.highWatermark`. If so, the owner should wait for `connectionDrained`
+  /// before it writes more.
+  ///
+  /// Bytes that `write(slices:)` sent without queuing count as queued until the next flush. If they did not, a
+  /// connection to a fast peer would never be congested, and an owner that writes until congestion would never return
+  /// to the event loop.
   package var isCongested: Bool { queuedBytes + sendQueue.bypassedBytes > LoopLimits.highWatermark }
 
-  /// Requests a `connectionDrained` callback from a later flush, as if the connection had been congested.
+  /// Requests a `connectionDrained` callback even if the connection is not congested. It comes from the next flush that
+  /// leaves at most `LoopLimits.lowWatermark` bytes queued. This method does not schedule a flush.
   package func requestDrainCallback() { wasCongested = true }
 
   package func write(_ bytes: [UInt8]) { write { $0.append(contentsOf: bytes) } }
 
-  /// Writes a few buffers. If one is large, a plaintext connection sends them immediately with a gathering write, and
-  /// copies only what does not fit in the socket buffer.
+  /// Writes `slices` in order. They are normally copied to the send queue. If one has at least
+  /// `LoopLimits.directWriteThreshold` bytes and a plaintext socket is writable, they are sent at once with one
+  /// `sendmsg`, and only the unsent rest is copied.
   package func write(slices: [ArraySlice<UInt8>]) {
     loop.assertCurrent()
     let hasLargeSlice = slices.contains { $0.count >= LoopLimits.directWriteThreshold }
@@ -261,8 +274,8 @@ package final class TCPConnection: @unchecked Sendable {
     scheduleFlush()
   }
 
-  /// Lets `body` append directly to the send queue, which is flushed by the end of this iteration. Does nothing if the
-  /// connection is closing or closed.
+  /// Lets `body` append directly to the send queue, which is flushed by the end of the current event loop iteration.
+  /// Does not call `body` if the connection is closing or closed.
   package func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()
     guard state == .open else { return }
@@ -307,7 +320,8 @@ package final class TCPConnection: @unchecked Sendable {
 
   private func afterFlush() {
     sendQueue.compact()
-    // Data that is waiting for the TLS handshake does not need `EPOLLOUT`.
+    // Request `EPOLLOUT` only if there is data that can be sent. Plaintext that is waiting for the TLS handshake cannot
+    // be sent yet.
     setInterest(.write, queuedBytes > 0 && (tlsState?.hasOutput ?? true))
     if queuedBytes == 0, case .closing = state { return startLingering() }
     if wasCongested, queuedBytes <= LoopLimits.lowWatermark, state == .open {
@@ -321,13 +335,14 @@ package final class TCPConnection: @unchecked Sendable {
   /// Closes gracefully: flushes the send queue, sends FIN, and lingers. A peer that accepts no data for
   /// `LoopLimits.closeStallTimeout` is disconnected. The delegate receives no further callbacks.
   ///
-  /// While lingering, the connection briefly reads and discards input, because closing a socket with unread data sends
-  /// RST, which can destroy the response before the peer has read it.
+  /// Lingering means reading and discarding input until the peer closes, for at most `LoopLimits.lingerTimeout`.
+  /// Closing a socket with unread input would send RST, which can make the peer discard data that it has not read yet.
   ///
   /// - Parameters:
   ///   - slots: limits the number of lingering connections. If no slot is free, the connection closes right after the
   ///     flush.
-  ///   - onFlushed: called once, when all data has been written to the socket or the connection has failed.
+  ///   - onFlushed: called once, when all data has been written to the socket or the connection is closed before that.
+  ///     It is called immediately if the connection is already closing or closed.
   package func closeAfterFlush(lingeringIn slots: LingerSlots? = nil, onFlushed: (() -> Void)? = nil) {
     loop.assertCurrent()
     guard state == .open else {
@@ -398,8 +413,8 @@ package final class TCPConnection: @unchecked Sendable {
 
   /// Reports EOF or an error to the delegate, at most once. An error also closes the connection.
   ///
-  /// - Parameter sentErrorResponse: whether a peer that does not speak TLS was sent a plaintext error response. The
-  ///   close is then graceful, because RST could destroy that response.
+  /// - Parameter sentErrorResponse: whether a plaintext error response was sent to a peer that does not speak TLS. If
+  ///   so, the connection closes gracefully, because RST could make the peer discard that response.
   private func end(with error: LoopError?, sentErrorResponse: Bool = false) {
     let delegate = self.delegate
     if sentErrorResponse { closeAfterFlush() } else if error != nil { close() }

@@ -17,7 +17,9 @@ package final class TCPListener: @unchecked Sendable {
   /// Called each time `accept` fails because file descriptors or memory are exhausted.
   package var onExhausted: () -> Void = {}
 
-  /// - Throws: `addressInUse`, `badAddress`, `exhausted`.
+  /// Binds to `address` and starts accepting connections.
+  ///
+  /// - Throws: a `LoopError`, typically with the code `addressInUse`, `badAddress` or `exhausted`.
   package init(
     loop: EventLoop, address: SocketAddress, onAccept: @escaping (TCPConnection) -> Void
   ) throws(LoopError) {
@@ -43,8 +45,8 @@ package final class TCPListener: @unchecked Sendable {
     }
   }
 
-  /// Adds the listener, and every connection it accepts from now on, to the `UrgentWatches`, which are also served in
-  /// the middle of long iterations.
+  /// Gives high priority to the listener and to every connection that it accepts from now on. The event loop then
+  /// serves them even in the middle of a long iteration; see `UrgentWatches`.
   package func makeUrgent() {
     isUrgent = true
     watch?.makeUrgent()
@@ -93,8 +95,9 @@ package final class TCPListener: @unchecked Sendable {
         }
         return
       }
-      // An in-process listener (`SocketAddress.inProcess`) is a Unix domain socket. It rejects other processes, and
-      // uses its own address as the peer address, since its peers have no IP address.
+      // An in-process listener (`SocketAddress.inProcess`) is a Unix domain socket, so its peers have no IP address,
+      // and the listener's own address is used instead. If the peer is another process, `peer` is nil and the
+      // connection is closed.
       let peer = !localAddress.isInProcess ? remote : Socket.isPeerInProcess(connected) ? localAddress : nil
       guard let peer, let connection = try? TCPConnection(loop: loop, descriptor: connected, peer: peer) else {
         Glibc.close(connected)
@@ -106,8 +109,9 @@ package final class TCPListener: @unchecked Sendable {
     }
   }
 
-  /// Backs off when file descriptors are exhausted. The pending connection stays in the backlog, so the level-triggered
-  /// event would otherwise make the event loop spin.
+  /// Calls `onExhausted` and stops accepting for `LoopLimits.acceptBackoff`. When `accept` fails for lack of file
+  /// descriptors or memory, the connection stays in the backlog. Without the backoff, epoll would report it again at
+  /// once, and the event loop would spin.
   private func backOffAfterExhaustion() {
     onExhausted()
     guard !isPaused else { return }

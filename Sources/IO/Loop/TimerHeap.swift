@@ -1,24 +1,26 @@
 import Clockwork
 
-/// The base class of the timers in a `TimerHeap`; subclasses override `fire()`. It stores neither its deadline nor its
-/// event loop, to stay small when 100,000 tasks are sleeping.
+/// The base class of the timers in a `TimerHeap`; subclasses must override `fire()`. A timer stores neither its
+/// deadline nor its event loop. This keeps it small, which matters when 100,000 sleeping tasks have one timer each.
 ///
 /// Guarded by: the event loop's thread.
 package class HeapTimer: @unchecked Sendable {
-  /// The timer's index in the heap, or `notScheduled` if it is not scheduled.
+  /// The timer's index in the heap, or `notScheduled` if the timer is not in a heap.
   fileprivate var index: Int32 = HeapTimer.notScheduled
   /// The insertion sequence number, which breaks ties between equal deadlines. It wraps around.
   fileprivate var sequenceNumber: UInt32 = 0
 
   fileprivate static let notScheduled: Int32 = -1
 
+  /// Whether the timer is in a heap: it has been inserted, and has neither expired nor been removed.
   package final var isPending: Bool { index != Self.notScheduled }
 
   func fire() { preconditionFailure("a timer that does nothing") }
 }
 
-/// A cancellable callback that is scheduled on an event loop. Guarded by: the event loop's thread; the loop asserts
-/// this when the timer is inserted or removed.
+/// A cancellable callback that is scheduled on an event loop.
+///
+/// Guarded by: the event loop's thread. The loop asserts the thread when the timer is inserted or removed.
 package final class LoopTimer: HeapTimer, @unchecked Sendable {
   private unowned let loop: EventLoop
   @exclusivity(unchecked) private var work: (() -> Void)?
@@ -82,8 +84,8 @@ struct TimerHeap {
     if index < entries.count { sift(index) }
   }
 
-  /// Sifts an entry up or down to restore the heap order. It swaps entries instead of copying them, because each copy
-  /// would cost a retain and a release of the timer.
+  /// Sifts the entry at index `start` up or down to restore the heap order. It swaps entries instead of copying them,
+  /// because each copy would cost a retain and a release of the timer.
   private mutating func sift(_ start: Int) {
     entries.withUnsafeMutableBufferPointer { entries in
       var index = start

@@ -3,10 +3,10 @@ import Glibc
 
 /// The high-priority file descriptors of an event loop, which are served without waiting for a long iteration to end.
 /// For example, the coordinator's HTTP API must stay responsive while its loop processes results from a thousand nodes.
-/// epoll has no priorities and reports events in arrival order, so these file descriptors are also checked with poll(2)
-/// between the iteration's callbacks. Each such check, with the handlers that it calls, is a pass.
 ///
-/// The pause after a pass is at least as long as the pass took, so passes use at most half of a long iteration.
+/// epoll has no priorities and reports events in arrival order, so these file descriptors are also checked with poll(2)
+/// between the iteration's callbacks. One such check, including the handlers that it calls, is called a pass. The next
+/// pass waits at least as long as the previous one took, so passes use at most half of a long iteration.
 ///
 /// Guarded by: the event loop's thread.
 final class UrgentWatches {
@@ -21,16 +21,17 @@ final class UrgentWatches {
 
   func removeAll() { watches = [:] }
 
-  /// Calls the handlers of the ready file descriptors, if the iteration has run for `LoopLimits.urgentPollInterval` and
-  /// the next pass is due.
+  /// Runs a pass, provided that the iteration has run for at least `LoopLimits.urgentPollInterval` and the wait after
+  /// the previous pass is over.
   ///
-  /// - Parameter flush: sends what the handlers have written.
+  /// - Parameter flush: called at the end of the pass, to send what the handlers have written.
   @inline(__always)
   func pollIfDue(iterationStart: Instant, flush: () -> Void) {
     guard !watches.isEmpty, case let start = MonotonicClock.now, start >= nextPass,
       start >= iterationStart + LoopLimits.urgentPollInterval
     else { return }
-    // Poll twice: if the first poll accepts a connection, the second one reads its request in the same pass.
+    // Poll twice: if a handler accepts a connection after the first poll, the second poll can find the client's request
+    // in the same pass.
     if dispatchReady() { _ = dispatchReady() }
     flush()
     let end = MonotonicClock.now

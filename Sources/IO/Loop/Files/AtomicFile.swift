@@ -23,7 +23,8 @@ package final class AtomicFile {
     self.path = path
   }
 
-  /// Takes ownership of an existing temporary file, which must be on the same file system as `path`.
+  /// Takes ownership of an existing temporary file: `file`, whose path is `temporaryPath`. It must be on the same file
+  /// system as the destination `path`.
   package init(replacing path: String, with file: File, at temporaryPath: String) {
     self.file = file
     self.temporaryPath = temporaryPath
@@ -52,7 +53,8 @@ package final class AtomicFile {
     return .durable
   }
 
-  /// Renames the file like `publish`, but does not sync the directory. Use it for files that need not survive a crash.
+  /// Renames the file like `publish`, but does not sync the directory. Use it if the replacement need not survive a
+  /// power failure.
   package func replace() throws(FileError) {
     guard let temporaryPath else { preconditionFailure("a file is published once") }
     do { try Directory.move(temporaryPath, to: path) } catch { throw FileError("replace \(path)", code: error.code) }

@@ -2,8 +2,8 @@ import CLinux
 import Clockwork
 import Glibc
 
-/// An open file descriptor. It is opened with `O_CLOEXEC` and closed when the last reference is released. Every call
-/// blocks.
+/// An open file descriptor with blocking I/O. It is opened with `O_CLOEXEC` and closed when the last reference is
+/// released. The standard streams are the exception: this class neither opens nor closes them.
 package final class File: Sendable {
   /// The flags of open(2).
   package struct Options: OptionSet, Sendable {
@@ -19,7 +19,8 @@ package final class File: Sendable {
     package static let createNew = Options(rawValue: O_CREAT | O_EXCL)
     package static let truncate = Options(rawValue: O_TRUNC)
     package static let append = Options(rawValue: O_APPEND)
-    /// Does not wait for the other end of a FIFO, and does not make a terminal the controlling terminal.
+    /// Opening does not wait for the other end of a FIFO (`O_NONBLOCK`). If the file is a terminal, it does not become
+    /// the process's controlling terminal (`O_NOCTTY`).
     package static let nonBlocking = Options(rawValue: O_NONBLOCK | O_NOCTTY)
     /// Fails with `ELOOP` if the last component is a symbolic link.
     package static let noFollow = Options(rawValue: O_NOFOLLOW)
@@ -27,9 +28,9 @@ package final class File: Sendable {
   }
 
   package enum SyncScope: Sendable {
-    /// fdatasync(2): the contents and the size.
+    /// Flushes the contents and the size, with fdatasync(2).
     case data
-    /// fsync(2): also the other metadata.
+    /// Flushes the contents and all metadata, with fsync(2).
     case all
   }
 
@@ -61,8 +62,8 @@ package final class File: Sendable {
   }
 
   private init(standardStream descriptor: Int32, name: String) {
-    // If stdout or stderr was closed at startup, `ProcessSetup` has reopened it as `/dev/null`. Writes to it must still
-    // fail, so use an invalid descriptor.
+    // If stdout or stderr was closed at startup, `ProcessSetup` has reopened it as `/dev/null`, where writes would
+    // succeed and the output would be lost silently. Use an invalid descriptor so that writes fail.
     let isClosed = descriptor != STDIN_FILENO && ProcessSetup.closedStandardStreams.contains(descriptor)
     self.descriptor = isClosed ? -1 : descriptor
     self.name = name
@@ -116,8 +117,8 @@ package final class File: Sendable {
     try File(path).readToEnd(limit: limit)
   }
 
-  /// Like `contents`, but returns nil if the file does not exist. Every other error is reported as `read <path>`, even
-  /// if opening the file failed.
+  /// Like `contents`, but returns nil if the file does not exist. Every other error is thrown with the operation `read
+  /// <path>`, even if it was the open that failed.
   package static func contentsIfExists(at path: String, limit: Int) throws(FileError) -> [UInt8]? {
     do { return try contents(at: path, limit: limit) } catch {
       guard error.code == ENOENT else { throw FileError("read \(path)", code: error.code) }
@@ -125,7 +126,7 @@ package final class File: Sendable {
     }
   }
 
-  /// Returns the first MiB of a file as UTF-8 text, or an empty string if it cannot be read.
+  /// Returns up to the first 1 MiB of a file as UTF-8 text, or an empty string if the file cannot be read.
   package static func text(at path: String) -> String {
     String(decoding: (try? contents(at: path)) ?? [], as: UTF8.self)
   }
@@ -191,12 +192,13 @@ package final class File: Sendable {
         guard let offset else { return Glibc.write(descriptor, rest.baseAddress, rest.count) }
         return pwrite(descriptor, rest.baseAddress, rest.count, offset + done)
       }
-      // Some file systems report a full disk by writing zero bytes. Retrying would loop forever.
+      // Some file systems report a full disk by writing zero bytes. Retrying would loop forever, so use `ENOSPC`.
       let code = count < 0 ? errno : ENOSPC
       if count > 0 {
         done += count
       } else if code == EAGAIN {
-        // Another process has made an inherited pipe non-blocking, so wait until it is writable.
+        // The descriptor is non-blocking, for example because another process that shares the pipe has set
+        // `O_NONBLOCK`. Wait until it is writable.
         var writable = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         poll(&writable, 1, -1)
       } else if code != EINTR {
@@ -205,13 +207,15 @@ package final class File: Sendable {
     }
   }
 
-  /// Like `write`, but escapes control characters if the file is a terminal, which would otherwise interpret them.
+  /// Like `write`, but if the file is a terminal, escapes control characters so that the terminal does not interpret
+  /// them.
   package func writeForDisplay(_ bytes: ArraySlice<UInt8>) throws(FileError) {
     try write(isatty(descriptor) == 1 ? TerminalEscaping.escape(bytes) : bytes)
   }
 
   /// Like `write`, but on Linux 6.14 and later the data is dropped from the page cache after writeback
-  /// (`RWF_DONTCACHE`). For a large file this saves two thirds of the CPU time, because the same few pages are reused.
+  /// (`RWF_DONTCACHE`). For a large file this saves two thirds of the CPU time, because the kernel reuses the same few
+  /// pages instead of filling the cache.
   package func writeUncached(_ bytes: ArraySlice<UInt8>, at offset: Int) throws(FileError) {
     let done = max(0, bytes.withUnsafeBytes { shim_write_uncached(descriptor, $0.baseAddress, $0.count, offset) })
     try write(bytes.dropFirst(done), at: offset + done)
@@ -230,7 +234,8 @@ package final class File: Sendable {
     try FileError.check(scope == .data ? fdatasync(descriptor) : fsync(descriptor), "sync \(name)")
   }
 
-  /// Like `sync`, but ignores `EINVAL`, which pipes, devices and, on some file systems, directories return.
+  /// Like `sync`, but ignores `EINVAL`, which means that the file cannot be synced. Pipes and devices return it, and so
+  /// do directories on some file systems.
   package func syncIfSupported(_ scope: SyncScope) throws(FileError) {
     do { try sync(scope) } catch { if error.code != EINVAL { throw error } }
   }
@@ -241,7 +246,8 @@ package final class File: Sendable {
   /// Starts writeback of a byte range without waiting for it to complete.
   package func startWriteback(of range: Range<Int>) { shim_start_writeback(descriptor, range.lowerBound, range.count) }
 
-  /// Closes a duplicate of the descriptor, in order to throw the write errors that NFS reports only on close(2).
+  /// Throws the write errors that NFS reports only on close(2). It closes a duplicate of the descriptor to get them, so
+  /// the file stays open.
   package func checkDeferredWrites() throws(FileError) {
     try FileError.check(close(duplicateDescriptor()), "write \(name)")
   }
@@ -252,11 +258,12 @@ package final class File: Sendable {
 
   // MARK: Locking
 
-  /// A file lock that outlives its `File`. It is held until `release` is called or the process exits.
+  /// A flock(2) lock that can outlive its `File`, because it holds a duplicate of the file's descriptor.
   package struct DetachedLock: Sendable {
     fileprivate let descriptor: Int32
 
-    /// Releases the lock. Must be called at most once.
+    /// Closes the duplicate descriptor. The lock is released once the `File` is closed too. Must be called at most
+    /// once.
     package func release() { close(descriptor) }
   }
 
@@ -265,16 +272,18 @@ package final class File: Sendable {
   /// - Throws: `EWOULDBLOCK` if the lock is already held, or another error if the file system does not support locks.
   package func lock() throws(FileError) { try FileError.check(flock(descriptor, LOCK_EX | LOCK_NB), "lock \(name)") }
 
-  /// Like `lock`, but the lock is held through a duplicate descriptor, so it survives closing this file.
+  /// Like `lock`, but the lock survives closing this file. It is then held until `DetachedLock.release()` is called or
+  /// the process exits.
   package func lockUntilReleased() throws(FileError) -> DetachedLock {
     try lock()
     return DetachedLock(descriptor: try duplicateDescriptor())
   }
 
-  /// Acquires an open file description (OFD) write lock, which is held until the file is closed. It does not conflict
-  /// with flock(2).
+  /// Tries to acquire an open file description (OFD) write lock on the whole file, without waiting. The lock is held
+  /// until the file is closed, and does not conflict with flock(2) locks.
   ///
-  /// - Returns: false if the lock is already held. Returns true on a file system that does not support locks.
+  /// - Returns: false only if a conflicting lock is held. Any other failure, such as a file system that does not
+  ///   support locks, returns true although no lock was acquired.
   package func tryWriteLock() -> Bool {
     // The value of `F_OFD_SETLK`, which glibc defines only with `_GNU_SOURCE`.
     let setLock: Int32 = 37

@@ -1,6 +1,7 @@
 import Glibc
 
-/// The result of stat(2). Comparing two values detects that a file was written or replaced in between.
+/// The result of stat(2). If two values for the same path differ, the file was written or replaced, or its metadata
+/// changed, between the two calls.
 package struct FileStatus: Equatable, Sendable {
   package let isRegular: Bool
   package let isDirectory: Bool

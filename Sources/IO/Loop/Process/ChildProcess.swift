@@ -10,8 +10,8 @@ package protocol ChildProcessDelegate: AnyObject {
   func child(_ child: ChildProcess, closed stream: ChildProcess.Stream)
   /// Called when the stdin queue falls to the low watermark after `isCongested` was true.
   func childDrained(_ child: ChildProcess)
-  /// The last callback. All of the child's output has been delivered, and the rest of its process group has been
-  /// killed.
+  /// Called after the child has exited; no callback follows. By then, all of the child's output has been delivered, and
+  /// any other processes in its process group have been sent SIGKILL.
   func child(_ child: ChildProcess, ended end: ProcessTermination)
 }
 
@@ -31,8 +31,9 @@ package final class ChildProcess: @unchecked Sendable {
     case terminating(LoopTimer)
     /// The grace period ended, and SIGKILL was sent to the process group.
     case killed
-    /// The child exited after SIGTERM and is not reaped yet. Other processes in its group still have its stdout or
-    /// stderr open, and may exit on their own until the timer fires.
+    /// The child exited after SIGTERM and is not reaped yet. Its stdout or stderr pipe is still open, usually because
+    /// other processes in its group have inherited it. They get the rest of the grace period to exit; then the timer
+    /// sends SIGKILL.
     case awaitingGroupExit(LoopTimer)
     case reaping
     case reaped
@@ -49,8 +50,9 @@ package final class ChildProcess: @unchecked Sendable {
   private var input: PipeWriter?
   private var output: PipeReader?
   private var errors: PipeReader?
-  /// The write end of a pipe that lets the child detect this process's death: when it closes, the kernel sends
-  /// `ProcessCommand.parentDeathSignal` to the child's process group. It is closed when the child is reaped.
+  /// The write end of a pipe whose read end the child inherits. If this process dies, the write end closes, and the
+  /// kernel sends `ProcessCommand.parentDeathSignal` to the child's process group. Normally it stays open until the
+  /// child is reaped. Nil if the command has no `parentDeathSignal`.
   private let lifeline: Int32?
   private var exitWatch: ExitWatch?
   /// The number of bytes written to stdin that the child never read. Set when the child is reaped.
@@ -74,8 +76,8 @@ package final class ChildProcess: @unchecked Sendable {
     lifeline = streams.lifeline?.parentEnd
     if let lifeline = streams.lifeline, let signal = command.parentDeathSignal {
       // Set `O_ASYNC` on the read end, so that the kernel signals the child's group when the write end closes. The
-      // setting belongs to the open file description, so it persists in the child after the parent closes its copy. If
-      // the kernel refuses it, the child can still detect the parent's death by EOF on stdin.
+      // setting belongs to the open file description, so it persists in the child after the parent closes its copy of
+      // the read end. A failure is ignored: a child whose stdin is a pipe can still detect the parent's death by EOF.
       _ = shim_signal_group_at_close(lifeline.childEnd, pid, signal)
     }
     streams.closeChildEnds()
@@ -83,8 +85,8 @@ package final class ChildProcess: @unchecked Sendable {
     attach(streams)
   }
 
-  /// Registers the parent's pipe ends with the loop. This must not fail, because the child is already running, so a
-  /// pipe that cannot be registered is treated as closed by the child.
+  /// Registers the parent's pipe ends with the loop. It does not throw, because the child is already running. A pipe
+  /// that cannot be registered is closed and reported as if the child had closed it.
   private func attach(_ streams: ChildStreams) {
     if let pipe = streams.input {
       input = try? PipeWriter(
@@ -139,12 +141,13 @@ package final class ChildProcess: @unchecked Sendable {
 
   package var hasEnded: Bool { if case .reaped = state { true } else { false } }
 
-  /// Sends a signal to the child's process group.
+  /// Sends a signal to the child's process group. Does nothing once the child is reaped.
   package func send(_ signal: Int32) {
     loop.assertCurrent()
     switch state {
     case .running, .terminating, .killed, .awaitingGroupExit, .reaping:
-      // If the child has moved to another process group, its original group may be empty, so signal it directly.
+      // Signaling the group fails if it is empty, which can happen when the child has moved to another process group.
+      // In that case, signal the child by its PID.
       if kill(-pid, signal) != 0 { kill(pid, signal) }
     case .reaped: break
     }
@@ -168,8 +171,8 @@ package final class ChildProcess: @unchecked Sendable {
   /// - Parameter isReapable: false if other code in this program has already reaped the child.
   private func exited(_ isReapable: Bool) {
     switch state {
-    // Reap at once instead of waiting for EOF on the output pipes. Reaping kills the rest of the group, and a process
-    // that has left the group could keep a pipe open forever.
+    // Reap at once instead of waiting for EOF on the output pipes. EOF may never come, because a descendant that has
+    // left the process group can keep a pipe open. Descendants that are still in the group are killed by `reap`.
     case .running, .killed: reap(isReapable)
     case .terminating(let timer) where hasOpenOutput && isReapable: state = .awaitingGroupExit(timer)
     case .terminating(let timer):
@@ -189,10 +192,13 @@ package final class ChildProcess: @unchecked Sendable {
     }
   }
 
-  /// Kills the rest of the process group, drains the output pipes, reaps the child and notifies the delegate.
+  /// Kills the other processes in the child's group, drains the output pipes, reaps the child and notifies the
+  /// delegate.
   ///
-  /// Nothing else would terminate the group's remaining processes. They are killed before `waitpid`, because until then
-  /// the child's PID, which is also the group ID, cannot be reused.
+  /// Without the SIGKILL, those processes would keep running as orphans. It is sent before `waitpid`, because afterward
+  /// the child's PID, which is also the group ID, could be reused by an unrelated process.
+  ///
+  /// - Parameter isReapable: false if other code has already reaped the child. No signal is sent in that case.
   private func reap(_ isReapable: Bool = true) {
     state = .reaping
     if isReapable { send(SIGKILL) }

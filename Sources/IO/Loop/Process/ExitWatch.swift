@@ -4,9 +4,9 @@ import Glibc
 /// Reports the exit of a child process, once. It does not reap the child, so the PID cannot be reused until the caller
 /// has reaped it.
 ///
-/// It uses a pidfd, which refers to this one process, because a SIGCHLD handler would interfere with other code in the
-/// program that spawns processes. If `pidfd_open` fails (before Linux 5.3, in some sandboxes, or at the descriptor
-/// limit), it polls with waitid(2).
+/// It waits on a pidfd, which refers only to this child. A SIGCHLD handler is process-wide and would interfere with
+/// other code in the program that spawns processes. If `pidfd_open` fails (before Linux 5.3, in some sandboxes, or at
+/// the descriptor limit), the watch polls with waitid(2) instead.
 ///
 /// Guarded by: the loop's thread; each entry point asserts it.
 final class ExitWatch: @unchecked Sendable {

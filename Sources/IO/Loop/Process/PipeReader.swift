@@ -6,8 +6,8 @@ import Glibc
 package final class PipeReader: @unchecked Sendable {
   private enum State {
     case reading(Watch)
-    /// The descriptor is removed from epoll, which would otherwise keep reporting `EPOLLHUP` after the last writer
-    /// closes.
+    /// The descriptor is open but not registered with epoll. A registered descriptor would keep reporting `EPOLLHUP`
+    /// after the last writer closes, even with no events requested.
     case paused
     case closed
   }
@@ -15,13 +15,14 @@ package final class PipeReader: @unchecked Sendable {
   private let loop: EventLoop
   private let descriptor: Int32
   private var state = State.paused
-  /// The data callback. Its bytes point into the loop's receive buffer and are valid only during the call.
+  /// The data callback. The span points into the loop's receive buffer and is valid only during the call.
   private let onData: (Span<UInt8>) -> Void
   private let onEnd: () -> Void
 
-  /// Takes ownership of `descriptor`, which must be non-blocking. If this throws, the caller still owns it.
+  /// Starts reading and takes ownership of `descriptor`, which must be non-blocking. If this throws, the caller still
+  /// owns the descriptor.
   ///
-  /// - Parameter onEnd: called once, at EOF or after an error.
+  /// - Parameter onEnd: called once, at EOF or after an error. `close()` does not call it.
   package init(
     _ descriptor: Int32, on loop: EventLoop, onData: @escaping (Span<UInt8>) -> Void, onEnd: @escaping () -> Void
   ) throws(LoopError) {
@@ -56,8 +57,9 @@ package final class PipeReader: @unchecked Sendable {
     }
   }
 
-  /// Reads the buffered data and closes the pipe without waiting for EOF. Use it after the writer has exited, since
-  /// another process may still have the write end open.
+  /// Passes the data in the pipe to `onData`, for up to `LoopLimits.maxPipeDrainReads` reads, and closes the pipe. Use
+  /// it after the writing process has exited. It does not wait for EOF, which may never come if another process has
+  /// inherited the write end.
   func drainAndClose() {
     read(maxReads: LoopLimits.maxPipeDrainReads)
     close()

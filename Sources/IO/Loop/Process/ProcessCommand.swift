@@ -20,13 +20,14 @@ package struct ProcessCommand: Sendable {
   package var input = Stream.null
   package var output = Stream.inherited
   package var errors = Stream.inherited
-  /// The signal that the child's process group receives when this process exits, even if it crashes or is killed.
+  /// The signal that the child's process group receives when this process exits, even by crashing or being killed.
+  /// `ChildProcess` arranges this; `spawn` does not.
   package var parentDeathSignal: Int32?
   /// The `RLIMIT_NOFILE` of the child and its descendants; nil inherits this process's limit.
   package var openFileLimit: Int?
-  /// A marker that the child and its descendants inherit, so that they can be found later. It is stored both in
-  /// `RLIMIT_LOCKS` and in an environment variable. `spawn` sets only the limit; the caller must add
-  /// `ProcessMark.variable` to `environment`.
+  /// A marker that the child and its descendants inherit, so that `StrayProcesses` can find them later. It is stored in
+  /// two places: as the value of the `RLIMIT_LOCKS` resource limit, and in an environment variable. `spawn` sets only
+  /// the resource limit; the caller must add `ProcessMark.variable` to `environment`.
   package var mark: ProcessMark?
 
   package init(executable: String, arguments: [String], environment: [String]) {
@@ -35,15 +36,19 @@ package struct ProcessCommand: Sendable {
     self.environment = environment
   }
 
-  /// Returns a command that runs `line` with `/bin/sh`. A simple command is run with `exec`, so it replaces the shell.
+  /// Returns a command that runs `line` with `/bin/sh`. If `line` is a single simple command, it is prefixed with
+  /// `exec`, so that the program replaces the shell instead of running as its child.
   package static func shell(_ line: String, environment: [String]) -> ProcessCommand {
     ProcessCommand(
       executable: "/bin/sh", arguments: ["sh", "-c", ShellLine.replacingShell(line)], environment: environment)
   }
 
-  /// Returns this process's environment, with `variables` set and `names` removed.
+  /// Returns a copy of this process's environment as `NAME=VALUE` strings.
   ///
-  /// - Parameter only: an allowlist of the variables to inherit; nil inherits all of them.
+  /// - Parameters:
+  ///   - variables: variables to add or override. `names` and `only` do not apply to them.
+  ///   - names: the names of variables to omit.
+  ///   - only: an allowlist of the names to copy; nil allows all names.
   package static func environment(
     setting variables: [(name: String, value: String)] = [], without names: [String] = [], only: [String]? = nil
   ) -> [String] {
@@ -62,13 +67,13 @@ package struct ProcessCommand: Sendable {
 
 extension ProcessCommand {
   /// Spawns the child in its own process group, with no signals blocked or ignored. The child gets `descriptors[i]` as
-  /// its file descriptor `i`, and all higher descriptors are closed.
+  /// its file descriptor `i`. Its descriptors from `descriptors.count` upward are closed.
   ///
-  /// The calling thread blocks until the child has called exec, about a millisecond. In return, a failure to start is
-  /// reported synchronously.
+  /// The calling thread blocks until the child has called exec, which takes about a millisecond. A failure to start is
+  /// therefore thrown from this call.
   ///
-  /// - Parameter descriptors: each must be at least `ChildPipe.minChildDescriptor`. For a nil entry, the child inherits
-  ///   this process's descriptor with that number.
+  /// - Parameter descriptors: each must be at least `ChildPipe.minChildDescriptor`, so that the `dup2` for one entry
+  ///   cannot overwrite another entry. If entry `i` is nil, the child inherits this process's descriptor `i`.
   func spawn(_ descriptors: [Int32?]) throws(LoopError) -> pid_t {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
@@ -99,7 +104,7 @@ extension ProcessCommand {
   }
 
   /// Clears the child's signal mask and restores the default dispositions. Blocked and ignored signals are inherited
-  /// across exec, and programs do not expect to run without SIGTERM or SIGPIPE.
+  /// across exec, and most programs assume that SIGTERM and SIGPIPE will terminate them.
   private static func resetSignals(_ attributes: inout posix_spawnattr_t) {
     var none = sigset_t()
     sigemptyset(&none)

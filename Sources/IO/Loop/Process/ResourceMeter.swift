@@ -13,14 +13,15 @@ package struct ResourceMeter: Sendable {
   private struct DescendantScan {
     /// The number of children that this process had spawned before the scan (`ChildProcess.spawnCount`).
     var spawnCount = 0
-    /// Each descendant's CPU clock at the time of the scan.
+    /// The CPU time that each descendant had used at the time of the scan, from `cpuClock(of:)`. It serves only to
+    /// detect activity in `isUpToDate`.
     var cpuClocks: [pid_t: Duration] = [:]
     var cpuTime = Duration.zero
     var residentBytes = 0
 
-    /// Whether this scan is still accurate: no child has been spawned since, and no descendant has used CPU time, so
-    /// none can have forked or allocated memory. The check spares an idle process from rescanning, which is expensive
-    /// because it reads a file for every process on the machine.
+    /// Whether this scan is still accurate: this process has spawned no child since, and no descendant has exited or
+    /// used CPU time. A descendant that has not run cannot have forked or allocated memory. This check avoids needless
+    /// scans, which are expensive because they read a file for every process on the machine.
     var isUpToDate: Bool {
       spawnCount == ChildProcess.spawnCount && cpuClocks.allSatisfy { ResourceMeter.cpuClock(of: $0) == $1 }
     }
@@ -59,8 +60,8 @@ package struct ResourceMeter: Sendable {
     return ProcessTrees.tick * (usage.tms_cutime + usage.tms_cstime) + (time(of: CLOCK_PROCESS_CPUTIME_ID) ?? .zero)
   }
 
-  /// Returns a process's CPU clock, or nil if the process is gone. The clock has nanosecond resolution, whereas `/proc`
-  /// counts ticks of 10 ms.
+  /// Returns the CPU time that a process has used, or nil if the process is gone. It reads the process's CPU-time
+  /// clock, which has nanosecond resolution, whereas `/proc` counts ticks of 10 ms.
   private static func cpuClock(of id: pid_t) -> Duration? {
     var clock = clockid_t()
     return clock_getcpuclockid(id, &clock) == 0 ? time(of: clock) : nil

@@ -1,9 +1,11 @@
 import Glibc
 
-/// Finds leftover descendants and zombies by scanning `/proc`. Every call blocks.
+/// Finds processes by scanning `/proc`: descendants that are still running and must be terminated, and zombies. Every
+/// call blocks.
 package enum StrayProcesses {
-  /// Sends SIGTERM to every process that has inherited `mark`, in any process group or session, except this one. Sends
-  /// SIGKILL to those that remain after `gracePeriod`.
+  /// Sends SIGTERM to every process that has inherited `mark`, regardless of its process group or session. The calling
+  /// process is excluded. Waits up to `gracePeriod` for them to exit, then sends SIGKILL to every marked process that
+  /// is still running.
   package static func terminate(with mark: ProcessMark, gracePeriod: Duration) {
     func strays() -> [pid_t] {
       allPIDs.filter { id in

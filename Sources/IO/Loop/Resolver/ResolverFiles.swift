@@ -10,14 +10,15 @@ final class ResolverFiles: Sendable {
   private static let thread = try? BackgroundThread("resolver-files")
 
   private let root: String
-  /// The cached hosts file. Blocklists can make it large, so it is parsed only when it changes, and once for all loops.
+  /// The parsed hosts file, and the file's status when it was parsed. Blocklists can make the file large, so all event
+  /// loops share this cache, and the file is parsed again only when its status changes.
   private let hosts = Lock<(status: FileStatus?, table: HostsFile)>((nil, HostsFile()))
 
-  /// Creates a reader for the files in `root/etc`.
+  /// Creates a reader for the files in the directory `root + "/etc"`. An empty `root` selects the system's files.
   init(root: String) { self.root = root }
 
-  /// Reads the configuration and calls `completion` on `loop`. It passes nil if the configuration cannot be read right
-  /// now, for example because file descriptors are exhausted.
+  /// Reads the configuration on the background thread and passes it to `completion` on `loop`. Passes nil if the
+  /// configuration cannot be read right now, for example because file descriptors are exhausted.
   func load(on loop: EventLoop, completion: @escaping (ResolverConfiguration?) -> Void) {
     guard let thread = Self.thread else {
       loop.schedule(after: .zero) { completion(nil) }
@@ -28,8 +29,8 @@ final class ResolverFiles: Sendable {
 
   func read() -> ResolverConfiguration? {
     var configuration = ResolverConfiguration()
-    // The default configuration delegates every lookup to `getaddrinfo`. Use it if `HOSTALIASES` or a preloaded library
-    // changes how names resolve, because direct DNS queries would then give different results.
+    // `HOSTALIASES` and preloaded libraries change the results of `getaddrinfo`, and direct DNS queries would bypass
+    // them. If either is in use, return the default configuration, which delegates every lookup to `getaddrinfo`.
     guard getenv("HOSTALIASES") == nil, !root.isEmpty || !Self.isInterposed else { return configuration }
     guard var resolvConf = text(of: "resolv.conf"), let nsswitch = text(of: "nsswitch.conf"),
       let gaiConf = text(of: "gai.conf"), let hosts = readHosts(), let interfaceAddresses = Self.interfaceAddresses()
@@ -44,8 +45,9 @@ final class ResolverFiles: Sendable {
     return configuration
   }
 
-  /// Returns the contents of a file in `/etc`, or nil if reading fails or the file is too large. A missing file yields
-  /// an empty string, because the C library treats it as empty.
+  /// Returns the contents of the file `name` in `root + "/etc"`. A file that is missing or lacks read permission yields
+  /// an empty string, because the C library treats it as empty. Returns nil if reading fails for another reason or the
+  /// file has `maxFileBytes` or more.
   private func text(of name: String) -> String? {
     let path = "\(root)/etc/\(name)"
     guard access(path, R_OK) == 0 else { return "" }
@@ -69,8 +71,8 @@ final class ResolverFiles: Sendable {
 
   private static func address(_ text: String) -> IPBytes? { SocketAddress(ip: text, port: 0)?.ipBytes }
 
-  /// Returns this machine's IPv6 addresses. They are read from `/proc` because `getifaddrs` needs netlink, which
-  /// service sandboxes often deny.
+  /// Returns this machine's IPv6 addresses, or nil if reading them fails. They are read from `/proc` because
+  /// `getifaddrs` needs netlink, which service sandboxes often deny.
   private static func interfaceAddresses() -> [IPBytes]? {
     let path = "/proc/self/net/if_inet6"
     guard access(path, R_OK) == 0 else { return [] }

@@ -1,6 +1,7 @@
 import DNS
 
-/// One DNS query over its own TCP connection (RFC 1035, section 4.2.2). The resolver closes it at the query's deadline.
+/// One DNS query over its own TCP connection (RFC 1035, section 4.2.2). It has no response timeout of its own:
+/// `Resolver` calls `close()` at the query's deadline.
 ///
 /// Guarded by: the loop's thread.
 final class TCPQuery: TCPConnectionDelegate {
@@ -43,8 +44,8 @@ final class TCPQuery: TCPConnectionDelegate {
     let end = 2 + (Int(input[0]) << 8 | Int(input[1]))
     guard input.count >= end else { return }
     if UInt16(input[2]) << 8 | UInt16(input[3]) == id { report?(.received(Array(input[2..<end]), id: id)) }
-    // If the resolver accepted the response, it has closed this query, so `report` is nil and this does nothing.
-    // Otherwise the response had the wrong ID or was rejected, and the query fails.
+    // If the resolver accepted the response above, it has already called `close()`, so `report` is nil and this line
+    // does nothing. If the response had the wrong ID or the resolver rejected it, this line fails the query.
     report?(.undeliverable(id: id, .malformed))
   }
 
