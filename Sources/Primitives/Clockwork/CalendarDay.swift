@@ -31,7 +31,8 @@ package struct CalendarDay: Sendable {
     return daysBeforeYear + (153 * months + 2) / 5 + day - 719_469
   }
 
-  /// Divides with the quotient rounded down (floor division), so that the remainder is never negative.
+  /// Divides by a positive `divisor` with the quotient rounded down (floor division), so that the remainder is never
+  /// negative.
   static func divide(_ value: Int64, by divisor: Int64) -> (quotient: Int64, remainder: Int64) {
     let remainder = value % divisor
     return remainder < 0 ? (value / divisor - 1, remainder + divisor) : (value / divisor, remainder)

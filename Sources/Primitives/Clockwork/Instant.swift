@@ -1,7 +1,7 @@
 /// A point in time on a monotonic clock. The origin is arbitrary, so only differences are meaningful.
 ///
-/// State machines never read a clock; they receive an `Instant` as `now`. The event loop takes it from
-/// `CLOCK_MONOTONIC`, and a simulator from its virtual time.
+/// The project's state machines never read a clock; their callers pass the current `Instant` as a `now` parameter. The
+/// event loop gets that value from `CLOCK_MONOTONIC`, and a simulator uses its virtual time.
 @usableFromInline package struct Instant: Comparable, Hashable, Sendable {
   @usableFromInline package var nanoseconds: Int64
 
@@ -28,7 +28,7 @@
 }
 
 extension Duration {
-  /// The duration in nanoseconds, truncated, and saturating at 292 years.
+  /// The duration in whole nanoseconds, rounded toward zero and clamped to the range of `Int64` (about ±292 years).
   @usableFromInline
   package var inNanoseconds: Int64 {
     // Fast path: below about 9 seconds the attoseconds fit in 64 bits, which avoids a 128-bit division.
@@ -39,8 +39,8 @@ extension Duration {
   package var inSeconds: Double { Double(inNanoseconds) / 1e9 }
   package var inMilliseconds: Double { Double(inNanoseconds) / 1e6 }
 
-  /// Creates a duration from a user-supplied number of seconds. Negative values and NaN become zero; values that are
-  /// too large become 292 years.
+  /// Creates a duration from a user-supplied number of seconds. Negative values and NaN become zero. Values of 9e9 or
+  /// more become `Int64.max` nanoseconds (about 292 years).
   package init(secondsClamped seconds: Double) {
     guard seconds > 0 else {
       self = .zero

@@ -1,5 +1,5 @@
-/// A seeded pseudorandom number generator, small enough to store in a state machine. The same seed reproduces the same
-/// run.
+/// A seeded pseudorandom number generator with 64 bits of state. The same seed always produces the same sequence, so
+/// code that uses it is reproducible.
 ///
 /// Steele, Lea, Flood: "Fast splittable pseudorandom number generators" (OOPSLA 2014). Not cryptographically secure.
 package struct SplitMix64: RandomNumberGenerator, Sendable {

@@ -1,7 +1,7 @@
-/// The pending timers of a state machine, each a deadline and a `Kind` that identifies it.
+/// The pending timers of a state machine, each a deadline and a `Kind` that says what the timer is for.
 ///
-/// A state machine does no I/O, so its shell (the code that drives it) keeps one real timer for it. This type also
-/// tracks the wakeup time that was last requested from the shell.
+/// A state machine does no I/O, so it cannot wait. It asks its shell (the code that drives it) for a single wakeup at
+/// the earliest deadline. This type remembers the requested wakeup, to avoid redundant requests.
 @usableFromInline package struct Timers<Kind: Sendable>: Sendable {
   @usableFromInline struct Timer: Comparable, Sendable {
     @usableFromInline let deadline: Instant
@@ -17,7 +17,7 @@
   }
 
   @usableFromInline var heap = MinHeap<Timer>()
-  /// The pending wakeup time that was requested from the shell, if any.
+  /// The time of the wakeup that was last requested from the shell. `popExpired` resets it to nil once it has passed.
   @usableFromInline var requestedWakeup: Instant?
 
   @inlinable package init() {}
@@ -30,18 +30,19 @@
     heap.insert(Timer(deadline: deadline, kind: kind))
   }
 
-  /// Removes and returns the earliest expired timer, or nil if none has expired. Call it until it returns nil.
+  /// Removes the earliest expired timer and returns its kind, or returns nil if none has expired. After a wakeup, call
+  /// it until it returns nil.
   @inlinable package mutating func popExpired(at now: Instant) -> Kind? {
     if let requestedWakeup, requestedWakeup <= now { self.requestedWakeup = nil }
     guard let first = heap.first, first.deadline <= now else { return nil }
     return heap.removeFirst()?.kind
   }
 
-  /// Returns the wakeup time to request from the shell, and records it as requested. Returns nil if there is no
-  /// deadline, or if a wakeup is already pending at or before the earliest deadline. A pending wakeup is never
-  /// postponed, because waking too early is harmless.
+  /// Returns the earliest deadline, which the caller must request as a wakeup from the shell, and records it as
+  /// requested. Returns nil if there is no deadline, or if a wakeup is already requested at or before that deadline. A
+  /// requested wakeup is never postponed, because waking too early is harmless.
   ///
-  /// - Parameter other: An additional deadline that is not stored here.
+  /// - Parameter other: a deadline that the caller tracks itself. It is considered along with the timers' deadlines.
   @inlinable package mutating func nextWakeup(or other: Instant? = nil) -> Instant? {
     guard let deadline = heap.first.map({ min($0.deadline, other ?? $0.deadline) }) ?? other else { return nil }
     if let requestedWakeup, requestedWakeup <= deadline { return nil }

@@ -9,11 +9,11 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
     self.init(at: time, random: generator.next(), generator.next())
   }
 
-  /// Separate from the generic initializer, so that the per-task path on a node avoids a runtime lookup of the
-  /// generator's type metadata.
+  /// Creates a UUID from a time and two random words.
+  ///
+  /// This initializer is not generic, so it needs no runtime lookup of the generator's type metadata. That cost matters
+  /// because a UUID is created for every task.
   @usableFromInline
-  /// Creates a UUID from a time and two random words. It is separate from the generic initializer so that a node, which
-  /// creates a UUID for each task, avoids a runtime lookup of the generator's type metadata.
   package init(at time: Timestamp, random first: UInt64, _ second: UInt64) {
     let milliseconds = UInt64(truncatingIfNeeded: time.milliseconds) & 0xffff_ffff_ffff
     // 0x7000 sets the version field to 7, and the top two bits of `low` are the variant, binary 10.
@@ -32,8 +32,8 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
   /// other UUID versions.
   package init?(_ text: some StringProtocol) { self.init(utf8: String(text).utf8) }
 
-  /// Parses the 36-character form. It takes a concrete type, because a generic version would run unspecialized, and
-  /// therefore slowly, when called from another module.
+  /// Parses the 36-character form. It takes a concrete type, because generic code that is called from another module
+  /// runs unspecialized, which is slow.
   private init?(utf8: String.UTF8View) {
     var bits: UInt128 = 0
     var count = 0

@@ -10,6 +10,6 @@ extension Int {
     return text
   }
 
-  /// Returns the number followed by `noun`, pluralized as needed: `1 task`, `2,000 tasks`.
+  /// Returns `grouped` followed by `noun`, with an "s" appended unless the number is 1: `1 task`, `2,000 tasks`.
   package func counted(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
 }

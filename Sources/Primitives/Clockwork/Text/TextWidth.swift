@@ -4,7 +4,8 @@ package enum TextWidth {
     text.utf8.allSatisfy { $0 < 0x80 } ? text.utf8.count : text.reduce(0) { $0 + width(of: $1) }
   }
 
-  /// Returns `text` if it fits in `width` columns, or else truncates it and appends `…`.
+  /// Returns `text` if it fits in `width` columns. Longer text is truncated and ends in `…`, which counts toward
+  /// `width`. The result is empty if `width` is not positive.
   package static func truncate(_ text: String, to width: Int) -> String {
     guard of(text) > width else { return text }
     var remainingWidth = width - 1
