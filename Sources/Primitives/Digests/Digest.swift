@@ -26,7 +26,8 @@ package final class Digest {
   /// Returns the SHA-256 digest in hexadecimal.
   package static func sha256(_ bytes: [UInt8]) -> String { hex(rawSHA256(bytes)) }
 
-  /// Returns a 128-bit identifier derived from `parts`: their truncated SHA-256 digest, in hexadecimal.
+  /// Returns a 128-bit identifier as 32 hexadecimal digits: the first half of the SHA-256 digest of `parts`, joined
+  /// with NUL bytes.
   package static func identifier(_ parts: String...) -> String {
     String(decoding: sha256(Array(parts.joined(separator: "\0").utf8)).utf8.prefix(32), as: UTF8.self)
   }
