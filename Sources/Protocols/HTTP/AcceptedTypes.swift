@@ -1,5 +1,5 @@
-/// The media ranges in a request's `Accept` field (RFC 9110, section 12.5.1). A missing or empty field accepts every
-/// media type.
+/// The media ranges in a request's `Accept` field (RFC 9110, section 12.5.1). If the field is missing or has no valid
+/// range, every media type is acceptable.
 package struct AcceptedTypes: Sendable {
   private struct Range {
     let type: String
@@ -19,7 +19,7 @@ package struct AcceptedTypes: Sendable {
 
   package init(_ accept: String?) {
     for part in MediaType.split(Array((accept ?? "").utf8), at: Octet.comma) {
-      // A malformed member is skipped and does not affect the other members.
+      // A malformed media range is skipped and does not affect the other ranges.
       guard let media = MediaType(String(decoding: part, as: UTF8.self)) else { continue }
       ranges.append(Range(type: media.type, subtype: media.subtype, quality: Self.quality(media["q"])))
     }

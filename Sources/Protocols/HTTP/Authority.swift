@@ -19,8 +19,8 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
     self = authority
   }
 
-  /// Parses `host:port`. The port is required unless `defaultPort` is given. Throws an error with status 400 and a
-  /// reason that is suitable for an error message.
+  /// Parses `host:port`. The port is required unless `defaultPort` is given. If `text` is invalid, throws an
+  /// `HTTPError` with status 400 whose reason can be shown to the user.
   package init(parsing text: some StringProtocol, defaultPort: UInt16? = nil) throws(HTTPError) {
     let text = String(text)
     let hostEnd: String.Index

@@ -1,10 +1,11 @@
-/// A range of offsets into the bytes of a message head. It is half the size of a `Range<Int>`, which makes heads
-/// cheaper to pass by value.
+/// A range of offsets into the bytes of an HTTP message head (the start line and header fields). It takes half the
+/// memory of a `Range<Int>`, which makes heads cheaper to pass by value.
 struct ByteRange: Sendable {
   private let start: UInt32
   private let end: UInt32
 
-  /// Traps on offsets of 4 GiB or more, which the size limits on a head rule out.
+  /// Traps on an offset of 4 GiB or more. Such an offset cannot occur in a parsed head, because `HTTPLimits` caps its
+  /// size.
   init(_ range: Range<Int>) {
     start = UInt32(range.lowerBound)
     end = UInt32(range.upperBound)

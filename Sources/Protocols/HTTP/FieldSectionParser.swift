@@ -3,17 +3,17 @@ struct FieldSectionParser: Sendable {
   private(set) var fields: [HTTPHeaders.Field] = []
   /// The size of the field lines read so far, counting two bytes for each line terminator.
   private var sectionBytes = 0
-  /// Whether obsolete line folding, bare LFs and malformed field lines are tolerated. Requests are parsed strictly,
-  /// because a reverse proxy may interpret such lines differently. Responses are repaired, as browsers do (RFC 9112,
-  /// sections 2.2 and 5).
+  /// Whether obsolete line folding, bare LFs and malformed field lines are tolerated (RFC 9112, sections 2.2 and 5). It
+  /// is false for requests, because a reverse proxy may interpret such lines differently than this server does. It is
+  /// true for responses, which browsers also parse leniently.
   let isLenient: Bool
   /// Whether a malformed field line was repaired or dropped, in which case the sender's intent is uncertain.
   private(set) var isRepaired = false
 
   init(isLenient: Bool) { self.isLenient = isLenient }
 
-  /// Consumes field lines from `span`. Returns true once the empty line has been read, or false if more input is
-  /// needed.
+  /// Consumes field lines from `span`, starting at `offset` and advancing it. `lines` splits the input into lines and
+  /// stores their bytes. Returns true once the empty line has been read, or false if more input is needed.
   mutating func read(
     _ lines: inout LineReader, _ span: Span<UInt8>, _ offset: inout Int, within limits: HTTPLimits.SectionLimits
   ) throws(HTTPError) -> Bool {
@@ -72,7 +72,7 @@ struct FieldSectionParser: Sendable {
     return HTTPHeaders.Field(name: name, value: trimmed(lines.bytes.span, colon + 1..<line.upperBound))
   }
 
-  /// Joins a continuation line (obsolete line folding) to the previous field's value. Throws unless parsing is lenient.
+  /// Joins a continuation line (obsolete line folding) to the previous field's value. Throws if parsing is strict.
   private mutating func unfold(_ line: Range<Int>, _ lines: inout LineReader) throws(HTTPError) {
     guard isLenient, let last = fields.popLast() else {
       throw .malformed("a header line starts with whitespace; folded lines are obsolete")

@@ -5,7 +5,7 @@ import Clockwork
 package enum HTTPDate {
   /// Returns the 29-byte date for a Unix time in seconds. The year must be between 0000 and 9999.
   package static func bytes(unixSeconds: Int64) -> [UInt8] {
-    // The division rounds down, also for times before 1970.
+    // Divide rounding toward negative infinity, so that a time before 1970 falls on the correct day.
     let days = unixSeconds >= 0 ? unixSeconds / 86_400 : (unixSeconds - 86_399) / 86_400
     let second = unixSeconds - days * 86_400
     let date = CalendarDay(daysSince1970: days)
@@ -39,8 +39,8 @@ package enum HTTPDate {
     let days = CalendarDay.daysSince1970(year: year, month: Int64(month + 1), day: day)
     let seconds = days * 86_400 + hour * 3_600 + minute * 60 + second
     guard representableSeconds.contains(seconds) else { return nil }
-    // Formatting the result and comparing it with the input rejects a nonexistent day, a wrong weekday and a sign in
-    // place of a digit.
+    // The result is formatted and compared with the input. This catches what was not checked above, such as a
+    // nonexistent day, a wrong weekday, wrong punctuation or a sign in place of a digit.
     return Self.bytes(unixSeconds: seconds) == bytes ? seconds : nil
   }
 

@@ -1,5 +1,5 @@
-/// The size limits that the HTTP/1.1 parsers enforce. A request that exceeds a limit is rejected with the status code
-/// in parentheses.
+/// The size limits that the HTTP/1.1 parsers enforce. The comment on each limit gives, in parentheses, the status code
+/// with which a request that exceeds the limit is rejected.
 package struct HTTPLimits: Sendable, Equatable {
   /// The maximum length of a request line or status line, excluding the line terminator (414).
   package var maxStartLineBytes = 8 * 1024
@@ -16,7 +16,8 @@ package struct HTTPLimits: Sendable, Equatable {
   /// The maximum size of a body in any framing (413). It is unlimited by default because a streamed body may have any
   /// length; a caller that buffers a body enforces its own limit.
   package var maxBodyBytes = Int.max
-  /// The maximum number of empty lines before a request line or status line (400). Old clients send them after a body.
+  /// The maximum number of empty lines before a request line or status line (400). A few are tolerated because old
+  /// clients send an extra CRLF after a request body.
   package var maxEmptyLines = 8
 
   package init() {}

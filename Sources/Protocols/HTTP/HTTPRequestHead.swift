@@ -1,7 +1,8 @@
-/// The request line and header fields of an HTTP request, stored as one byte array and ranges into it.
+/// The request line and header fields of an HTTP request. The text is stored in `headers.bytes`, and the `ByteRange`
+/// properties are ranges in that array.
 ///
-/// Properties such as `method` and `path` create a string on each access. Use `methodIs` to test the method without
-/// one.
+/// Properties such as `method` and `path` create a string on each access. `methodIs` compares the method without
+/// creating a string.
 package struct HTTPRequestHead: Sendable {
   package let headers: HTTPHeaders
   package let version: HTTPVersion
@@ -47,8 +48,9 @@ package struct HTTPRequestHead: Sendable {
     return parts.map { String(decoding: PercentEncoding.decoded($0, plusIsSpace: false), as: UTF8.self) }
   }
 
-  /// The target host and port: from the request target if it has an authority, otherwise from the `Host` field. It is
-  /// nil for an HTTP/1.0 request with neither, and empty if `Host` is empty.
+  /// The host and optional port that the request is addressed to. They come from the request target if it has an
+  /// authority, and otherwise from the `Host` field. The value is nil for an HTTP/1.0 request with neither, and an
+  /// empty string if `Host` is empty.
   package var authority: String? { authorityRange.map(text) }
 
   package var query: Query { Query(headers.bytes[queryRange.range]) }

@@ -9,13 +9,13 @@ package struct HTTPResponseHead: Sendable {
   /// Whether the connection can be reused for another request after the body ends.
   package let keepsAlive: Bool
 
-  /// The raw head, including the status line and the final empty line. It is unchanged except that line folding and
-  /// control characters in field values are replaced with spaces.
+  /// The raw head, including the status line and the final empty line. It is as received, except that in field values,
+  /// folded line breaks and control characters are replaced with spaces.
   package var bytes: [UInt8] { headers.bytes }
 }
 
-/// A parsed status line: `HTTP-version SP status-code SP [ reason-phrase ]` (RFC 9112, section 4). The last space may
-/// be missing, and any run of spaces and tabs is accepted as a separator.
+/// A parsed status line: `HTTP-version SP status-code SP [ reason-phrase ]` (RFC 9112, section 4). Parsing is lenient:
+/// any run of spaces and tabs may follow the version, and the line may end right after the status code.
 struct StatusLine: Sendable {
   let version: HTTPVersion
   let status: Int
@@ -39,8 +39,8 @@ struct StatusLine: Sendable {
       throw .malformed("the status line is not of the form HTTP/1.1 200 OK")
     }
     version = isICY ? .http10 : try HTTPVersion(span, start..<versionEnd)
-    // Minor versions above 1 are rejected because libcurl rejects them. The HTTP client sends some requests through
-    // libcurl and others through this parser, and both must treat a response alike.
+    // Minor versions above 1 are rejected because libcurl rejects them. The HTTP client parses some responses with
+    // libcurl and others with this parser, and the outcome must not depend on which one is used.
     guard isICY || span[start + 7] <= Octet.zero + 1 else { throw .malformed("the version is later than HTTP/1.1") }
     status = digits.reduce(0) { $0 * 10 + Int(span[$1] &- Octet.zero) }
     guard status >= 100 else { throw .malformed("the status is below 100") }
@@ -56,7 +56,8 @@ struct StatusLine: Sendable {
   /// Builds the response head, with the framing that RFC 9112, section 6.3, prescribes for a response to
   /// `requestMethod`.
   ///
-  /// - Parameter isRepaired: whether a malformed field line was repaired or dropped. The connection is then not reused.
+  /// - Parameter isRepaired: whether a malformed field line was repaired or dropped. If true, the head's `keepsAlive`
+  ///   is false, so the connection is not reused.
   func head(_ headers: HTTPHeaders, requestMethod: String, isRepaired: Bool) throws(HTTPError) -> HTTPResponseHead {
     let fields = try FramingFields(headers, isResponse: true)
     let framing = try framing(fields, requestMethod)
@@ -76,9 +77,11 @@ struct StatusLine: Sendable {
     return length == 0 ? .none : .length(length)
   }
 
-  /// Returns whether the framing is ambiguous. A proxy could then disagree with this parser about where the message
-  /// ends, so the bytes after it could be a forged response. That is the case if `Transfer-Encoding` appears together
-  /// with `Content-Length` (RFC 9112, section 6.3), in HTTP/1.0 (section 6.1), or without `chunked`.
+  /// Returns whether the framing is ambiguous: `Transfer-Encoding` appears together with `Content-Length` (RFC 9112,
+  /// section 6.3), in HTTP/1.0 (section 6.1), or without `chunked`.
+  ///
+  /// A proxy could disagree with this parser about where such a message ends. The bytes after it could then be a forged
+  /// response, so the connection must not be reused.
   fileprivate func isAmbiguous(_ fields: FramingFields) -> Bool {
     fields.hasTransferEncoding && (fields.contentLength != nil || version == .http10 || !fields.isChunked)
   }
@@ -86,7 +89,7 @@ struct StatusLine: Sendable {
 
 extension HTTPResponseHead {
   /// Validates the framing of a response that libcurl has parsed, and throws if `HTTPResponseParser` would reject that
-  /// framing. Returns whether the framing is unambiguous, so that the connection can be reused.
+  /// framing. Returns false if the framing is accepted but ambiguous, in which case the connection must not be reused.
   package static func check(
     framing headers: HTTPHeaders, status: Int, version: HTTPVersion, requestMethod: String
   ) throws(HTTPError) -> Bool {

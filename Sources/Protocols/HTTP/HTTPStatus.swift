@@ -1,6 +1,7 @@
 /// The reason phrases of HTTP status codes.
 package enum HTTPStatus {
-  /// Returns the reason phrase from RFC 9110 or the IANA registry, or the name of the status class for an unknown code.
+  /// Returns the reason phrase from RFC 9110 or the IANA registry. A code that is not listed here gets the name of its
+  /// class, such as "Client Error", or "Unknown" if it is outside 100 to 599.
   package static func reason(of status: Int) -> StaticString {
     switch status {
     case 100..<200: informational(status)

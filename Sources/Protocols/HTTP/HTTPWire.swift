@@ -6,20 +6,24 @@ package enum HTTPWire {
   /// Appends a response head to `bytes`.
   ///
   /// `Content-Length` and `Transfer-Encoding` are generated from `framing`, and any such fields in `headers` are
-  /// dropped. `Connection` is generated from `keepsAlive` (`close`, or `keep-alive` for an HTTP/1.0 client) unless
-  /// `headers` has that field, as it does for an upgrade.
+  /// dropped.
+  ///
+  /// A `Connection` field is generated unless the status is 1xx or `headers` already has one. Its value is `close` if
+  /// `keepsAlive` is false or `framing` is `.untilClose`. A persistent connection gets `keep-alive` with HTTP/1.0, and
+  /// no field with HTTP/1.1.
   ///
   /// - Parameters:
-  ///   - framing: `.none` for a 1xx, 204 or 304 status; with any other status, `.none` writes `Content-Length: 0`. For
-  ///     a HEAD request, pass the framing that GET would have.
-  ///   - date: the result of `HTTPDate.bytes(…)`, which the caller refreshes once a second. A `Date` field in `headers`
-  ///     overrides it.
+  ///   - framing: how the body is delimited; `.none` writes `Content-Length: 0`. A 1xx, 204 or 304 response has no body
+  ///     and gets no framing field, so pass `.none`. For a HEAD request, pass the framing that GET would have.
+  ///   - version: the HTTP version of the request. The status line always says HTTP/1.1.
+  ///   - date: the value of the `Date` field, from `HTTPDate.bytes`. The caller refreshes it once a second. A `Date`
+  ///     field in `headers` overrides it.
   ///   - extraLines: additional header lines, each terminated by CRLF.
   package static func appendResponseHead(
     status: Int, headers: HTTPHeaders, framing: HTTPFraming, keepsAlive: Bool, version: HTTPVersion = .http11,
     date: [UInt8]? = nil, extraLines: StaticString = "", to bytes: inout [UInt8]
   ) {
-    // Capacity is reserved only in an unallocated buffer. `bytes` may hold many queued responses, and reserving an
+    // Capacity is reserved only if `bytes` has no storage yet. `bytes` may hold many queued responses, and reserving an
     // exact size each time would copy all of them.
     if bytes.capacity == 0 { bytes.reserveCapacity(160 + headers.count * 48) }
     append("HTTP/1.1 ", to: &bytes)
@@ -50,7 +54,7 @@ package enum HTTPWire {
 
   /// Appends a chunk-size line.
   ///
-  /// - Parameter length: at least 1, because an empty chunk ends the body.
+  /// - Parameter length: the size of the chunk's data. It must be at least 1, because an empty chunk ends the body.
   package static func appendChunkHead(length: Int, to bytes: inout [UInt8]) {
     bytes.append(contentsOf: String(length, radix: 16).utf8)
     append("\r\n", to: &bytes)

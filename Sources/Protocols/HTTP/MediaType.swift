@@ -42,7 +42,7 @@ package struct MediaType: Sendable, Equatable, CustomStringConvertible {
   }
 
   package static let json = MediaType(type: "application", subtype: "json")
-  /// The type of problem details, the JSON error format of RFC 9457.
+  /// The media type of "problem details", the JSON error format of RFC 9457.
   package static let problem = MediaType(type: "application", subtype: "problem+json")
   package static let ndjson = MediaType(type: "application", subtype: "x-ndjson")
   package static let eventStream = MediaType(type: "text", subtype: "event-stream")

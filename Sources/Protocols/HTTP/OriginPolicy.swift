@@ -1,24 +1,25 @@
-/// Protection against cross-site request forgery (CSRF) and DNS rebinding: only web pages that this server served may
-/// send requests to it.
+/// Protection against cross-site request forgery (CSRF) and DNS rebinding. A web page may send requests to this server
+/// only if this server served the page.
 ///
-/// The same-origin policy stops a page from reading cross-origin responses. However, a browser lets any page send some
-/// requests to any host, including a `POST` whose body has no content type, and open a WebSocket to it (RFC 6455,
-/// section 10.2). A third-party page would thus have all of its visitor's access to this server, which may run on the
-/// visitor's own machine. Browsers identify the page in the `Origin` field (RFC 6454, section 7); other clients do not
-/// send that field.
+/// The same-origin policy stops a page from reading cross-origin responses. However, a browser lets any page open a
+/// WebSocket to any host (RFC 6455, section 10.2), and send it certain requests, such as a `POST` whose body has no
+/// content type. Without a check, a third-party page could act on this server with its visitor's access, even if the
+/// server is reachable only from the visitor's machine. Browsers identify the page in the `Origin` field (RFC 6454,
+/// section 7); other clients do not send that field.
 ///
-/// An origin that matches the request's host does not prove that this server served the page. The owner of a domain can
-/// point it at the visitor's machine after the page has loaded, and the two then match (DNS rebinding). The page's host
-/// must therefore be one that an attacker cannot control: an IP address, `localhost` or a subdomain of it (RFC 6761,
-/// section 6.3), or one of this server's known host names.
+/// An origin that matches the request's host does not prove that this server served the page. In DNS rebinding, an
+/// attacker serves a page from their own domain and then points that domain at this server's address. The origin and
+/// the request's host are then both the attacker's domain. The page's host must therefore also be an allowed host,
+/// which an attacker cannot control: an IP address, `localhost` or a subdomain of it (RFC 6761, section 6.3), or one of
+/// this server's known host names.
 package enum OriginPolicy {
   /// The host and port of a web page's origin, and the default port of its scheme.
   private typealias Site = (authority: Authority, defaultPort: UInt16)
 
-  /// Throws 403 if the request has an `Origin` field, unless that origin matches the request's host and port and is an
-  /// allowed host.
+  /// Checks the request's `Origin` field. A request without that field passes. A request with it must be same-origin,
+  /// and the origin's host must be an allowed host; if either check fails, throws an error with status 403.
   ///
-  /// - Parameter allowedHosts: this server's host names, in lowercase.
+  /// - Parameter allowedHosts: this server's host names, in lowercase. IP addresses and `localhost` are always allowed.
   package static func check(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
     let origins = head.headers.values("Origin")
     guard let origin = origins.first else { return }
@@ -38,15 +39,17 @@ package enum OriginPolicy {
     }
   }
 
-  /// Throws 403 if a browser requests a host that is not known to be this server. This stops DNS rebinding, after which
-  /// the browser would treat the attacker's page as same-origin and let it read every response. Clients other than
-  /// browsers may use any host name.
+  /// Throws an error with status 403 if the request comes from a browser and is addressed to a host that is not
+  /// allowed. Clients other than browsers may use any host name. A host that `Authority` cannot parse also passes.
+  /// Without this check, DNS rebinding would make the browser treat an attacker's page as same-origin and let the page
+  /// read every response.
   ///
-  /// A browser is recognized by its `User-Agent` or by a `Sec-Fetch-` field, because neither is enough alone. Some
-  /// browsers let scripts change `User-Agent`. Scripts cannot change the `Sec-Fetch-` fields, but browsers send those
-  /// only to potentially trustworthy URLs (W3C Fetch Metadata), which usually excludes plain HTTP to a host name.
+  /// A request counts as coming from a browser if its `User-Agent` starts with `Mozilla/` or it has a `Sec-Fetch-`
+  /// field. Either test alone would miss some requests. Some browsers let scripts change `User-Agent`. Scripts cannot
+  /// change the `Sec-Fetch-` fields, but browsers send those only to potentially trustworthy URLs (W3C Fetch Metadata),
+  /// which usually excludes plain HTTP to a host name.
   ///
-  /// - Parameter allowedHosts: this server's host names, in lowercase.
+  /// - Parameter allowedHosts: this server's host names, in lowercase. IP addresses and `localhost` are always allowed.
   package static func checkHost(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
     guard isFromBrowser(head.headers), let requestAuthority = head.authority,
       let target = Authority(requestAuthority, defaultPort: 80),

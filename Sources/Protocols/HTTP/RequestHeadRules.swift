@@ -1,6 +1,8 @@
-/// Validates a request's header fields and derives its framing and connection persistence. A request with ambiguous
-/// framing is rejected (RFC 9112, sections 3.2, 6 and 9.3).
+/// The rules that validate a request's header fields and determine its framing and whether the connection persists (RFC
+/// 9112, sections 3.2, 6 and 9.3). A request with ambiguous framing is rejected.
 enum RequestHeadRules {
+  /// Validates `headers` and combines them with `line` into a request head. Throws if they are invalid, or if
+  /// `Content-Length` exceeds `limits.maxBodyBytes`.
   static func head(
     _ line: RequestLine, _ headers: HTTPHeaders, _ limits: HTTPLimits
   ) throws(HTTPError) -> HTTPRequestHead {
@@ -34,8 +36,8 @@ enum RequestHeadRules {
       guard let length = fields.contentLength else { return .none }
       return length == 0 ? .none : .length(length)
     }
-    // HTTP/1.0 has no transfer codings, so a reverse proxy may have ignored the field and would then disagree with this
-    // server about where the request ends (section 6.1).
+    // HTTP/1.0 has no transfer codings, so a reverse proxy may have ignored `Transfer-Encoding`. The proxy and this
+    // server would then disagree about where the request ends (RFC 9112, section 6.1).
     guard version == .http11 else { throw .malformed("Transfer-Encoding is not allowed in HTTP/1.0") }
     guard fields.contentLength == nil else { throw .conflictingFraming }
     try fields.checkCodings()

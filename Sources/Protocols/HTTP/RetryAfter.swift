@@ -4,10 +4,12 @@ package import Clockwork
 package enum RetryAfter {
   private static let maxSeconds: Int64 = 3600
 
-  /// Returns the delay that the server requests, capped at one hour, or nil if the field is missing or malformed. To
-  /// tolerate clock skew, a date is measured from the response's `Date` field if there is one.
+  /// Returns the delay that the server requests, capped at one hour, or nil if the field is missing or malformed.
+  ///
+  /// If the field holds a date, the delay is measured from the response's `Date` field, so that clock skew between
+  /// client and server does not matter. It is measured from `now` only if there is no valid `Date` field.
   package static func delay(_ headers: HTTPHeaders, now: Timestamp) -> Duration? {
-    // OpenAI and Azure send `retry-after-ms` in addition to or instead of `Retry-After`.
+    // OpenAI and Azure send the nonstandard `retry-after-ms` field, which takes precedence over `Retry-After`.
     if let milliseconds = headers.firstValue("retry-after-ms").flatMap(decimal) {
       return Duration(secondsClamped: min(milliseconds / 1e3, Double(maxSeconds)))
     }
@@ -28,7 +30,8 @@ package enum RetryAfter {
     return Double(String(decoding: value, as: UTF8.self))
   }
 
-  /// Parses a date in any of the three HTTP date formats. The lenient parser for cookie dates accepts all of them.
+  /// Parses a date in any of the three HTTP date formats (RFC 9110, section 5.6.7). `CookieDate` is used because it is
+  /// lenient enough to accept all three.
   private static func date(_ value: ArraySlice<UInt8>) -> Timestamp? {
     let bytes = Array(value)
     return CookieDate.parse(bytes.span, 0..<bytes.count)

@@ -1,7 +1,8 @@
 /// The Adler-32 checksum of the zlib format (RFC 1950, section 8).
 struct Adler32 {
   private static let modulus: UInt32 = 65_521
-  /// The maximum number of bytes that can be summed without overflowing 32 bits (`NMAX` in zlib).
+  /// The maximum number of bytes that can be added between two reductions by `modulus` without overflowing 32 bits
+  /// (`NMAX` in zlib).
   private static let maxRunLength = 5_552
 
   /// The sum of all bytes plus 1 (`s1` in the RFC).

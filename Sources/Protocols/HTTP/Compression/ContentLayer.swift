@@ -9,7 +9,7 @@ final class ContentLayer {
   }
 
   private var state = State.sniffing
-  /// Whether `Content-Encoding` declares this layer as `deflate` rather than `gzip`.
+  /// Whether `Content-Encoding` declares this layer as `deflate`. False means `gzip`.
   private var isDeflate = false
   // Exclusivity checks are unnecessary because `decompressor` makes no callbacks, so accesses cannot overlap.
   @exclusivity(unchecked) private var decompressor = Decompressor(.gzip, isLenient: true)
@@ -20,9 +20,11 @@ final class ContentLayer {
   private var headCount = 0
   /// The number of bytes in `head` that have been decoded.
   private var headOffset = 0
-  /// This layer's input if the body has several codings: the latest output of the layer that decodes before it. It has
-  /// been consumed up to `sourceOffset`, and is valid until that other layer is called again.
+  /// The input of this layer when the body has several content codings and this layer is not the first to decode.
+  /// `ContentDecoder` sets it to the latest output chunk of the preceding layer. It is valid until the preceding layer
+  /// is called again.
   var source = UnsafeRawBufferPointer.empty
+  /// The number of bytes of `source` that have been consumed.
   var sourceOffset = 0
 
   deinit { head.deallocate() }
@@ -37,8 +39,8 @@ final class ContentLayer {
     sourceOffset = 0
   }
 
-  /// Returns the next output chunk, which is valid until the next call, or nil if the input is exhausted and more is
-  /// needed.
+  /// Decodes `input` from `offset`, and advances `offset` past the consumed bytes. Returns the next output chunk, which
+  /// is valid until the next call, or nil if more input is needed.
   func next(_ input: UnsafeRawBufferPointer, at offset: inout Int) throws(GzipError) -> UnsafeRawBufferPointer? {
     if case .sniffing = state, !sniff(input, &offset) { return nil }
     if headOffset < headCount, let chunk = try nextChunk(buffered, &headOffset) { return chunk }
@@ -55,8 +57,8 @@ final class ContentLayer {
     return UnsafeRawBufferPointer(rebasing: input[start..<offset])
   }
 
-  /// Tries to determine the body's format and returns whether it succeeded. Input is consumed (copied to `head`) only
-  /// if the first input is too short to decide.
+  /// Tries to determine the body's format and returns whether it succeeded. If the first input is long enough to
+  /// decide, nothing is consumed. Otherwise, input is consumed and collected in `head` across calls.
   private func sniff(_ input: UnsafeRawBufferPointer, _ offset: inout Int) -> Bool {
     if headCount == 0, detectFormat(input[offset...].prefix(SniffedFormat.maxBytes), isComplete: false) { return true }
     let count = min(SniffedFormat.maxBytes - headCount, input.count - offset)
@@ -83,6 +85,9 @@ final class ContentLayer {
 
   /// Signals the end of the input, all of which must have been consumed. Returns the remaining output one chunk per
   /// call, then nil once the stream is complete. Throws if the stream is truncated or corrupt.
+  ///
+  /// - Parameter atConnectionClose: whether the body ended because the connection closed, so that data may be missing.
+  ///   If true, compressed data that ends with a sync flush instead of a final block counts as truncated.
   func end(atConnectionClose: Bool) throws(GzipError) -> UnsafeRawBufferPointer? {
     if case .sniffing = state { _ = detectFormat(buffered[...], isComplete: true) }
     var offset = 0

@@ -7,14 +7,15 @@ enum DeflateAlphabets {
   static let distanceCount = 30
 
   /// The literal/length alphabet, as one table entry per symbol (see `PrefixCode` for the bit layout): 256 literals,
-  /// the end of a block, 29 match lengths from 3 to 258, and two invalid symbols.
+  /// the end-of-block symbol, 29 symbols for the match lengths 3 to 258, and two invalid symbols.
   ///
   /// Guarded by: it is immutable and never freed.
   nonisolated(unsafe) static let literals = PrefixCode.Alphabet(
     (0..<256).map { PrefixCode.literal | $0 << 16 } + [PrefixCode.exception | PrefixCode.endOfBlock]
       + ranges(from: 3, extraBits: lengthExtraBits) + [258 << 16, PrefixCode.exception, PrefixCode.exception],
     rootBits: 11)
-  /// The distance alphabet: 30 ranges of match distances that start at 1, and two invalid symbols.
+  /// The distance alphabet: 30 symbols that each stand for a range of match distances, together covering 1 to 32,768,
+  /// and two invalid symbols.
   ///
   /// Guarded by: it is immutable and never freed.
   nonisolated(unsafe) static let distances = PrefixCode.Alphabet(
@@ -49,11 +50,12 @@ enum DeflateAlphabets {
     }
   }
 
-  /// The number of extra bits for each length symbol except the last, which always means 258.
+  /// The number of extra bits for each length symbol from 257 to 284. The last length symbol, 285, is not listed: it
+  /// has no extra bits and always means a length of 258.
   private static let lengthExtraBits: [UInt32] = (0..<28).map { $0 < 8 ? 0 : $0 / 4 - 1 }
 
-  /// Returns the table entries (base value and extra bit count) for consecutive ranges that start at `first`. A range
-  /// with n extra bits covers 2^n values.
+  /// Returns one table entry (base value and extra bit count) for each element of `extraBits`. The entries describe
+  /// adjacent ranges of values, and the first range starts at `first`. A range with n extra bits covers 2^n values.
   private static func ranges(from first: UInt32, extraBits: [UInt32]) -> [UInt32] {
     var base = first
     return extraBits.map { extra in

@@ -49,7 +49,8 @@ struct GzipHeader {
     switch part {
     case .fixed(let offset):
       try check(fixed: byte, at: offset, isFirst: isFirst)
-      // After the fixed part, any value below `Flag.extra` makes `part(after:)` consider all optional fields.
+      // Offset 9 is the last byte of the fixed part. No optional field has been read yet, so `part(after:)` is passed a
+      // value below `Flag.extra`, which makes it consider all of them.
       part = offset == 9 ? part(after: Flag.extra >> 1) : .fixed(offset + 1)
     case .extraLength(nil): part = .extraLength(low: byte)
     case .extraLength(let low?):
@@ -73,7 +74,8 @@ struct GzipHeader {
     }
   }
 
-  /// Reads and verifies the header CRC16, which is the low 16 bits of the CRC-32 of the preceding header bytes.
+  /// Consumes one byte of the header's CRC16, and verifies the CRC16 once both bytes have been read. `low` is the first
+  /// byte, or nil if `byte` is the first. The CRC16 is the low 16 bits of the CRC-32 of the preceding header bytes.
   private mutating func check(_ low: UInt8?, _ byte: UInt8) throws(GzipError.Cause) {
     guard let low else { return part = .checksum(low: byte) }
     guard UInt32(low) | UInt32(byte) << 8 == crc.value & 0xffff else { throw .headerChecksumMismatch }

@@ -7,8 +7,8 @@ struct InflateMemory: ~Copyable {
   static let outputBytes = 64 << 10
   /// The size of the sliding window, which is the maximum match distance (RFC 1951, section 3.2.5).
   static let windowBytes = 32 << 10
-  /// The maximum number of bytes that one decoding step writes: three literals, the longest match, and the overrun from
-  /// copying whole words.
+  /// The maximum number of bytes that one iteration of the decoding loop writes: three literals, the longest match (258
+  /// bytes), and up to 16 bytes past the match's end, because matches are copied in whole words.
   static let maxStepBytes = 3 + 258 + 16
 
   // All these pointers point into one allocation, which this value owns and frees in `deinit`.

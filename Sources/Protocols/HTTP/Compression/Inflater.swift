@@ -1,5 +1,4 @@
-/// A streaming DEFLATE decompressor (RFC 1951). The input may be split at any byte. It stops when the input is
-/// exhausted, when the output buffer is full, or after the final block.
+/// A streaming DEFLATE decompressor (RFC 1951). The input may be split at any byte.
 struct Inflater: ~Copyable {
   enum StopReason {
     /// The input is exhausted. Any unconsumed bits remain in the reader's bit buffer.
@@ -14,10 +13,10 @@ struct Inflater: ~Copyable {
     case stored(remaining: Int)
     /// Reading a dynamic block's `HLIT`, `HDIST` and `HCLEN` fields.
     case counts
-    /// Reading the lengths that define the code length code: the Huffman code that compresses the block's other code
-    /// lengths. `read` is the number read so far.
+    /// Reading the code lengths of the "code length code". That Huffman code is used to compress the code lengths that
+    /// follow in `lengths`. `read` is the number of lengths read so far.
     case lengthCode(Counts, read: Int)
-    /// Reading the lengths that define the literal/length and distance codes. `read` is the number read so far.
+    /// Reading the code lengths of the literal/length and distance codes. `read` is the number of lengths read so far.
     case lengths(Counts, read: Int)
     /// Decoding the block's literals and matches.
     case symbols
@@ -42,7 +41,8 @@ struct Inflater: ~Copyable {
   private var state = State.blockHeader
   private var isFinalBlock = false
   private var codes: Codes
-  /// The offset in the output buffer where the current stream starts, or 0 if its start has left the window.
+  /// The offset in the output buffer where the current stream starts. Matches must not refer to earlier bytes. It is 0
+  /// once `slideWindow` has discarded the first bytes of the stream.
   private var start = 0
   /// The offset in the output buffer where the output ends.
   private(set) var end = 0
@@ -59,8 +59,8 @@ struct Inflater: ~Copyable {
     16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15,
   ]
 
-  /// Starts a new stream whose output follows that of the previous stream. Its matches cannot refer to the earlier
-  /// output.
+  /// Starts a new stream whose output follows that of the previous stream. Matches in the new stream cannot refer to
+  /// the previous stream's output.
   mutating func begin() {
     state = .blockHeader
     start = end
@@ -73,13 +73,13 @@ struct Inflater: ~Copyable {
     begin()
   }
 
-  /// Returns the output from offset `offset` to the end. It is valid until the next mutating call.
+  /// Returns the bytes of the output buffer from `offset` to `end`. They are valid until the next mutating call.
   func output(from offset: Int) -> UnsafeRawBufferPointer {
     UnsafeRawBufferPointer(start: memory.output + offset, count: end - offset)
   }
 
-  /// If the output buffer is full, slides the last 32 KiB (the window) to its start. Returns the number of bytes by
-  /// which the output moved.
+  /// If the output buffer is full, moves the last 32 KiB of output (the window) to the start of the buffer and discards
+  /// all earlier output. Returns the number of bytes by which the window moved, or 0 if the buffer is not full.
   mutating func slideWindow() -> Int {
     guard isFull else { return 0 }
     let shift = end - InflateMemory.windowBytes
@@ -93,6 +93,7 @@ struct Inflater: ~Copyable {
   /// The offset at which the output buffer counts as full, because another decoding step might not fit.
   static let fullOffset = InflateMemory.outputBytes - InflateMemory.maxStepBytes
 
+  /// Decompresses until the input is exhausted, the output buffer is full, or the final block has ended.
   mutating func run(_ reader: inout BitReader) throws(InflateError) -> StopReason {
     while true {
       let hadEnoughInput: Bool
@@ -142,7 +143,7 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func readStoredLength(_ reader: inout BitReader) throws(InflateError) -> Bool {
-    // The low half is the length (`LEN`), and the high half is its one's complement (`NLEN`).
+    // The low 16 bits are the length (`LEN`), and the high 16 bits are its one's complement (`NLEN`).
     guard let word = reader.readBits(32) else { return false }
     let length = word & 0xffff
     guard length == ~word >> 16 & 0xffff else { throw .storedLengthMismatch }
@@ -166,8 +167,8 @@ struct Inflater: ~Copyable {
   }
 
   private mutating func readCounts(_ reader: inout BitReader) throws(InflateError) -> Bool {
-    // The fields are `HLIT` (5 bits), `HDIST` (5 bits) and `HCLEN` (4 bits), each stored as its count minus the
-    // minimum.
+    // The fields are `HLIT` (5 bits), `HDIST` (5 bits) and `HCLEN` (4 bits). Each holds a count minus the minimum for
+    // that count: 257, 1 and 4, respectively.
     guard let word = reader.readBits(14) else { return false }
     let counts = Counts(literals: word & 31 + 257, distances: word >> 5 & 31 + 1, lengths: word >> 10 + 4)
     guard counts.literals <= DeflateAlphabets.literalCount, counts.distances <= DeflateAlphabets.distanceCount else {
@@ -217,7 +218,8 @@ struct Inflater: ~Copyable {
     return true
   }
 
-  /// Decodes code lengths and returns how many have been read in all, which is less than `total` if the input ran out.
+  /// Decodes code lengths into `lengths`, starting at index `alreadyRead`. Returns the number read so far, including
+  /// `alreadyRead`. The result is less than `total` if the input ran out.
   private static func readLengths(
     _ lengths: UnsafeMutablePointer<UInt8>, _ alreadyRead: Int, _ total: Int, _ code: PrefixCode,
     _ callerReader: inout BitReader
@@ -239,7 +241,8 @@ struct Inflater: ~Copyable {
         read += 1
         continue
       }
-      // Symbols 16 to 18 are repeats, whose count is a base value plus extra bits.
+      // Symbol 16 repeats the previous length, and symbols 17 and 18 repeat a length of zero. The repeat count is a
+      // base value plus the value of the extra bits.
       let (base, extra) = symbol == 16 ? (3, 2) : symbol == 17 ? (3, 3) : (11, 7)
       guard used + extra <= reader.count else { return read }
       let count = base + Int(reader.bits >> UInt64(used) & (1 << UInt64(extra) - 1))

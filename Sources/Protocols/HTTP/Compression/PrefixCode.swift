@@ -1,10 +1,11 @@
 /// A Huffman code (RFC 1951, section 3.2.2) as a two-level lookup table that is indexed by the next input bits.
 ///
-/// The first `rootBits` bits index the root table. The entry there either decodes a code of at most that length or
-/// points to a subtable, which the following bits index. Each entry is a 32-bit word:
+/// The first `rootBits` input bits index the root table. If the code is no longer than that, the root entry decodes it.
+/// If it is longer, the root entry points to a subtable, and the next input bits index that subtable. Each entry is a
+/// 32-bit word:
 ///
-///     bits 0-7    the code length plus the number of extra bits; for a subtable pointer, the root table's index bits
-///     bits 8-11   the code length alone; for a subtable pointer, the subtable's index bits
+///     bits 0-7    the code length plus the number of extra bits; for a subtable pointer, `rootBits`
+///     bits 8-11   the code length alone; for a subtable pointer, the number of bits that index the subtable
 ///     bits 12-15  flags for the kind of entry; none is set for a length or distance
 ///     bits 16-31  the literal, the base length or distance, or the subtable's offset
 struct PrefixCode {
@@ -19,15 +20,15 @@ struct PrefixCode {
   /// The maximum code length in bits.
   static let maxBits = 15
 
-  /// The table. It is either owned by the inflater that uses this code or, for the fixed codes, lives as long as the
-  /// process.
+  /// The root table, followed by the subtables. The memory is owned by the `Inflater` that uses this code, except that
+  /// the tables of DEFLATE's fixed codes live as long as the process.
   let entries: UnsafePointer<UInt32>
   let rootBits: Int
 
   @inline(__always) var rootMask: UInt64 { 1 &<< UInt64(truncatingIfNeeded: rootBits) &- 1 }
 
-  /// Returns the entry for the code at the start of `bits`. The caller must check that as many bits were available as
-  /// the entry consumes.
+  /// Returns the entry for the code in the low bits of `bits`. The entry is meaningful only if `bits` held enough
+  /// input, so the caller must compare the entry's bit count (bits 0-7) with the number of bits available.
   @inline(__always) func entry(_ bits: UInt64) -> UInt32 {
     let entry = entries[Int(truncatingIfNeeded: bits & rootMask)]
     return entry & Self.subtable == 0 ? entry : Self.subtableEntry(entry, entries, bits)

@@ -1,13 +1,15 @@
 /// The actual format of a response body, sniffed from its first bytes. Some servers declare one coding in
 /// `Content-Encoding` and send another or none. These mismatches are tolerated:
 ///
-/// - `gzip` is declared but the body is not compressed. Go, aiohttp, urllib3 and libcurl fail such a request, so the
-///   caller loses the response even if it was to a POST that has already taken effect. Here the body is passed through.
+/// - `gzip` is declared but the body is not compressed. The body is passed through. (Go, aiohttp, urllib3 and libcurl
+///   fail such a request, so their callers lose the response, even to a POST that has already taken effect.)
 /// - `gzip` is declared but the body is in zlib format (libcurl accepts this too), or `deflate` is declared but the
 ///   body is gzip.
-/// - `deflate` is declared but the body is raw DEFLATE without the zlib wrapper, which old servers send and all
-///   browsers accept. Raw DEFLATE has no magic number, so it is told apart from an uncompressed body by a heuristic: if
-///   the first `maxBytes` bytes are text, which is very unlikely in compressed data, the body counts as uncompressed.
+/// - `deflate` is declared but the body is raw DEFLATE, without the zlib wrapper. Old servers send this, and all
+///   browsers accept it.
+/// - `deflate` is declared but the body is uncompressed text. Raw DEFLATE has no magic number, so a heuristic separates
+///   this case from the previous one: the body counts as uncompressed if its first `maxBytes` bytes are text.
+///   Compressed data is very unlikely to look like text.
 enum SniffedFormat: Equatable {
   case compressed(Decompressor.Format)
   case uncompressed
@@ -35,14 +37,14 @@ enum SniffedFormat: Equatable {
     return mayBeZlib && !isComplete ? nil : isDeflate ? .compressed(.raw) : .uncompressed
   }
 
-  /// Returns whether the bytes are a valid zlib header: method 8 (deflate), a window of at most 32 KiB, and a 16-bit
-  /// value that is a multiple of 31 (RFC 1950, section 2.2).
+  /// Returns whether the two bytes are a valid zlib header (RFC 1950, section 2.2). The method must be 8 (deflate), the
+  /// window must be at most 32 KiB, and the bytes, read as a big-endian 16-bit number, must be a multiple of 31.
   private static func isZlibHeader(_ first: UInt8, _ second: UInt8) -> Bool {
     first & 15 == 8 && first >> 4 <= 7 && (Int(first) << 8 | Int(second)) % 31 == 0
   }
 
-  /// Returns whether `head` is UTF-8 without control characters other than whitespace. It may end in the middle of a
-  /// character.
+  /// Returns whether `head` is UTF-8 without ASCII control characters other than whitespace. A truncated character at
+  /// the end of `head` is accepted.
   private static func isText(_ head: UnsafeRawBufferPointer) -> Bool {
     for byte in head where byte < 0x20 && !(9...13).contains(byte) || byte == 0x7f { return false }
     var validator = UTF8Validator()

@@ -1,10 +1,12 @@
 import Clockwork
 
-/// A parser for the date in a cookie's `Expires` attribute (RFC 6265, section 5.1.1). Servers use many formats, so it
-/// accepts tokens for the time, day, month and year in any order, and ignores the rest, including time zones and
-/// weekdays.
+/// A parser for the date in a cookie's `Expires` attribute (RFC 6265, section 5.1.1).
+///
+/// Servers use many formats, so the tokens for the time, day, month and year may come in any order. All other tokens,
+/// such as weekdays and time zones, are ignored. The time is always interpreted as UTC.
 enum CookieDate {
-  /// Parses the date in `range`. Returns nil if the time, day, month or year is missing, or if the date does not exist.
+  /// Parses the date in `range`. Returns nil if the time, day, month or year is missing, if the year is before 1601, or
+  /// if the date does not exist (such as February 30).
   static func parse(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Timestamp? {
     var parts = Parts()
     var index = range.lowerBound
@@ -56,7 +58,8 @@ enum CookieDate {
       return Timestamp(milliseconds: (days * 86_400 + time) * 1000)
     }
 
-    /// Parses a time such as `8:49:37` into seconds since midnight, ignoring trailing characters.
+    /// Parses a time such as `8:49:37` into seconds since midnight. Characters after the digits of the seconds are
+    /// ignored.
     private static func time(_ bytes: Span<UInt8>, _ token: Range<Int>) -> Int64? {
       var seconds: Int64 = 0
       var start = token.lowerBound
@@ -71,7 +74,8 @@ enum CookieDate {
       return seconds
     }
 
-    /// Parses the leading digits of the token. Returns nil if their count is not in `digits`.
+    /// Parses the leading digits of the token as a decimal number. Returns nil if the number of digits is outside the
+    /// range `digits`.
     private static func number(_ bytes: Span<UInt8>, _ token: Range<Int>, digits: ClosedRange<Int>) -> Int64? {
       var number: Int64 = 0
       var index: Int = token.lowerBound

@@ -1,5 +1,5 @@
-/// Merges the cookies that a caller set explicitly on a request (its "own" cookies) with those from a cookie jar. The
-/// result is a single `Cookie` header, because servers read only one.
+/// Functions that build the `Cookie` header of a request. They merge the explicit cookies, which the caller set on the
+/// request, with the cookies from a cookie jar. The result is a single header, because servers read only one.
 package enum CookieField {
   /// Returns the value of the `Cookie` header, or nil if there are no cookies.
   ///
@@ -11,12 +11,14 @@ package enum CookieField {
   ///   - jar: the `Cookie` header value that the jar built for this request, if any.
   package static func value(_ headers: HTTPHeaders, jar: [UInt8]?) -> [UInt8]? { value(pairs(in: headers), jar: jar) }
 
-  /// Merges two `Cookie` header values. A cookie in `explicit` overrides one with the same name in `jar`.
+  /// Merges two `Cookie` header values. A cookie in `explicit` overrides one with the same name in `jar`. Returns nil
+  /// if `explicit` has no cookies and `jar` is nil.
   package static func value(_ explicit: [UInt8], jar: [UInt8]?) -> [UInt8]? {
     value(pairs(in: explicit[...]), jar: jar)
   }
 
-  /// Partitions the `Set-Cookie` fields of a response by a predicate on each cookie's name and value.
+  /// Splits the `Set-Cookie` fields of a response into those whose cookie satisfies `isChosen` and those whose cookie
+  /// does not. Fields other than `Set-Cookie` are in neither result.
   package static func partition(
     _ response: HTTPHeaders, by isChosen: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Bool
   ) -> (chosen: HTTPHeaders, others: HTTPHeaders) {
@@ -45,9 +47,11 @@ package enum CookieField {
     return field
   }
 
-  /// Prepares a request for following a redirect: removes each of its own cookies for which the redirect response sets
-  /// a new value, so that the jar's value is sent from then on. Otherwise the old value would keep overriding the
-  /// jar's, and a page that redirects until its cookie changes would cause a redirect loop.
+  /// Prepares a request for following a redirect. Removes each explicit cookie whose name appears in a `Set-Cookie`
+  /// field of the redirect response, so that the jar's value is sent from then on.
+  ///
+  /// If the explicit cookie were kept, it would override the jar's new value. A page that redirects until its cookie
+  /// changes would then cause a redirect loop.
   package static func removeOverriddenCookies(_ request: inout HTTPHeaders, setBy response: HTTPHeaders) {
     let bytes = response.bytes.span
     var names: Set<ArraySlice<UInt8>> = []
@@ -93,6 +97,7 @@ package enum CookieField {
     field.split(separator: Octet.semicolon).map(HTTPHeaders.trimmed).filter { !$0.isEmpty }
   }
 
+  /// Returns the name of a `name=value` pair, or an empty name if the pair has no `=`.
   private static func name(of pair: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     pair.firstIndex(of: Octet.equals).map { pair[..<$0] } ?? []
   }

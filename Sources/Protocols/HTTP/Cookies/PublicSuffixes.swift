@@ -11,20 +11,20 @@ package struct PublicSuffixes: Sendable {
     static let isException = Rule(rawValue: 4)
   }
 
-  /// The rules, keyed by the 64-bit hash of the name; the names themselves are not stored. At worst, a hash collision
-  /// keeps a site from sharing cookies between its subdomains.
+  /// The rules, keyed by the 64-bit hash of the domain name; the names themselves are not stored. At worst, a hash
+  /// collision makes a site's domain look like a public suffix, so that its subdomains cannot share cookies.
   private var rules: [UInt64: Rule] = [:]
 
-  /// The fallback for when no list is available. Its public suffixes are the top-level domains and the common
-  /// second-level domains of country-code registries, such as `co.uk` and `com.br`. It lacks geographic suffixes
-  /// (`chiyoda.tokyo.jp`) and those of hosting providers (`github.io`), so sites under them could set cookies for each
-  /// other.
+  /// The built-in approximation that is used when no list is available. Its public suffixes are the top-level domains
+  /// and the common second-level domains of country-code registries, such as `co.uk` and `com.br`. It lacks geographic
+  /// suffixes (`chiyoda.tokyo.jp`) and hosting providers' suffixes (`github.io`), so sites under those suffixes can set
+  /// cookies for each other.
   package static let fallback = PublicSuffixes()
 
   private init() {}
 
-  /// Parses the list from publicsuffix.org, using both its ICANN and its private section, as browsers do. Returns nil
-  /// if it contains no rules.
+  /// Parses the contents of the list file published at publicsuffix.org. Both its ICANN section and its private section
+  /// are used, as in browsers. Returns nil if the file contains no rules.
   package init?(list: [UInt8]) {
     rules.reserveCapacity(12_000)
     var start = 0
@@ -36,18 +36,17 @@ package struct PublicSuffixes: Sendable {
     if rules.isEmpty { return nil }
   }
 
-  /// Returns whether `host` may set cookies for a domain, which is either `host` itself or a parent domain of it. The
-  /// domain must be longer than the host's public suffix.
-  ///
-  /// - Parameter start: the offset in `host` at which the domain begins.
+  /// Returns whether `host` may set cookies for the domain `host[start...]`, which is either `host` itself or one of
+  /// its parent domains. This is allowed only if that domain is longer than the public suffix of `host`. For example,
+  /// `a.shop.co.uk` may set cookies for `shop.co.uk`, but not for `co.uk`.
   func allow(domainFrom start: Int, of host: Span<UInt8>) -> Bool {
-    // The rules do not cover names with a trailing dot, so deny those.
+    // The rules do not cover a host name with a trailing dot, so such a host is denied.
     guard host.count > 0, host[host.count - 1] != Octet.dot else { return false }
     return start < suffixStart(of: host)
   }
 
-  /// Returns the offset in `host` at which its public suffix begins. It examines ever longer domains, starting with the
-  /// top-level domain.
+  /// Returns the offset in `host` at which its public suffix begins. The domains are examined from shortest to longest:
+  /// `uk`, `co.uk`, `shop.co.uk`.
   private func suffixStart(of host: Span<UInt8>) -> Int {
     var hash = NameHash()
     // The offset of the longest public suffix found so far.
@@ -88,7 +87,8 @@ package struct PublicSuffixes: Sendable {
     "plc", "sch",
   ]
 
-  /// Parses one line of the list: a rule that ends at the first whitespace, a comment, or an empty line.
+  /// Adds the rule on one line of the list, ignoring anything after the first whitespace. Comment lines (`//`) and
+  /// empty lines are skipped.
   private mutating func add(_ line: ArraySlice<UInt8>) {
     guard let first = line.first, first != Octet.slash else { return }
     var name = line.prefix { $0 > Octet.space }

@@ -46,7 +46,8 @@ struct SetCookieField {
     case 6 where bytes.equals("secure", in: name): isSecure = true
     case 6 where bytes.equals("domain", in: name):
       domain = value.dropFirst(!value.isEmpty && bytes[value.lowerBound] == Octet.dot ? 1 : 0)
-      // Strip the brackets of an IPv6 address, because the request host that the domain is compared with has none.
+      // Strip the brackets of an IPv6 address. `domain` is later compared with the request's host, which has no
+      // brackets.
       if value.count > 2, bytes[value.lowerBound] == UInt8(ascii: "[") { domain = value.dropFirst().dropLast() }
     case 7 where bytes.equals("max-age", in: name): if let age = Self.seconds(bytes, value) { maxAge = age }
     case 7 where bytes.equals("expires", in: name): if let date = CookieDate.parse(bytes, value) { expires = date }
@@ -55,8 +56,8 @@ struct SetCookieField {
     }
   }
 
-  /// Parses up to the next semicolon and splits at the first equals sign, trimming whitespace from both parts. `value`
-  /// is nil if there is no equals sign.
+  /// Parses from `offset` up to the next semicolon or `end`, and leaves `offset` there. Splits the text at the first
+  /// equals sign and trims whitespace from both parts. `value` is nil if there is no equals sign.
   private static func nextPair(
     _ bytes: Span<UInt8>, _ offset: inout Int, _ end: Int
   ) -> (name: Range<Int>, value: Range<Int>?) {

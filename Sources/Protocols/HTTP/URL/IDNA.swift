@@ -1,16 +1,19 @@
 /// Converts internationalized domain names to ASCII (UTS 46, nontransitional), to the extent that the Swift standard
 /// library's Unicode properties allow.
 ///
-/// Uppercase and fullwidth characters are mapped to their lowercase and ASCII forms, and invisible characters are
-/// removed. The standard library has no normalization, so a name with a compatibility character (`ﬁ`, `①`) or a
-/// combining accent is rejected, because guessing its normalized form could produce a different host. The bidi rule for
-/// right-to-left labels (RFC 5893) is not checked.
+/// Uppercase characters are mapped to lowercase and fullwidth characters to ASCII. Most default-ignorable code points,
+/// such as the soft hyphen, are removed. The bidi rule for right-to-left labels (RFC 5893) is not checked.
+///
+/// The standard library does not provide Unicode normalization. A name that would need it, because it has a
+/// compatibility character (`ﬁ`, `①`) or a combining accent, is rejected. Guessing the normalized form could produce a
+/// different host.
 enum IDNA {
   /// The maximum input length in bytes. It is far above the DNS limit of 253 characters, and bounds Punycode's
   /// quadratic running time.
   private static let maxNameLength = 1_024
   private static let prefix = Array("xn--".utf8)
 
+  /// Returns the ASCII form of a UTF-8 domain name, or nil if the name is rejected.
   static func toASCII(_ name: ArraySlice<UInt8>) -> [UInt8]? {
     guard name.count <= maxNameLength, let mapped = mapped(String(decoding: name, as: UTF8.self)) else { return nil }
     var labels: [[UInt8]] = []
@@ -34,15 +37,15 @@ enum IDNA {
       // Fullwidth forms map to their ASCII equivalents, and ideographic full stops map to a dot.
       case 0xff01...0xff5e: result.append(Unicode.Scalar(Octet.lowercased(UInt8(scalar.value - 0xfee0))))
       case 0x3002, 0xff61: result.append(".")
-      // The zero-width non-joiner (U+200C) and joiner (U+200D) are valid only after a virama, the vowel-suppressing
-      // mark of Indic scripts. The non-joiner is also valid in Arabic script (RFC 5892, appendix A).
+      // The zero-width joiner (U+200D) is valid only after a virama, the vowel-suppressing mark of Indic scripts. The
+      // zero-width non-joiner (U+200C) is valid after a virama or an Arabic-script character (RFC 5892, appendix A).
       case 0x200c, 0x200d:
         guard let previous = result.last else { return nil }
         let isArabic = scalar.value == 0x200c && (0x620...0x6ff).contains(previous.value)
         guard isArabic || previous.properties.canonicalCombiningClass == .virama else { return nil }
         result.append(scalar)
-      // Reject combining accents, Hangul jamo and kana voicing marks. Normalization would compose them with the
-      // preceding character, and it is not available here.
+      // Reject combining accents, Hangul jamo and kana voicing marks. They would have to be composed with the preceding
+      // character, which requires Unicode normalization.
       case 0x300...0x34e, 0x653...0x655, 0x1161...0x11c2, 0x3099, 0x309a: return nil
       default:
         if isIgnored(scalar) { continue }
@@ -54,7 +57,8 @@ enum IDNA {
     return String(result)
   }
 
-  /// Returns whether the character is invisible and is removed from a name.
+  /// Returns whether the code point is removed from a name. This applies to default-ignorable code points, except for
+  /// bidi controls, tag characters and unassigned code points, which `isValid` rejects.
   private static func isIgnored(_ scalar: Unicode.Scalar) -> Bool {
     let properties = scalar.properties
     let isTag = (0xe0000...0xe007f).contains(scalar.value)

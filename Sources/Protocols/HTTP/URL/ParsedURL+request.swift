@@ -1,12 +1,13 @@
 /// Parsing of the URLs that the HTTP client requests, using `URLDialect.request`. Some input that a browser would
-/// silently repair is probably a mistake, and throws an error that suggests the fix.
+/// silently repair is probably a mistake, such as `http:example.com` without slashes. Such input is rejected with an
+/// error that explains the problem.
 extension ParsedURL {
   /// Parses an absolute URL supplied by a user.
   ///
   /// For example, `␣HTTP:\\Shop.example\a b/../ü?q=ö "x"␣`, in which `␣` is a space, becomes
   /// `http://shop.example/%C3%BC?q=%C3%B6%20%22x%22`.
   ///
-  /// - Parameter schemes: the allowed schemes. The first two must be `http` and `https`.
+  /// - Parameter schemes: the allowed schemes. The first two elements must be `http` and `https`.
   package init(request input: [UInt8], schemes: [String] = ["http", "https"]) throws(URLParseError) {
     if let url = PlainURL.parse(input[...]) {
       self = url
@@ -17,9 +18,9 @@ extension ParsedURL {
     self = try URLParser.parse(text, base: nil, dialect: .request)
   }
 
-  /// Resolves a redirect's `Location` against this URL (RFC 9110, section 10.2.2). The result inherits the fragment if
-  /// `location` has none, and never inherits the credentials. Non-ASCII bytes in the path and query are percent-encoded
-  /// as they are, without conversion to UTF-8.
+  /// Resolves a redirect's `Location` against this URL (RFC 9110, section 10.2.2). If `location` has no fragment, the
+  /// result inherits the fragment of this URL. It never inherits the credentials. Non-ASCII bytes in the path and query
+  /// are percent-encoded one by one, without conversion to UTF-8.
   package func resolvingRedirect(_ location: some Sequence<UInt8>) throws(URLParseError) -> ParsedURL {
     var text = Array(try Self.trimmed(location.filter { !URLParser.isTabOrNewline($0) }))
     if !text.contains(Octet.hash) { text += bytes[layout.queryEnd...] }
@@ -48,7 +49,8 @@ extension ParsedURL {
     let scheme = String(decoding: text[..<colon].map(Octet.lowercased), as: UTF8.self)
     let rest = text[(colon + 1)...]
     guard schemes.contains(scheme) else {
-      // In `localhost:8000/x`, the apparent scheme is a host name followed by a port.
+      // Input such as `localhost:8000/x` looks like it has the scheme `localhost`. If only digits follow the colon,
+      // they are a port, so the error to report is the missing scheme.
       let digits = rest[..<URLAuthority(rest).endIndex]
       if !digits.isEmpty, digits.allSatisfy(Octet.isDigit) { throw missing }
       throw URLParseError(text: "its scheme is \"\(scheme)\", not one of \(schemes.joined(separator: ", "))")

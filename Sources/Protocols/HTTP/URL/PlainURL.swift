@@ -1,6 +1,8 @@
-/// Fast paths for "plain" URLs, which are already normalized, as most are: `https://shop.example/a`, `page.html#top`,
-/// `../a?b=c`. Each fast path is a single scan and returns nil if the input needs the full parser, `URLParser`. The
-/// fast paths serve both links and request URLs, because the rules for the two (`URLDialect`) agree on plain URLs.
+/// Fast paths for "plain" URLs and links, which need no normalization or percent-encoding. Most are plain, such as
+/// `https://shop.example/a`, `page.html#top` and `../a?b=c`.
+///
+/// Each fast path is a single scan and returns nil if the input needs the full parser, `URLParser`. The fast paths take
+/// no `URLDialect`, because the dialects for links and for request URLs treat plain input identically.
 package enum PlainURL {
   /// The bytes that `scan` must inspect: delimiters, and bytes that may need encoding or normalization.
   private static let specialBytes = URLByteSet.path.adding(":\\'/")
@@ -9,8 +11,8 @@ package enum PlainURL {
     layout(of: url.span).map { ParsedURL(bytes: Array(url), layout: $0) }
   }
 
-  /// Returns the `host:port` of a plain URL, or nil for any other URL. A plain URL is ASCII and has no credentials or
-  /// backslash.
+  /// Returns the `host:port` of a plain absolute URL, using the scheme's default port if the URL has none. Returns nil
+  /// for any other URL, including one with credentials, a backslash or non-ASCII bytes.
   package static func authority(of url: Span<UInt8>) -> String? {
     guard let layout = layout(of: url) else { return nil }
     let explicitAuthority = url.extracting(layout.hostStart..<layout.pathStart).withUnsafeBufferPointer {
@@ -19,8 +21,8 @@ package enum PlainURL {
     return layout.port != nil ? explicitAuthority : explicitAuthority + (layout.scheme == .https ? ":443" : ":80")
   }
 
-  /// Returns whether a URL is plain, checking only from offset `start`, which must be the path's first slash. The
-  /// caller must already know that the part before it is plain.
+  /// Returns whether the part of `url` from offset `start` is plain. `start` must be the offset of the path's first
+  /// slash. The scheme and authority are not checked, so the caller must already know that they are plain.
   package static func isPlain(_ url: Span<UInt8>, fromPath start: Int) -> Bool { scan(url, from: start) != nil }
 
   /// Returns the component offsets of a plain, absolute `http` or `https` URL, or nil for any other input.
@@ -48,8 +50,8 @@ package enum PlainURL {
     return layout
   }
 
-  /// Returns the offset at which the host ends, which is always before the end of the URL. Returns nil unless the host
-  /// is a lowercase name whose last label begins with a letter, or a canonical IPv4 address.
+  /// Returns the offset at which the host ends. Returns nil if nothing follows the host. Also returns nil unless the
+  /// host is either a canonical IPv4 address or a lowercase name whose last label begins with a letter.
   private static func hostEnd(in url: Span<UInt8>, from start: Int) -> Int? {
     // The offset at which the current label begins.
     var label = start
@@ -74,8 +76,8 @@ package enum PlainURL {
     return true
   }
 
-  /// Parses a decimal number of up to five digits without a leading zero. Returns nil if nothing follows the number,
-  /// because a plain URL always continues with a path.
+  /// Parses a decimal number of up to five digits. Returns nil if there is no digit or if the number has a leading
+  /// zero. Also returns nil if the number ends the URL, because a plain absolute URL must have a path.
   private static func decimal(in url: Span<UInt8>, from start: Int) -> (value: Int, end: Int)? {
     var value = 0
     var end = start
@@ -98,7 +100,7 @@ package enum PlainURL {
     layout.pathEnd = prefixLength + pathEnd - start
     layout.queryEnd = prefixLength + queryEnd - start
     let count = prefixLength + text.count - start
-    // Guarded by: `count`, which is the total length of the two copies.
+    // Guarded by: `count`, which is exactly the number of bytes that the two `initialize` calls write.
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
       _ = buffer.initialize(fromContentsOf: base.bytes[..<prefixLength])
       _ = buffer[prefixLength...].initialize(fromContentsOf: link.dropFirst(start))
@@ -107,8 +109,9 @@ package enum PlainURL {
     return ParsedURL(bytes: bytes, layout: layout)
   }
 
-  /// Returns the length of the base URL's prefix to keep, which ends in a slash, and the offset in `link` of the bytes
-  /// to append to it. Returns nil if the link needs the full parser.
+  /// Returns where to join `base` and `link`: the length of the prefix of `base` to keep, and the offset in `link` from
+  /// which to append. The prefix ends in a slash, and each leading `../` of `link` shortens it by one path segment.
+  /// Returns nil if the link needs the full parser.
   private static func splicePoint(of link: Span<UInt8>, _ base: Span<UInt8>, _ layout: URLLayout) -> (Int, Int)? {
     let root = layout.pathStart + 1
     if link[0] == Octet.slash { return link.count > 1 && link[1] == Octet.slash ? nil : (root, 1) }
@@ -138,7 +141,7 @@ package enum PlainURL {
     for index in start..<link.count where specialBytes.contains(link[index]) {
       switch link[index] {
       case Octet.slash: if mayBeDotSegment(at: index + 1) { return nil }
-      // In a link that is scanned from its first byte, a colon may end a scheme.
+      // If the scan started at the link's first byte, this colon may end a scheme, as in `mailto:x`.
       case Octet.colon: if start == 0 { return nil }
       case Octet.question: pathEnd = min(pathEnd, index)
       case Octet.hash:

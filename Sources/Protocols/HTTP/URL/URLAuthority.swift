@@ -55,9 +55,12 @@ package struct URLAuthority {
     return IPAddressText.number(afterHost.dropFirst(), radix: 10).flatMap(UInt16.init(exactly:))
   }
 
-  /// Validates everything except the characters of the host.
+  /// Checks that the host is present and properly delimited, and that the port is valid. The userinfo and the
+  /// characters within the host are not checked.
   ///
-  /// - Parameter rest: the part of the URL after the authority.
+  /// - Parameters:
+  ///   - needsHost: whether the URL's scheme requires a host. An authority with userinfo or a port always requires one.
+  ///   - rest: the part of the URL after the authority. It is used only to add a hint to an error message.
   func validate(needsHost: Bool, before rest: ArraySlice<UInt8>) throws(URLParseError) {
     if host.first == UInt8(ascii: "[") {
       guard host.last == UInt8(ascii: "]") else {

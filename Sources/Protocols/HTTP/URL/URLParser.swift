@@ -1,8 +1,8 @@
 /// The basic URL parser of the WHATWG URL Standard (section 4.4). It processes whole components instead of single code
 /// points, and serializes the URL while parsing it.
 ///
-/// In the methods below, the parameter `text` is the whole input, and `head` is the part of it after the scheme and
-/// before the query or fragment.
+/// In the methods below, the parameter `text` is the whole input. `head` is the input's authority and path: the part
+/// after the scheme and before the query or fragment.
 struct URLParser {
   /// The serialized URL so far.
   private var bytes: [UInt8] = []
@@ -37,8 +37,8 @@ struct URLParser {
     byte == Octet.tab || byte == Octet.lineFeed || byte == Octet.carriageReturn
   }
 
-  /// Whether the rules for the standard's special schemes, such as `http`, apply: the URL must have a host, and a
-  /// backslash counts as a slash.
+  /// Whether the rules for the standard's special schemes, such as `http`, apply to this URL: it must have a host, and
+  /// a backslash counts as a slash. With the `.request` dialect, these rules apply to every scheme.
   private var isSpecial: Bool { layout.scheme != .other || dialect == .request }
 
   private func isSlash(_ byte: UInt8) -> Bool { byte == Octet.slash || byte == Octet.backslash && isSpecial }
@@ -54,8 +54,8 @@ struct URLParser {
       appendScheme(head[..<colon])
       head = head[(colon + 1)...]
     }
-    // A reference is relative if it has no scheme, or the same special scheme as the base: `http:page` is relative to
-    // an `http` base.
+    // The input is resolved against the base if it has no scheme, or if it has the same special scheme as the base. For
+    // example, `http:page` is relative to an `http` base.
     if let base, colon == nil || layout.scheme != .other && layout.scheme == base.layout.scheme {
       guard !Self.hasOpaquePath(base) || text.first == Octet.hash else {
         throw URLParseError(text: "its base has no path")
@@ -87,8 +87,8 @@ struct URLParser {
     layout.pathStart = bytes.count
     if head.first == Octet.slash { return appendSegments(head.dropFirst()) }
     URLByteSet.controls.encode(head, to: &bytes)
-    // This is an opaque path, as in `mailto:`. Encode a space at its end; otherwise, removing the query or fragment
-    // would leave the space at the end of the URL, where parsing it again would strip it.
+    // This is an opaque path, as in `mailto:ann@example.com`. A space at its end is percent-encoded. If the query and
+    // fragment were later removed, a literal space would end the URL, and parsing that URL again would strip the space.
     if bytes.last == Octet.space { PercentEncoding.append(bytes.removeLast(), to: &bytes) }
   }
 
@@ -102,7 +102,7 @@ struct URLParser {
       bytes += base.bytes[...layout.schemeEnd]
       return try appendAuthorityAndPath(head, in: text)
     }
-    // A base without an authority may have `/.` before its path (see `endPath`). Omit it from the copy.
+    // A base without an authority may have `/.` before its path (see `endPath`). Omit the `/.` from the copy.
     if !layout.hasAuthority { layout.pathStart = layout.hostEnd }
     bytes += base.bytes[..<layout.pathStart]
     let path = base.pathBytes
@@ -169,14 +169,15 @@ struct URLParser {
       if dots == 2, let parent = bytes[layout.pathStart...].lastIndex(of: Octet.slash) {
         bytes.removeLast(bytes.count - parent)
       }
-      // A path that ends in a dot segment names a directory.
+      // A path that ends in a dot segment keeps a trailing slash: `/a/b/..` becomes `/a/`.
       if dots == 0 || end == path.endIndex { bytes.append(Octet.slash) }
       if dots == 0 { URLByteSet.path.encode(path[start..<end], to: &bytes) }
       start = end + 1
     }
   }
 
-  /// Returns 1 for the segment `.`, 2 for `..`, and 0 for any other.
+  /// Returns 1 for the segment `.`, 2 for `..`, and 0 for any other. In the `.standard` dialect, `%2e` also counts as a
+  /// dot.
   private func dotCount(of segment: ArraySlice<UInt8>) -> Int {
     guard segment.first == Octet.dot || segment.first == Octet.percent, segment.count <= 6 else { return 0 }
     let isEncoded = dialect == .standard && segment.contains(Octet.percent)

@@ -1,6 +1,7 @@
 /// The payload of a Close frame (RFC 6455, section 5.5.1).
 package struct WebSocketClose: Equatable, Sendable {
-  /// The status code, or nil if the payload was empty. It is always a code that is valid on the wire.
+  /// The status code, or nil if the payload was empty. It is never a code that RFC 6455 forbids in a Close frame, such
+  /// as 1006.
   package let code: WebSocketCloseCode?
   /// A human-readable reason of at most 123 bytes. Empty if `code` is nil.
   package let reason: String
@@ -8,7 +9,8 @@ package struct WebSocketClose: Equatable, Sendable {
   /// The maximum length of the reason: a control frame's payload minus the two-byte status code.
   static let maxReasonBytes = WebSocketFrameHeader.maxControlPayloadBytes - 2
 
-  /// Traps if `code` must not be sent on the wire. A reason that is too long is truncated at a code point boundary.
+  /// Creates a payload to send. Traps if `code` is not allowed in a Close frame. A reason longer than `maxReasonBytes`
+  /// is truncated at a code point boundary.
   package init(code: WebSocketCloseCode, reason: String = "") {
     precondition(code.mayBeSent, "\(code) may not stand in a Close frame")
     var truncated = reason.unicodeScalars

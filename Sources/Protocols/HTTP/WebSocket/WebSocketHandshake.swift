@@ -18,8 +18,8 @@ package enum WebSocketHandshake {
     }
   }
 
-  /// Validates the handshake request and returns the header fields for the 101 response, after which frames follow
-  /// immediately. `Origin` is not checked here but by `OriginPolicy`.
+  /// Validates the handshake request and returns the header fields for the 101 response. WebSocket frames follow that
+  /// response immediately. This function does not check `Origin`; `OriginPolicy` does.
   package static func accept(_ head: HTTPRequestHead) throws(Rejection) -> HTTPHeaders {
     guard head.methodIs("GET") else {
       throw Rejection(405, "a WebSocket is opened with GET, not \(head.method)", ["Allow": "GET"])
@@ -52,9 +52,11 @@ package enum WebSocketHandshake {
 
   private static let upgradeHeaders: HTTPHeaders = ["Upgrade": "websocket", "Connection": "Upgrade"]
 
-  /// Returns whether `text` is 16 bytes in base64: 22 characters and `==`. The 22nd character may have nonzero trailing
-  /// bits, as in the example in RFC 6455, section 4.1. To allow that, the padding is replaced with two zero digits
-  /// (`AA`), after which a valid key decodes to 18 bytes.
+  /// Returns whether `text` is 16 bytes in base64: 22 characters and `==`.
+  ///
+  /// The unused low bits of the 22nd character may be nonzero, as in the example in RFC 6455, section 4.1, but
+  /// `Base64.decode` rejects that. The padding is therefore replaced with `AA` (12 zero bits), after which a valid key
+  /// decodes to 18 bytes.
   private static func isValidKey(_ text: String) -> Bool {
     text.hasSuffix("==") && Base64.decode(text.dropLast(2) + "AA")?.count == 18
   }

@@ -5,23 +5,27 @@
 ///     while let event = machine.next(in: received.span, at: &offset, output: &output) { … }
 ///     // Send `output`, then continue reading.
 ///
-/// Outgoing frames are appended to `output`. After the `closed` event nothing more is read or sent: flush `output`,
-/// then close the connection. The machine has no timers, so after `close` the caller must close the connection itself
-/// if the peer does not respond in time.
+/// Outgoing frames are appended to `output`. After the `closed` event, the machine discards input and produces no more
+/// output. The caller should then flush `output` and close the connection.
+///
+/// The machine has no timers. If the peer does not respond in time to `close(_:output:)`, the caller must close the
+/// connection itself.
 package struct WebSocketMachine: Sendable {
   package enum Event: Equatable, Sendable {
     /// A complete text message, validated as UTF-8.
     case text([UInt8])
     case binary([UInt8])
     case pong([UInt8])
-    /// The WebSocket has closed. The code and reason are those of the peer's Close frame (1005 if it had no code). If
-    /// the peer violated the protocol or a limit instead, they describe that error.
+    /// The WebSocket has closed. Normally the code and reason come from the peer's Close frame, and the code is 1005 if
+    /// that frame had none. If the WebSocket closed because the peer violated the protocol or exceeded a limit, the
+    /// code and reason describe that violation.
     case closed(WebSocketCloseCode, reason: String)
   }
 
   private enum State: Sendable {
     case open
-    /// This endpoint has sent its Close frame and is waiting for the peer's. Messages in flight are still delivered.
+    /// This endpoint has sent its Close frame and is waiting for the peer's. Messages that arrive in the meantime are
+    /// still delivered.
     case closing
     case closed
   }
@@ -71,11 +75,12 @@ package struct WebSocketMachine: Sendable {
     }
   }
 
-  /// Returns the end offset of the next frame if it is a complete ping or pong, and nil otherwise.
+  /// If a complete ping or pong frame starts at `offset`, returns the offset at which it ends. Returns nil for any
+  /// other input, or if the machine is in the middle of a frame. Consumes nothing.
   package func endOfPingOrPong(in span: Span<UInt8>, at offset: Int) -> Int? {
     guard reader.isBetweenFrames, span.count - offset >= 2 else { return nil }
-    // The first byte ends with the opcode. The second holds the mask bit (0x80), which adds a 4-byte masking key to the
-    // 2-byte header, and the payload length (0x7f).
+    // The low 4 bits of the first byte are the opcode. The second byte holds the mask bit (0x80) and the payload length
+    // (0x7f). If the mask bit is set, a 4-byte masking key follows the 2-byte header.
     let opcode = span[offset] & 0x0f
     let length = span[offset + 1]
     guard opcode == WebSocketFrameHeader.Opcode.ping.rawValue || opcode == WebSocketFrameHeader.Opcode.pong.rawValue,
@@ -101,7 +106,8 @@ package struct WebSocketMachine: Sendable {
     return true
   }
 
-  /// Appends a ping, to check that the peer is alive. The payload must not exceed 125 bytes.
+  /// Appends a ping, to check that the peer is alive. The payload must not exceed 125 bytes. Returns false and appends
+  /// nothing unless `isOpen`.
   @discardableResult
   package mutating func ping(_ payload: some Collection<UInt8> = [], output: inout [UInt8]) -> Bool {
     guard isOpen else { return false }
@@ -109,13 +115,15 @@ package struct WebSocketMachine: Sendable {
     return true
   }
 
-  /// Starts the closing handshake. The `closed` event follows when the peer responds. Further calls do nothing.
+  /// Starts the closing handshake by appending a Close frame. `next` returns the `closed` event when the peer responds.
+  /// Does nothing unless `isOpen`.
   package mutating func close(_ close: WebSocketClose, output: inout [UInt8]) {
     guard isOpen else { return }
     state = .closing
     WebSocketWire.appendClose(close, maskingKey: role.nextMaskingKey(), to: &output)
   }
 
+  /// Enters the closed state. Appends `close` as a Close frame unless this endpoint has already sent one.
   private mutating func finish(with close: WebSocketClose, output: inout [UInt8]) {
     if isOpen { WebSocketWire.appendClose(close, maskingKey: role.nextMaskingKey(), to: &output) }
     state = .closed

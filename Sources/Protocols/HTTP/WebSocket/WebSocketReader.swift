@@ -4,10 +4,10 @@
 ///     while let event = try reader.next(in: received.span, at: &offset) { … }
 ///     // All of `received` is consumed. The next chunk starts at offset 0 again.
 ///
-/// It is used like `HTTPRequestParser`. Events and errors do not depend on how the input is split into chunks, and each
-/// is reported at the first byte that determines it. After an error, every call throws that error again. After `close`,
-/// it discards all further input and returns nil (section 5.5.1). No extensions are supported, so frames with reserved
-/// bits set are rejected.
+/// Events and errors do not depend on how the input is split into chunks. Each is reported as soon as enough bytes have
+/// arrived to determine it. After an error, every call to `next` throws that error again. After the `close` event,
+/// `next` discards all further input and returns nil (section 5.5.1). No extensions are supported, so frames with
+/// reserved bits set are rejected.
 package struct WebSocketReader: Sendable {
   private enum State: Sendable {
     case header(WebSocketFrameHeaderReader)
@@ -27,8 +27,8 @@ package struct WebSocketReader: Sendable {
   private let limits: WebSocketLimits
   private let expectsMask: Bool
   private var partial: PartialMessage?
-  /// The unmasked payload of the current message. It grows as data arrives and is never preallocated from a declared
-  /// length.
+  /// The unmasked payload of the current message. It grows as data arrives and is never preallocated from the length in
+  /// a frame header, which the peer controls.
   private var message: [UInt8] = []
   /// The payload of the current control frame. It has its own buffer because control frames may arrive between the
   /// fragments of a message.
