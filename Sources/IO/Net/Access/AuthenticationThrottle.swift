@@ -1,8 +1,8 @@
 import Clockwork
 import Loop
 
-/// Tracks recent authentication failures per client address, to delay the responses with exponential backoff. Requests
-/// with a valid token are never delayed, even from the same address.
+/// Tracks recent authentication failures per client address, and computes how long to delay the response to each
+/// failure (exponential backoff). Requests with a valid token are never delayed, even from an address with failures.
 struct AuthenticationThrottle {
   private struct Entry {
     var count = 0
@@ -27,7 +27,8 @@ struct AuthenticationThrottle {
     let key = address.network
     if entries[key] == nil, entries.count >= Self.maxEntries {
       entries = entries.filter { now - $0.value.lastFailure < Self.retention }
-      // The table is full, so all untracked addresses get the maximum delay.
+      // The table is still full after dropping the expired entries. This address cannot be tracked, so it gets the
+      // maximum delay.
       if entries.count >= Self.maxEntries { return (Self.maxDelay, nil) }
     }
     var entry = entries[key] ?? Entry(lastFailure: now)
@@ -38,7 +39,7 @@ struct AuthenticationThrottle {
     let shouldLog = entry.count & (entry.count - 1) == 0
     entries[key] = entry
     guard entry.count > Self.undelayedFailures else { return (.zero, shouldLog ? entry.count : nil) }
-    // Six doublings already exceed `maxDelay`, and the cap keeps the shift from overflowing.
+    // Six doublings of `initialDelay` already exceed `maxDelay`. Stopping at six keeps the shift from overflowing.
     let doublings = min(entry.count - Self.undelayedFailures - 1, 6)
     return (min(Self.initialDelay * (1 << doublings), Self.maxDelay), shouldLog ? entry.count : nil)
   }

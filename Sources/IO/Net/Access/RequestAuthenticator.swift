@@ -3,8 +3,8 @@ import HTTP
 package import Loop
 package import TLS
 
-/// Authenticates and authorizes the requests to a secured server. A client presents a bearer token, a login cookie that
-/// contains a token, or a member's TLS client certificate.
+/// Authenticates and authorizes the requests to a server that requires credentials. A client presents a bearer token, a
+/// login cookie that contains a token, or a cluster member's TLS client certificate.
 ///
 /// Guarded by: the thread of the server's event loop.
 package final class RequestAuthenticator: @unchecked Sendable {
@@ -21,16 +21,17 @@ package final class RequestAuthenticator: @unchecked Sendable {
     self.certificateRole = certificateRole
   }
 
-  /// Returns whether a client that authenticated earlier would still be accepted. Only tokens are rechecked, not
-  /// certificates.
+  /// Returns whether a client that authenticated earlier would still be accepted, that is, whether its token is still
+  /// in `tokens`. A client that authenticated with a certificate has no token `digest`, and is always accepted.
   func isStillValid(_ caller: Caller) -> Bool { caller.digest == nil || tokens.callers.contains(caller) }
 
-  /// Calls `next` if the request is authorized, and otherwise responds with 401 or 403. Requests for the login page are
-  /// handled here.
+  /// Calls `next` if the request is authorized, and otherwise responds with 401 or 403. A request for the login page is
+  /// passed to `LoginPage` instead, and never reaches `next`.
   ///
   /// - Parameters:
   ///   - role: the required role, or nil if the route is public.
-  ///   - names: the names in the client certificate, if the client presented one.
+  ///   - names: the names in the client certificate, if the client presented one. They are ignored if the request has a
+  ///     token.
   func authorize(
     _ exchange: HTTPExchange, requiring role: AccessRole?, from names: CertifiedNames?, _ next: () -> Void
   ) {
@@ -83,14 +84,16 @@ package final class RequestAuthenticator: @unchecked Sendable {
     guard !wantsHTML else { return LoginPage.reject(exchange, isTokenInvalid: isTokenInvalid) }
     let isProxied = hasProxyCredentials(exchange.request.headers)
     var problem: Problem = isTokenInvalid ? .invalidToken : isProxied ? .noTokenBehindProxy : .noToken
-    // A 401 would make a browser discard the reverse proxy's basic auth password and prompt for it again, so browsers
-    // get 403 instead. They are recognized by their `Sec-Fetch-Site` header.
+    // The client authenticated to a reverse proxy, typically with basic auth. A 401 would make a browser discard that
+    // password and prompt for it again, so browsers get 403 instead. A browser is recognized by its `Sec-Fetch-Site`
+    // header.
     if isProxied, exchange.request.headers["Sec-Fetch-Site"] != nil { problem.status = 403 }
     exchange.respond(problem)
   }
 
   /// Returns whether `Authorization` has a scheme other than `Bearer`. Such credentials are assumed to be meant for a
-  /// reverse proxy: nginx, for example, forwards the header of its own basic auth.
+  /// reverse proxy in front of this server. For example, nginx checks basic auth credentials and then forwards the
+  /// header unchanged.
   static func hasProxyCredentials(_ headers: HTTPHeaders) -> Bool {
     headers["Authorization"].map { $0.prefix { $0 != " " }.lowercased() != bearer } ?? false
   }

@@ -9,7 +9,8 @@ enum CertificateErrorMessage {
   ///
   /// - Parameters:
   ///   - code: an OpenSSL `X509_V_ERR_*` value from `x509_vfy.h`, such as 10 for `X509_V_ERR_CERT_HAS_EXPIRED`.
-  ///   - names: the names that the certificate is valid for, if known.
+  ///   - names: the names that the certificate is valid for, if known. They are listed if the error is a host name or
+  ///     IP address mismatch.
   ///   - fallback: OpenSSL's own message, used for codes that have no message here.
   static func text(_ code: Int, names: [String] = [], or fallback: String) -> String {
     switch code {

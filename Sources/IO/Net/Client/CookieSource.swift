@@ -1,7 +1,7 @@
 package import HTTP
 
 /// A cookie store that supplies the cookies for a request and each of its redirects, and receives the cookies that the
-/// responses set. The client calls it on its event loop.
+/// responses set. `HTTPClient` calls these methods on the client's event loop.
 package protocol CookieSource: AnyObject, Sendable {
   /// Stores the cookies in a response's `Set-Cookie` headers. `context` describes the URL that the response came from.
   func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookieOrigin)

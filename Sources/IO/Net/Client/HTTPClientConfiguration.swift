@@ -2,14 +2,16 @@
 package struct HTTPClientConfiguration: Sendable {
   /// The maximum number of in-flight requests to one host and port. Further requests are queued.
   package var maxConnectionsPerHost = 256
-  /// The connection slots that this client shares with others. When a per-host limit does not divide evenly among
-  /// several clients, they borrow the remaining slots from here, in addition to their own `maxConnectionsPerHost`.
+  /// Extra per-host slots, each for one in-flight request, that this client may borrow beyond `maxConnectionsPerHost`.
+  /// They are the remainder when a per-host limit is divided among several clients. For example, a limit of 3 gives
+  /// each of 2 clients one slot of its own, and leaves one to share.
   package var sharedSlots: SharedSlots?
-  /// The maximum number of in-flight requests in total, and of keep-alive connections. Further requests are queued, and
-  /// their hosts are served round-robin.
+  /// The maximum number of in-flight requests to all hosts together. Further requests are queued, and their hosts are
+  /// served round-robin. Idle keep-alive connections count toward this limit too, but are closed when a new connection
+  /// needs the capacity.
   package var maxConnections = 10_000
-  /// The memory budget for bodies that are being collected, shared with other clients. If nil, only each request's own
-  /// size limit applies.
+  /// The memory budget for response bodies that are being collected in memory, shared with other clients. If nil, only
+  /// each request's own size limit applies.
   package var bodyBudget: BodyBudget?
   /// Whether a request may wait for a busy connection to become free instead of opening a new one. This improves
   /// throughput at the cost of latency.
@@ -27,7 +29,8 @@ package struct HTTPClientConfiguration: Sendable {
     case both
   }
 
-  /// The engines in use. Tests and benchmarks change this to run each engine separately.
+  /// The engines that may perform requests. Tests and benchmarks set `libcurl` to run requests through libcurl that the
+  /// built-in engine would normally handle.
   package var engines = Engines.both
   /// The path of a PEM bundle of trusted CA certificates; nil if there is no bundle.
   package var caFile = CAFileCache.systemBundlePath

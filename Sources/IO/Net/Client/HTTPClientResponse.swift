@@ -24,13 +24,14 @@ package struct HTTPClientResponse: Sendable {
   /// The size of the body after decompression, even if the body was not kept.
   package var bodyBytes: Int
   package var timing: HTTPClientTiming
-  /// The part of the client's `BodyBudget` (its memory limit for bodies) that a large body occupies. The bytes return
-  /// to the budget when the last reference to the reservation is released.
+  /// The memory that `body` has reserved in the client's `BodyBudget`, the memory limit for bodies. Only a large body
+  /// has a reservation. The bytes return to the budget when the last reference to the reservation is released.
   package var reservation: BodyReservation?
   /// The number of redirects followed.
   package var redirects: UInt8 = 0
 
-  /// Whether a redirect was followed. If so, a server may have acted on the request, whatever the final status is.
+  /// Whether a redirect was followed. If so, the server that redirected may have acted on the request, even if the
+  /// final status is an error.
   package var wasRedirected: Bool { redirects > 0 }
   package var status: Int { head.status }
   package var url: String { head.url }

@@ -7,28 +7,30 @@ package import HTTP
 package protocol RequestGate: AnyObject, Sendable {
   /// Returns the permit for a hop, or nil if the gate neither limits the hop nor needs its outcome.
   ///
-  /// - Parameter host: the lowercase host of the hop's URL, never that of a proxy; IPv6 without brackets.
+  /// - Parameter host: the lowercase host of the hop's URL, never that of a proxy. An IPv6 address has no brackets.
   func permit(host: String, port: UInt16) -> (any RequestPermit)?
 }
 
-/// The state of one hop in a `RequestGate`. Time spent waiting for the gate does not count toward any timeout.
+/// The object through which the client asks a `RequestGate` whether one hop may proceed, and reports the hop's
+/// progress. Holding a permit does not by itself allow sending. Time spent waiting for the gate does not count toward
+/// any timeout.
 ///
-/// If `admit` or `clearToSend` returns false, the hop waits. The permit then calls `resume` once, in a later iteration
-/// of the event loop, unless the client has called `finish` first. Calling `resume` grants the permission, so the
-/// client does not ask again.
+/// If `admit` or `clearToSend` returns false, the hop waits. The permit must then call `resume` once, in a later
+/// iteration of the event loop, unless the client has called `finish` first. Calling `resume` grants the permission, so
+/// the client does not ask again.
 package protocol RequestPermit: AnyObject {
-  /// Returns whether the hop may acquire a connection slot, which counts it toward the client's concurrency limits. It
-  /// is called after DNS resolution.
+  /// Returns whether the hop may acquire a connection slot. A hop with a slot counts toward the client's concurrency
+  /// limits. This method is called after DNS resolution.
   func admit(orResume resume: @escaping () -> Void) -> Bool
-  /// Returns whether the request may be written. It is called once the connection is ready or, if libcurl performs the
-  /// hop, before libcurl connects.
+  /// Returns whether the request may be written. With the built-in HTTP/1.1 engine, this method is called once the
+  /// connection is ready. With libcurl, it is called before connecting.
   ///
   /// It is called again if the request has to be resent because its keep-alive connection turned out to be dead.
   func clearToSend(orResume resume: @escaping () -> Void) -> Bool
   /// Reports that the request is being written.
   func didSend()
-  /// Reports the hop's outcome. It is called exactly once, in any state, before the hop's connection slot passes to
-  /// another request.
+  /// Reports the hop's outcome. The client calls it exactly once, even if the hop is still waiting for the gate. The
+  /// call comes before the hop's connection slot passes to another request.
   func finish(_ outcome: HopOutcome)
 }
 

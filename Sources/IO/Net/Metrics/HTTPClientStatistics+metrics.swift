@@ -8,7 +8,7 @@ extension HTTPClientStatistics {
     metrics.counter("ignareo_http_client_errors_total", "Failed outgoing requests, by cause.") {
       for code in HTTPClientError.Code.allCases { $0.sample(errors[code] ?? 0, ["code": code.rawValue]) }
     }
-    // The client has two engines. The label value `own` denotes the built-in HTTP/1.1 engine.
+    // The client has two engines: its built-in HTTP/1.1 engine, labeled `own`, and libcurl.
     let engines = [("own", builtIn), ("libcurl", libcurl)]
     metrics.gauge("ignareo_http_client_connections", "Open outgoing connections, including idle ones.") {
       for (name, connections) in engines { $0.sample(connections.open, ["engine": name]) }

@@ -6,8 +6,9 @@
 ///     }
 ///     let bytes = metrics.end()
 ///
-/// Names follow the Prometheus conventions: a base unit suffix (`_seconds`, `_bytes`), and `_total` for counters. Names
-/// come from the program itself, so an invalid one traps. A label value may be any text.
+/// Metric names should have a base unit suffix, such as `_seconds` or `_bytes`, as is the Prometheus convention. A
+/// counter's name must end in `_total`, and a histogram's in `_seconds`. Metric and label names come from the program
+/// itself, so an invalid name traps. A label value may be any text.
 package struct MetricsWriter: Sendable {
   package enum Format: Sendable { case prometheus, openMetrics }
 
@@ -136,7 +137,8 @@ package struct MetricsWriter: Sendable {
     return value.isInfinite ? (value < 0 ? "-Inf" : "+Inf") : "\(value)"
   }
 
-  /// Returns whether `text` matches `[a-zA-Z_][a-zA-Z0-9_]*`. Colons are reserved for Prometheus recording rules.
+  /// Returns whether `text` matches `[a-zA-Z_][a-zA-Z0-9_]*`. Prometheus also allows colons in metric names, but
+  /// reserves them for recording rules, so they are rejected here.
   private static func isValidName(_ text: String) -> Bool {
     // This rejects a leading digit: in ASCII, all letters and the underscore come after "9".
     guard let first = text.utf8.first, first > UInt8(ascii: "9") else { return false }

@@ -3,14 +3,15 @@ package import Loop
 package import Postgres
 import TLS
 
-/// A PostgreSQL client that runs transactions on the writable primary among the hosts of a connection URL. Transactions
-/// run one at a time, in order, over a single connection that is opened on demand. A transaction is never resent.
+/// A PostgreSQL client. The connection URL may list several hosts, and the client uses the one that is the writable
+/// primary. Transactions run one at a time, in order, over a single connection that is opened on demand. A transaction
+/// is never resent.
 ///
 /// Guarded by: the event loop's thread; every entry point asserts this, except `init` and the async `execute`.
 package final class PostgresClient: @unchecked Sendable {
   package typealias Completion = (Result<PostgresResult, PostgresError>) -> Void
 
-  /// A queued or running transaction.
+  /// A request to run one transaction, either queued or running.
   ///
   /// Guarded by: the event loop's thread.
   private final class Request: @unchecked Sendable {
@@ -43,7 +44,7 @@ package final class PostgresClient: @unchecked Sendable {
   private let context: TLSContext
   private var state = State.disconnected
   private var queue: [Request] = []
-  /// The index of the host that the next `PrimarySearch` tries first.
+  /// The index in `url.hosts` of the host that the next `PrimarySearch` tries first.
   private var firstHostIndex = 0
 
   /// Creates a client and loads its CA certificates, which blocks for up to 60 ms with the system CA bundle.
@@ -68,11 +69,11 @@ package final class PostgresClient: @unchecked Sendable {
     } catch { throw PostgresError(message: "sslrootcert: \(error.text)") }
   }
 
-  /// Runs the statements in one implicit transaction.
+  /// Runs the statements in one implicit transaction, that is, atomically without `BEGIN` and `COMMIT`.
   ///
   /// - Parameters:
-  ///   - timeout: includes the time spent queueing and connecting. If it expires while the request is in flight, the
-  ///     connection is reset, but the server may still commit the transaction.
+  ///   - timeout: the time limit for the request, including queueing and connecting. If it expires while the request is
+  ///     in flight, the connection is reset, but the server may still commit the transaction.
   ///   - completion: called once, after this method returns.
   package func execute(_ statements: [PostgresStatement], timeout: Duration, completion: @escaping Completion) {
     loop.assertCurrent()
@@ -89,8 +90,8 @@ package final class PostgresClient: @unchecked Sendable {
     startNext()
   }
 
-  /// Runs the statements in one implicit transaction. May be called from any thread. Canceling the task does not cancel
-  /// the request.
+  /// Runs the statements in one implicit transaction. May be called from any thread. Canceling the calling Swift task
+  /// does not cancel the request.
   package func execute(
     _ statements: [PostgresStatement], timeout: Duration
   ) async throws(PostgresError) -> PostgresResult {
@@ -102,8 +103,8 @@ package final class PostgresClient: @unchecked Sendable {
     return try result.get()
   }
 
-  /// Closes the connection, and fails all pending and future requests. The owner must call this, because the event loop
-  /// retains an open connection.
+  /// Closes the connection, and fails all pending and future requests. The owner must call this method. Dropping the
+  /// client does not close an open connection, because the event loop retains the connection.
   package func close() {
     loop.assertCurrent()
     switch state {
@@ -182,8 +183,8 @@ package final class PostgresClient: @unchecked Sendable {
   private func finish(_ request: Request, _ result: Result<PostgresResult, PostgresError>, next: State) {
     state = next
     complete(request, result)
-    // The server may have closed the connection right after this response. The next request starts in a later event
-    // loop job, so that such a close is noticed first and the request is not sent on a dead connection.
+    // The server may have closed the connection right after its last response. Starting the next request in a later
+    // event loop job lets the loop notice such a close first, so that the request is not sent on a dead connection.
     if !queue.isEmpty { loop.execute { [self] in startNext() } }
   }
 

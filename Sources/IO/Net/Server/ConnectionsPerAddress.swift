@@ -1,8 +1,11 @@
 import Loop
 
-/// The number of open connections per client address (per /64 for IPv6), for the server's per-address limit. Loopback
-/// addresses are not counted, because all clients of a local reverse proxy share that address, and a local user has
-/// other ways to overload the server.
+/// The number of open connections per client address (per /64 for IPv6), used to enforce
+/// `HTTPServerLimits.maxConnectionsPerAddress`.
+///
+/// Loopback addresses are not counted. All clients behind a local reverse proxy appear to come from one loopback
+/// address, so they would share one limit. Limiting local users would gain nothing, because they have other ways to
+/// overload the server.
 struct ConnectionsPerAddress {
   private var counts: [[UInt8]: Int] = [:]
 

@@ -2,10 +2,11 @@ package import HTTP
 
 /// The response headers and escaping shared by all HTML pages.
 package enum HTMLText {
-  /// Returns the headers for an HTML page. The Content Security Policy allows only scripts served by this server, and
-  /// forbids framing and requests to other origins.
+  /// Returns the headers for an HTML page. The Content Security Policy allows only scripts served by this server. It
+  /// forbids embedding the page in a frame, and forbids the page to send requests to other origins.
   ///
-  /// - Parameter allowsInlineStyle: whether the page uses inline styles instead of style sheets from this server.
+  /// - Parameter allowsInlineStyle: true to allow only inline styles, and false to allow only style sheets from this
+  ///   server.
   package static func headers(allowsInlineStyle: Bool = false) -> HTTPHeaders {
     let style = allowsInlineStyle ? "'unsafe-inline'" : "'self'"
     return [
@@ -19,7 +20,7 @@ package enum HTMLText {
     ]
   }
 
-  /// Escapes untrusted text, such as names and tags, for use in HTML content or a quoted attribute.
+  /// Escapes untrusted text for use in HTML content or a quoted attribute value.
   package static func escaped(_ text: String) -> String {
     var result = ""
     for scalar in text.unicodeScalars {

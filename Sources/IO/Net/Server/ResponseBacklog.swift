@@ -5,7 +5,7 @@ import Loop
 /// They are moved there in chunks, because copying a large body, such as 60 MiB, in one step would block every other
 /// connection on the event loop.
 struct ResponseBacklog {
-  /// The maximum size of a chunk. While the backlog is empty, `HTTPExchange` sends a write of at most this size
+  /// The maximum size of a chunk. A write of at most this size bypasses an empty backlog: `HTTPExchange` passes it
   /// straight to the connection.
   static let maxChunkBytes = 128 << 10
 

@@ -7,7 +7,8 @@ import Clockwork
 /// receive a pong, so it checks only that the peer keeps reading the queued output.
 struct KeepAlive {
   enum Verdict: Equatable {
-    /// No action is needed before this time, whatever happens meanwhile.
+    /// Nothing is due. The caller must call `check` again at this time, and need not call it earlier, even if data is
+    /// sent or received in between.
     case wait(until: Instant)
     case ping
     /// The peer sent nothing within the pong timeout.
@@ -17,14 +18,15 @@ struct KeepAlive {
   }
 
   private enum PingState {
-    // No ping is outstanding. The peer last sent data at this time.
+    // No ping is outstanding. The time is when the peer last sent data, or when `check` last found reading paused.
     case received(at: Instant)
     case pingSent(at: Instant)
   }
 
   private let limits: WebSocketConnectionLimits
   private var pingState: PingState
-  /// The connection's total of sent bytes, and the last time that it was seen to grow or the write queue was empty.
+  /// The value of `sentBytes` at the last `check`, and the start of the write timeout. That timeout restarts whenever
+  /// `check` finds that `sentBytes` has grown or that the write queue is empty.
   private var writeProgress: (bytes: Int, since: Instant)
 
   init(_ limits: WebSocketConnectionLimits, at now: Instant) {
@@ -42,7 +44,7 @@ struct KeepAlive {
   ///   - queuedBytes: the number of bytes waiting to be sent.
   ///   - isReading: false while this side has paused reading.
   mutating func check(at now: Instant, sentBytes: Int, queuedBytes: Int, isReading: Bool) -> Verdict {
-    // A slow reader is allowed. Only one that has made no progress is disconnected.
+    // A peer may read slowly. It is disconnected only if it reads nothing for the whole write timeout.
     if queuedBytes == 0 || sentBytes != writeProgress.bytes { writeProgress = (sentBytes, now) }
     let writeDeadline = writeProgress.since + limits.writeTimeout
     if writeDeadline <= now { return .stalled }

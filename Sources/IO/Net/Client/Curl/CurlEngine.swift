@@ -29,8 +29,9 @@ final class CurlEngine {
     maxIdleConnections = max(1, configuration.maxConnections / ClientLimits.curlIdleDivisor)
   }
 
-  /// Returns whether libcurl must decompress the response, because it may have a content coding that the client's own
-  /// decoder does not support: `br` or `zstd`.
+  /// Returns whether libcurl, rather than the client's own decoder, must decompress the response. That decoder does not
+  /// support `br` or `zstd`. libcurl is therefore needed if the server recently sent such a coding unrequested, or if
+  /// the request accepts one of them but neither `gzip` nor `deflate`.
   static func mustDecode(_ transfer: HTTPTransfer, on route: Route) -> Bool {
     guard transfer.request.acceptsCompression else { return false }
     if route.target.usesCurlOnlyEncoding(at: transfer.client.loop.now) { return true }
@@ -61,9 +62,10 @@ final class CurlEngine {
     return pooledHandles.popLast() ?? EasyHandle(sockets: multi.sockets)
   }
 
-  /// Stops the handle's transfer, and returns the handle to the pool.
+  /// Stops the handle's transfer, and returns the handle to the pool unless the pool is full.
   func release(_ handle: EasyHandle) {
-    // A handle that is still queued never reached libcurl, so its DNS cache updates must go with a later transfer.
+    // If the handle is still queued, libcurl has not seen its `CURLOPT_RESOLVE` entries. They are put back in
+    // `dnsCache`, so that a later transfer delivers them.
     if handle.isQueued { dnsCache.restore(handle.resolveEntries) }
     multi.remove(handle)
     handle.releaseTransferState()

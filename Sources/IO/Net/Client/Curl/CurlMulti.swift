@@ -9,18 +9,21 @@ enum Curl {
     // libcurl converts internationalized domain names using the locale, and the default C locale is ASCII-only.
     setlocale(LC_CTYPE, "C.UTF-8")
     curl_global_init(Int(CURL_GLOBAL_ALL))
-    // OpenSSL writes with write(2), so a peer that has closed its connection would kill the process with SIGPIPE.
+    // OpenSSL writes to sockets with write(2), which raises SIGPIPE if the peer has closed the connection. By default,
+    // that signal would kill the process.
     signal(SIGPIPE, SIG_IGN)
     return String(cString: curl_version())
   }()
 
+  /// Initializes libcurl on the first call, by evaluating the lazy `version`.
   static func start() { _ = version }
 
   /// Whether this is libcurl 7.88, the only version that mishandles reused cleartext HTTP/2 connections. See
   /// `EasyOptions.wantsFreshConnections`. libcurl encodes its version as 0xMMmmpp, and 0x58 is 88.
   static let hasH2CReuseBug = shim_version() >> 8 == 0x0758
 
-  /// The status line of SHOUTcast radio servers, for `CURLOPT_HTTP200ALIASES`.
+  /// The `CURLOPT_HTTP200ALIASES` list, which makes libcurl accept the status line of SHOUTcast radio servers as 200
+  /// OK.
   ///
   /// Guarded by: immutability; the list lives as long as the process.
   nonisolated(unsafe) static let icyStatusAliases = curl_slist_append(nil, "ICY 200")
@@ -61,8 +64,8 @@ final class CurlMulti: @unchecked Sendable {
   /// The timer that adds the `queued` handles to libcurl.
   private var addTimer: LoopTimer?
   /// HTTP/2 connections on which a transfer has failed. When a connection closes, libcurl fails only one of its
-  /// transfers, and the others at the next socket event, which may never come. A read event is therefore simulated for
-  /// each connection in this list.
+  /// transfers at once. It fails the others at the next socket event, which may never come. `handleEvent` therefore
+  /// simulates a read event for each connection in this list.
   private var brokenConnections: [CurlConnection] = []
 
   init(loop: EventLoop, reentrancy: ReentrancyGuard) {
@@ -73,13 +76,14 @@ final class CurlMulti: @unchecked Sendable {
     rawHandle = multi
     sockets = CurlSockets(loop: loop)
     sockets.onReady = { [unowned self] descriptor, readiness in handleEvent(on: descriptor, readiness) }
-    // Both context objects outlive the multi handle, because `close()` frees it before they are released.
+    // libcurl does not retain `sockets` or `self`. Both outlive the multi handle, because `close()` frees the handle
+    // before they are released.
     shim_multi_on_socket(multi, socketCallback, Unmanaged.passUnretained(sockets).toOpaque())
     shim_multi_on_timer(multi, timerCallback, Unmanaged.passUnretained(self).toOpaque())
   }
 
-  /// The `CURLM` pointer. Any callback or transfer completion may close the client, so code that continues after one
-  /// must check `isClosed` first. Using the freed handle would be a use after free, so this getter traps instead.
+  /// The `CURLM` pointer. Any callback or transfer completion may call `close()`, so code that continues after one must
+  /// check `isClosed` first. This getter traps after `close()`, to prevent a use after free.
   private var multi: UnsafeMutableRawPointer {
     guard let rawHandle else { preconditionFailure("libcurl is entered after close()") }
     return rawHandle
@@ -100,7 +104,8 @@ final class CurlMulti: @unchecked Sendable {
   private func addQueued() {
     let due = queued
     queued.removeAll(keepingCapacity: due.count <= 1024)
-    // A handle that was removed after being queued is still in the array, and appears twice if it was added again.
+    // `remove` only clears `isQueued`, and leaves the handle in the array. A handle that was then added again is in the
+    // array twice. Checking the flag skips both removed handles and duplicates.
     for handle in due where handle.isQueued {
       handle.isQueued = false
       let result = reentrancy.withEngineOnStack { curl_multi_add_handle(multi, handle.easy) }
@@ -119,8 +124,9 @@ final class CurlMulti: @unchecked Sendable {
     _ = reentrancy.withEngineOnStack { curl_multi_remove_handle(multi, handle.easy) }
   }
 
-  /// Resumes a transfer that its callbacks paused, except for the directions in `paused` (`CURLPAUSE_*` bits). If the
-  /// transfer fails during this call, the error is returned, and the caller must pass it to `CurlExchange.didEnd`.
+  /// Resumes a transfer that its callbacks paused. The directions in `paused` (`CURLPAUSE_RECV`, `CURLPAUSE_SEND`) stay
+  /// paused. If the transfer fails during this call, the error is returned, and the caller must pass it to
+  /// `CurlExchange.didEnd`.
   func unpause(_ handle: EasyHandle, keeping paused: Int32) -> CURLcode {
     let result = reentrancy.withEngineOnStack { curl_easy_pause(handle.easy, paused) }
     // If `remainingBodyBytes` is zero, the body callback aborted the transfer on purpose after the last byte, which is
@@ -138,12 +144,12 @@ final class CurlMulti: @unchecked Sendable {
     sockets.close()
   }
 
-  /// Passes a socket event, or the timeout (`CURL_SOCKET_TIMEOUT`), to libcurl, and then fails the remaining transfers
-  /// of any broken HTTP/2 connection.
+  /// Passes a socket event, or the timeout (`CURL_SOCKET_TIMEOUT`), to libcurl. Then it simulates a read event on each
+  /// of the `brokenConnections`, so that libcurl fails the other transfers on any that has closed.
   private func handleEvent(on descriptor: Int32, _ readiness: Int32) {
     performSocketAction(descriptor, readiness)
-    // Each transfer that fails here appends its connection to `brokenConnections` again, so this repeats until all have
-    // ended.
+    // When a transfer fails here, `processMessages` appends its connection to `brokenConnections` again. The loop
+    // therefore repeats until no more transfers fail.
     while !isClosed, let connection = brokenConnections.popLast() {
       if connection.isOpen { performSocketAction(connection.descriptor, Int32(CURL_CSELECT_IN)) }
     }
@@ -161,9 +167,9 @@ final class CurlMulti: @unchecked Sendable {
     var remaining: Int32 = 0
     while !isClosed, let message = curl_multi_info_read(multi, &remaining) {
       guard message.pointee.msg == CURLMSG_DONE, let easy = message.pointee.easy_handle else { continue }
-      // The message is valid only until its easy handle is removed.
+      // libcurl owns `message`, which is valid only until its easy handle is removed from the multi handle.
       let handle = EasyHandle.of(easy)
-      // The `CurlExchange` is read once, because each call below may end it, after which the handle may belong to
+      // `handle.exchange` is read only once. A call below may end the exchange, and the handle may then belong to
       // another request.
       guard let exchange = handle.exchange else { continue }
       let result = handle.hasCompleteResponse(message.pointee.data.result) ? CURLE_OK : message.pointee.data.result
@@ -183,20 +189,21 @@ final class CurlMulti: @unchecked Sendable {
 
   // MARK: The timer
 
-  /// Sets libcurl's single timeout: -1 clears it, and 0 means as soon as libcurl has returned.
+  /// Sets libcurl's single timeout (`CURLMOPT_TIMERFUNCTION`). -1 clears it, and 0 makes it fire as soon as possible
+  /// after libcurl has returned.
   fileprivate func setTimeout(_ milliseconds: Int) {
     switch milliseconds {
     case ..<0: deadline = .distantFuture
-    // This fires with the timers of the current loop iteration, or of the next if those have run, so one call into
-    // libcurl covers all transfers added in an iteration.
+    // The timer fires in the current loop iteration, or in the next one if this iteration has already run its timers.
+    // One call into libcurl therefore covers all transfers added in an iteration.
     case 0: deadline = loop.now
     default: deadline = MonotonicClock.now + .milliseconds(milliseconds)
     }
     armTimer()
   }
 
-  /// Schedules the timer for `deadline`. A timer that fires no later is kept, and rechecks the deadline when it fires,
-  /// because libcurl moves its timeout with every request, usually to a later time.
+  /// Ensures that the timer fires no later than `deadline`. libcurl moves its timeout with every request, usually to a
+  /// later time. To avoid rescheduling each time, a timer that is set too early is kept, and `timerDidFire` rearms it.
   private func armTimer() {
     guard !isClosed, deadline < timerDeadline else { return }
     timer?.cancel()

@@ -2,8 +2,8 @@ import CCurl
 import HTTP
 
 extension EasyHandle {
-  /// Prepares the handle for the request of `exchange`. It sets the per-request options and, if they differ from those
-  /// of the handle's previous request, the rarely changing ones in `EasyOptions`.
+  /// Prepares the handle for the request of `exchange`. The options that rarely change (`EasyOptions`) are set only if
+  /// they differ from those of the handle's previous request.
   ///
   /// - Parameter resolveEntries: `CURLOPT_RESOLVE` entries for libcurl's DNS cache. `host:port:address,…` adds an
   ///   entry, and `-host:port` removes one.
@@ -11,8 +11,8 @@ extension EasyHandle {
     loadRequest(of: exchange)
     resetConnectionState()
     setVerbose(isOn: false)
-    // A request that must not be resent avoids idle connections while the client is still testing whether the server
-    // keeps them open.
+    // During a keep-alive trial, it is still unknown whether the server keeps idle connections open. A request sent on
+    // one could be lost, so a request that must not be resent gets a new connection.
     forceFreshConnection(
       wantsFreshConnection || options?.wantsFreshConnections == true
         || !exchange.transfer.request.isRetryable && sockets.isAwaitingKeepAliveTrial(exchange.route.dialed))
@@ -70,8 +70,8 @@ extension EasyHandle {
     }
     resolveEntries = []
     endRelay()
-    // After a failed HTTP/2 transfer, the libcurl handle is replaced. It may still have a flag set that says that its
-    // stream was refused, which would make libcurl resend a later, unrelated request.
+    // After a failed HTTP/2 transfer, libcurl may leave its internal "stream refused" flag set on the handle. The flag
+    // would make libcurl resend a later, unrelated request, so the libcurl handle is replaced.
     if streamID > 0, hasFailed { recreate() }
     resetConnectionState()
     restartCount = 0
@@ -115,16 +115,17 @@ extension EasyHandle {
       switch String(decoding: name, as: UTF8.self).lowercased() {
       case "content-length", "transfer-encoding", "cookie": break
       case "accept-encoding" where clientDecodes: break
-      // The lines built here may pass through a CONNECT or SOCKS tunnel to the origin server, which must not see proxy
-      // credentials. `loadRequest` sends those in `CURLOPT_PROXYHEADER` instead.
+      // libcurl may send these lines through a CONNECT or SOCKS tunnel to the origin server, which must not see the
+      // proxy credentials. `loadRequest` therefore puts this header in `CURLOPT_PROXYHEADER` instead.
       case "proxy-authorization" where request.proxy != nil: break
       // libcurl omits a header with an empty value unless it is written as `Name;`.
       default: lines.append(Array(name) + (value.isEmpty ? ";" : ": ").utf8 + value)
       }
     }
     guard options.hasBody else { return lines }
-    // By default, libcurl adds a form `Content-Type` to any request with a body. Before a large body, it also sends
-    // `Expect: 100-continue` and waits up to a second. A line with no value, such as `Expect:`, suppresses that header.
+    // By default, libcurl adds `Content-Type: application/x-www-form-urlencoded` to a request with a body. For a large
+    // body, it also adds `Expect: 100-continue` and waits up to a second before sending the body. A line with no value,
+    // such as `Expect:`, suppresses the default header of that name.
     if !request.headers.contains("Content-Type") { lines.append(Array("Content-Type:".utf8)) }
     if !request.headers.contains("Expect") { lines.append(Array("Expect:".utf8)) }
     return lines

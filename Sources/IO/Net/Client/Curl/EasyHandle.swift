@@ -4,13 +4,13 @@ import Loop
 
 /// A libcurl easy handle, which runs one transfer at a time and is pooled between transfers.
 ///
-/// libcurl's callbacks receive a pointer to this object, which the client keeps alive until the handle is cleaned up.
-/// They forward their events to the `CurlExchange` that is using the handle.
+/// libcurl's callbacks receive an unretained pointer to this object. The pointer stays valid, because `deinit` cleans
+/// up the libcurl handle. The callbacks forward their events to the `CurlExchange` that is using the handle.
 ///
 /// Guarded by: the event loop's thread; libcurl is entered nowhere else.
 final class EasyHandle: @unchecked Sendable {
-  /// The state of the handle's connection to a `CurlRelay`: a local socket from which libcurl reads a response that the
-  /// built-in HTTP/1.1 engine received but cannot process.
+  /// The state of the handle's connection to a `CurlRelay`. When the built-in HTTP/1.1 engine receives a response that
+  /// it cannot process, the relay passes that response to libcurl over a local socket.
   enum RelayAddress {
     /// The transfer uses no relay.
     case none
@@ -38,7 +38,8 @@ final class EasyHandle: @unchecked Sendable {
   var proxyHeaderList: UnsafeMutablePointer<curl_slist>?
   /// The `CURLOPT_RESOLVE` list for libcurl's DNS cache. It is owned here and freed when the transfer ends.
   var resolveList: UnsafeMutablePointer<curl_slist>?
-  /// The entries of `resolveList`, kept so that they can be returned to `CurlDNSCache` if libcurl never saw them.
+  /// The entries of `resolveList`. If the transfer ends while the handle is still queued, libcurl has not seen them, so
+  /// `CurlEngine` returns them to its `CurlDNSCache` for a later transfer.
   var resolveEntries: [String] = []
   /// The lines in `headerList`, kept so that the list is rebuilt only if the next request has different headers.
   var headerLines: [[UInt8]] = []
@@ -54,7 +55,8 @@ final class EasyHandle: @unchecked Sendable {
   private(set) var connection: CurlConnection?
   /// The HTTP/2 stream ID of the current request; 0 if it has none.
   var streamID = 0
-  /// The file descriptors opened for this transfer, kept until libcurl has chosen a connection.
+  /// The sockets opened for this transfer, which are candidates when identifying the connection that libcurl chose. The
+  /// list is cleared once that connection is accepted.
   private var openedDescriptors: [Int32] = []
   /// The number of bytes sent in attempts that the server is known not to have processed.
   private var unprocessedBytes = 0
@@ -62,8 +64,9 @@ final class EasyHandle: @unchecked Sendable {
   var restartCount = 0
   /// Whether the next attempt must use a new connection, because the one that libcurl chose was unsuitable.
   var wantsFreshConnection = false
-  /// The number of response body bytes still to come, set only if libcurl would keep waiting after the last one. When
-  /// it reaches zero, the callbacks abort the libcurl transfer, and the response counts as complete.
+  /// The number of response body bytes still to come; normally nil. `CurlExchange` sets it if libcurl would keep
+  /// waiting after the last byte, for example for the connection to close. When it reaches zero, the callbacks abort
+  /// the libcurl transfer, and the response counts as complete.
   var remainingBodyBytes: Int?
   /// Whether libcurl ended the transfer with an error.
   var hasFailed = false
@@ -114,7 +117,7 @@ final class EasyHandle: @unchecked Sendable {
     streamID = 0
   }
 
-  /// libcurl's error message, without a trailing period; empty if there is none.
+  /// The message that libcurl wrote to `errorBuffer`; empty if there is none.
   var errorMessage: String { String(cString: errorBuffer) }
 
   /// Installs the callbacks, which are the same for every transfer. Call it after `curl_easy_reset`.
@@ -139,15 +142,17 @@ final class EasyHandle: @unchecked Sendable {
 
   func clearErrorMessage() { errorBuffer[0] = 0 }
 
-  /// Returns whether the response is complete even though libcurl may report an error. There are two such cases: the
-  /// callbacks aborted the transfer at the end of the body, or an HTTP/2 server reset the stream after its response to
-  /// stop an unwanted request body. The second is recognized by libcurl's empty error message.
+  /// Returns whether the response is complete even though libcurl may report an error. There are two such cases:
+  ///
+  /// - The callbacks aborted the transfer at the end of the body; see `remainingBodyBytes`.
+  /// - An HTTP/2 server sent its response, and then reset the stream to stop an unwanted request body. libcurl reports
+  ///   this as a stream error with an empty error message.
   func hasCompleteResponse(_ result: CURLcode) -> Bool {
     remainingBodyBytes == 0 || result == CURLE_HTTP2_STREAM && headReader.isComplete && errorMessage.isEmpty
   }
 
-  /// Delivers `withheldHead` as the final response, since libcurl did not resend the request. Returns whether the
-  /// transfer should continue.
+  /// Delivers `withheldHead`, if there is one, as the head of the final response. Call it once it is clear that the
+  /// request will not be resent. Returns whether the transfer should continue.
   func deliverWithheldHead() -> Bool {
     guard let head = withheldHead else { return true }
     withheldHead = nil
@@ -162,13 +167,14 @@ final class EasyHandle: @unchecked Sendable {
     guard let exchange else { return false }
     let connection = sockets.connection(endpoints, among: openedDescriptors, to: exchange.route.dialed)
     guard exchange.maySendNow(on: connection) else { return false }
-    // The debug log is needed only if the connection may use HTTP/2.
+    // The debug log is parsed only for HTTP/2 events, so it is turned on only if the connection may use HTTP/2.
     setVerbose(isOn: options?.version == .http2 || options?.mayMultiplex == true && connection?.speaksHTTP1 != true)
-    // If this is a resend, the handle still counts as a user of its previous connection. That is released only now,
-    // because libcurl may have chosen the same connection again.
+    // If this is a resend, the handle still counts as a user of its previous connection. The handle leaves that
+    // connection only now, because libcurl may have chosen the same one again.
     leaveConnection()
     connection?.transferDidStart(exchange.transfer.request)
-    // With HTTP/2, the head and the body must go out together; see `CurlSockets.cork`.
+    // With HTTP/2, the head and the body must go out together; see `CurlSockets.cork`. Here, `isVerbose` means that the
+    // connection may use HTTP/2.
     if isVerbose, options?.hasBody == true, let connection { sockets.cork(connection.descriptor) }
     self.connection = connection
     openedDescriptors = []
@@ -204,7 +210,7 @@ final class EasyHandle: @unchecked Sendable {
     shim_set_long(easy, CURLOPT_FRESH_CONNECT, isFresh ? 1 : 0)
   }
 
-  /// Resets the connection state before each attempt.
+  /// Resets the state of one attempt to send the request. Called before each attempt, and when the transfer ends.
   func resetConnectionState() {
     leaveConnection()
     forbidReuse(options?.wantsFreshConnections == true)
@@ -217,8 +223,8 @@ final class EasyHandle: @unchecked Sendable {
 
   // MARK: Relays
 
-  /// Makes the transfer connect once to a relay's local address, regardless of its URL. The connection is new and is
-  /// not reused.
+  /// Makes libcurl connect to the `CurlRelay` at the local socket address `address`, instead of to the host in the
+  /// request's URL. libcurl may open only one connection, and does not reuse it.
   func relay(through address: [UInt8]) {
     relayAddress = .toDial(address)
     // The real URL is replaced with a placeholder. It uses `http` because the relayed bytes are already decrypted, and

@@ -1,8 +1,8 @@
 import Clockwork
 import Loop
 
-/// Stops connection pools from starting requests while the consumer of the responses is congested, and ramps them up
-/// gradually afterward.
+/// Stops connection pools from starting requests while the consumer of the responses is congested (has fallen behind).
+/// When the congestion ends, the rate of new requests is raised gradually.
 ///
 /// Guarded by: the client's event loop.
 final class Backpressure {
@@ -10,11 +10,12 @@ final class Backpressure {
   private let isCongested: @Sendable () -> Bool
   /// The pools that are waiting for permission to start a request.
   private let pools = PoolQueue()
-  /// The poll timer. The consumer runs on another thread, so its state is polled while any pool is waiting.
+  /// The timer that polls `isCongested` while any pool is waiting. The consumer runs on another thread, and does not
+  /// notify this object when the congestion ends.
   private var timer: LoopTimer?
   private var lastPoll: Instant?
-  /// The number of requests allowed per poll interval. It is 0 during congestion, and grows by one with each poll after
-  /// that.
+  /// The number of requests allowed per poll interval while pools are waiting. A poll that finds congestion resets it
+  /// to 0, and any other poll raises it by one, up to `ClientLimits.maxStartsPerPoll`.
   private var requestsPerPoll = 0
   /// The number of requests that may still start before the next poll.
   private var allowance = Int.max
@@ -28,8 +29,8 @@ final class Backpressure {
   /// Whether any pool had to wait within the last `ClientLimits.congestionCooldown`.
   var hasThrottledRecently: Bool { lastPoll.map { loop.now - $0 < ClientLimits.congestionCooldown } ?? false }
 
-  /// Returns whether `pool` may start one request now. If not, the pool is queued, and its `serve()` is called when its
-  /// turn comes.
+  /// Returns whether `pool` may start one request now, and if so deducts that request from `allowance`. On false, the
+  /// pool is queued, and its `serve()` is called when its turn comes.
   func admits(_ pool: HTTP1ConnectionPool) -> Bool {
     if pools.admits(pool, isAvailable: allowance > 0 && !isCongested()) {
       allowance -= 1

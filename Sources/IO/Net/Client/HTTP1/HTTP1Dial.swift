@@ -17,8 +17,9 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case handshakeTimeout
   }
 
-  /// The concurrency limits that a dial occupies: one of the concurrent dials that its pool allows and, with TLS, one
-  /// of the engine's concurrent handshakes. The pool takes the permit back when the dial ends or becomes slow.
+  /// A dial's share of two concurrency limits: its pool's limit on concurrent dials and, with TLS, the engine's limit
+  /// on concurrent handshakes. The pool takes the permit back when the dial ends, or when the dial has lasted
+  /// `ClientLimits.slowDialThreshold`.
   struct Permit {
     let handshakes: HandshakeQueue?
   }
@@ -35,7 +36,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   }
 
   let pool: HTTP1ConnectionPool
-  /// The transfer that the dial was started for; nil once that transfer has been given another connection.
+  /// The transfer that the dial was started for. It is nil once the pool has detached the transfer, for example to give
+  /// it a connection that became idle.
   private(set) var transfer: HTTPTransfer?
   var link = ListLink<HTTP1Dial>()
 
@@ -48,10 +50,11 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private var permit: Permit?
   private var context: TLSContext?
   private var connectedAt = Instant.zero
-  /// The timer for the steps that the timeout of `HappyEyeballsConnector` does not cover.
+  /// The timer for the current step: the deadline of the tunnel and the TLS handshake, the delay in `awaitingSocket`,
+  /// or the deferred report of `forbidden`. The TCP connect does not use it, because `HappyEyeballsConnector` has its
+  /// own timeout.
   private var timer: LoopTimer?
-  /// The timer that reports the dial to its pool as slow, after which it no longer counts toward the concurrency
-  /// limits.
+  /// The timer that reports the dial to its pool as slow. The dial then continues, but gives up its `Permit`.
   private var slowTimer: LoopTimer?
 
   init(for transfer: HTTPTransfer, in pool: HTTP1ConnectionPool, handshakes: HandshakeQueue?) {
@@ -68,8 +71,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
 
   /// Starts the dial. The outcome is reported to the pool asynchronously, never from within this call.
   func start() {
-    // `addresses` omits the addresses that the SSRF protection denies. The request passed that check earlier, but the
-    // DNS records may have changed since, so that none is left.
+    // `addresses` omits the addresses that the SSRF protection denies. The request had an allowed address when it was
+    // checked earlier, but the DNS records may have changed since then.
     guard !addresses.isEmpty else { return timer = loop.schedule(after: .zero) { self.fail(.forbidden) } }
     slowTimer = loop.schedule(after: ClientLimits.slowDialThreshold) { self.pool.dialIsSlow(self) }
     guard case .tls(let settings, _, _) = pool.key else { return connect() }
@@ -110,8 +113,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
       })
   }
 
-  /// Retries after the process has run out of sockets: at once if idle connections could be closed, otherwise after a
-  /// delay.
+  /// Retries the connect after the process has run out of sockets. If the engine has idle connections, it closes some
+  /// to free their sockets, and the retry is immediate. If it has none, the retry is delayed.
   private func waitForSocket() {
     guard !pool.engine.reclaimSockets() else { return connect() }
     state = .awaitingSocket
@@ -183,7 +186,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
 
   // MARK: Failures
 
-  /// Reports `failure` to the dial's transfer, if the dial still has one.
+  /// Fails the dial's transfer with `failure`, or lets it fall back to libcurl after an ALPN mismatch. Does nothing if
+  /// the transfer has been detached.
   func report(_ failure: Failure) {
     guard let transfer else { return }
     transfer.dialDidFail()
@@ -192,7 +196,8 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     case .connect(let error): transfer.fail(.connect, errorMessage(of: error))
     case .tunnel(let reason): transfer.fail(.connect, reason)
     // An ALPN mismatch usually means that the server speaks only HTTP/2, so the transfer falls back to libcurl. A
-    // request to a cluster member cannot, because libcurl cannot verify the member name in a certificate.
+    // request to a cluster member cannot fall back: the certificate must be verified against `memberName` instead of
+    // the URL's host, which libcurl cannot do.
     case .tls(let failure) where failure.isALPNMismatch && transfer.request.memberName == nil:
       transfer.http1WasRefused()
     case .tls(let failure):

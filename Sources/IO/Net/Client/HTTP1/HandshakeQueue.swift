@@ -5,17 +5,18 @@ final class HandshakeQueue {
   private let limit: Int
   private let pools = PoolQueue()
   private var activeCount = 0
-  /// Whether `release()` is serving the queue. A pool that is being served may call `release()` again, which must not
-  /// recurse.
+  /// Whether `release()` is serving the waiting pools. A pool may call `release()` while it is being served. That
+  /// nested call only frees its slot, and leaves the serving to the outer call.
   private var isServing = false
 
   init(limit: Int) { self.limit = limit }
 
-  /// Whether enough handshakes are in progress to saturate a CPU. This threshold is far below `limit`.
+  /// Whether so many handshakes are in progress that the CPU is presumed saturated. The threshold for this is far below
+  /// `limit`.
   var isBusy: Bool { activeCount >= ClientLimits.busyHandshakeThreshold }
 
-  /// Acquires a handshake slot for `pool`. If this returns false, the pool is queued, and its `serve()` is called when
-  /// its turn comes.
+  /// Acquires a handshake slot for `pool`, and returns true. If no slot is free or other pools are ahead in the queue,
+  /// it returns false instead. The pool is then queued, and its `serve()` is called when its turn comes.
   func acquire(for pool: HTTP1ConnectionPool) -> Bool {
     guard pools.admits(pool, isAvailable: activeCount < limit) else { return false }
     activeCount += 1

@@ -10,13 +10,16 @@ struct TunnelHandshake {
   private var parser = HTTPResponseParser(limits: ClientLimits.parserLimits)
   private var receivedBytes = 0
 
-  /// Configures the parser as if the request were `HEAD`, so that it expects no response body, even if the proxy sends
-  /// `Content-Length` or `Transfer-Encoding`.
+  /// Configures the parser as if the request were `HEAD`, so that it expects no response body. A successful response to
+  /// `CONNECT` has none, even if the proxy sends `Content-Length` or `Transfer-Encoding`.
   init() { parser.requestMethod = "HEAD" }
 
   /// Returns the serialized `CONNECT` request.
   ///
-  /// - Parameter userAgent: the complete `User-Agent` header line.
+  /// - Parameters:
+  ///   - authority: the `host:port` that the proxy should connect to.
+  ///   - authorization: the value of the `Proxy-Authorization` header.
+  ///   - userAgent: the complete `User-Agent` header line, including its CRLF.
   static func request(to authority: String, authorization: [UInt8]?, userAgent: [UInt8]?) -> [UInt8] {
     var bytes = Array("CONNECT \(authority) HTTP/1.1\r\nHost: \(authority)\r\n".utf8)
     if let authorization { bytes += Array("Proxy-Authorization: ".utf8) + authorization + "\r\n".utf8 }
@@ -34,7 +37,8 @@ struct TunnelHandshake {
           let hint = head.status == 407 ? "; check the proxy's user name and password" : ""
           return .failed("the proxy responded to CONNECT with status \(head.status)\(hint)")
         }
-        // In TLS the client sends first, so any bytes after the head cannot have come from the origin server.
+        // The tunnel carries TLS, in which the client sends first. Bytes after the response head therefore cannot have
+        // come from the origin server, and are rejected.
         return offset == bytes.count ? .established : .failed("the proxy sent data before the TLS handshake")
       }
       return .needsMore

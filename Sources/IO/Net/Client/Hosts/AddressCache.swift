@@ -1,12 +1,13 @@
 import Clockwork
 import Loop
 
-/// The cached DNS addresses of one origin. After their TTL expires, they stay in use while they are refreshed in the
-/// background.
+/// The cached DNS addresses of one origin. After their TTL expires, they stay in use for up to
+/// `ClientLimits.staleAddressLifetime` while they are refreshed in the background.
 struct AddressCache {
   enum Status { case usable, needsRefresh, missing }
 
-  /// The addresses. Empty for an IPv6 literal with a zone ID, which only libcurl can connect to.
+  /// The addresses. Empty before the first lookup, and for an IPv6 literal with a zone ID, such as `fe80::1%eth0`. Only
+  /// libcurl can connect to such a literal.
   private(set) var all: [SocketAddress] = []
   /// The number of times that `all` has changed; always 0 for an IP literal.
   private(set) var generation = 0
@@ -22,8 +23,10 @@ struct AddressCache {
     usableUntil = .distantFuture
   }
 
-  /// Returns the state of the cache. If it is `needsRefresh`, the caller must start a lookup and report the result with
-  /// `store` or `refreshDidFail`.
+  /// Returns whether the addresses are usable, usable but due for a refresh, or missing (never resolved, or too stale).
+  ///
+  /// Returning `needsRefresh` marks the refresh as started, so later calls do not request it again. The caller must
+  /// therefore start a lookup, and report the result with `store` or `refreshDidFail`.
   mutating func status(at now: Instant) -> Status {
     guard now < usableUntil else { return .missing }
     guard now >= refreshAt else { return .usable }

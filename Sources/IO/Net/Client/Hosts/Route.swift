@@ -5,17 +5,19 @@ struct Route: CustomStringConvertible {
   let endpoint: Endpoint
   let proxy: Proxy?
 
-  /// The origin in the request's URL. The per-host limit on concurrent requests applies to this origin, even if a proxy
-  /// is used.
+  /// The origin (host and port) in the request's URL. The per-host limit on concurrent requests applies to this origin,
+  /// even if a proxy is used.
   var target: Origin { endpoint.origin }
   /// The origin that the client resolves and connects to: the proxy if there is one, otherwise the target.
   var dialed: Origin { proxy?.origin ?? endpoint.origin }
-  /// Whether the proxy relays bytes (`CONNECT`) instead of forwarding the request.
+  /// Whether the request is HTTPS and uses a proxy. The proxy then relays encrypted bytes through a tunnel, instead of
+  /// forwarding the request.
   var isTunneled: Bool { proxy != nil && endpoint.isTLS }
 
   var description: String { proxy.map { "\(target.name) through the proxy \($0.origin.name)" } ?? target.name }
 
-  /// Returns the URL, host and scheme that cookies are matched against for a request to `url`.
+  /// Returns what cookies are matched against for a request to `url`: the URL, the target host, and whether TLS is
+  /// used.
   func cookieOrigin(_ url: String) -> CookieOrigin { CookieOrigin(url: url, host: target.host, isTLS: endpoint.isTLS) }
 
   /// Prevents the route's origins from being evicted from the `OriginTable` until `release` is called.
@@ -37,8 +39,9 @@ final class Endpoint {
   let prefix: String
   /// The serialized `Host` header line.
   let hostLine: [UInt8]
-  /// The serialized request head after the request target, for requests without custom headers or a body, with and
-  /// without `Accept-Encoding`. Built on first use.
+  /// The cached end of the request head: all bytes after the request target (path and query). It applies only to
+  /// requests without custom headers or a body. `compressed` is for requests that accept compression, and `identity` is
+  /// for those that do not. `HTTP1RequestHead` builds each on first use.
   @exclusivity(unchecked) var cachedHeadSuffixes: (compressed: [UInt8]?, identity: [UInt8]?)
 
   init(_ parts: URLParts, prefix: String, at origin: Origin) {
@@ -59,10 +62,12 @@ final class Proxy {
     self.origin = origin
   }
 
-  /// Whether this is a plain HTTP proxy. SOCKS and HTTPS proxies require libcurl.
+  /// Whether the proxy URL has the scheme `http`. The built-in HTTP/1.1 engine supports only such proxies; SOCKS and
+  /// HTTPS proxies require libcurl.
   var isPlainHTTP: Bool { url.parts.scheme == "http" }
 
-  /// Returns the value of `Proxy-Authorization`. A header in the request overrides the credentials in the proxy URL.
+  /// Returns the `Proxy-Authorization` value to send, or nil if there are no credentials. That header in the request's
+  /// `headers` takes precedence over the credentials in the proxy URL.
   func authorization(for headers: HTTPHeaders) -> [UInt8]? {
     headers.firstValue("proxy-authorization").map { Array($0) } ?? url.authorization.map { Array($0.utf8) }
   }

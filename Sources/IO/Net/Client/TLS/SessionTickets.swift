@@ -9,8 +9,11 @@ struct SessionTickets {
   /// The cached tickets, newest last.
   private var tickets: [TLSTicket] = []
 
-  /// Returns the newest ticket, after discarding all tickets if `context` has changed. A ticket is used only once (RFC
-  /// 8446, appendix C.4), unless it is the last one left.
+  /// Returns the newest ticket, or nil if there is none. If `context` differs from the previous call's, all tickets are
+  /// discarded first.
+  ///
+  /// The returned ticket is removed, because a ticket should be used only once (RFC 8446, appendix C.4). The exception
+  /// is the only remaining ticket, which stays cached and may be reused.
   mutating func take(for context: TLSContext) -> TLSTicket? {
     if context !== self.context {
       self.context = context
@@ -19,6 +22,7 @@ struct SessionTickets {
     return tickets.count > 1 ? tickets.removeLast() : tickets.last
   }
 
+  /// Adds tickets, and drops the oldest ones beyond the limit. Does nothing if `context` is no longer the current one.
   mutating func store(_ new: [TLSTicket], for context: TLSContext) {
     guard context === self.context else { return }
     tickets += new

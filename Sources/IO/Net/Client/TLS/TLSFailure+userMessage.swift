@@ -10,8 +10,8 @@ extension TLSFailure {
   /// The user-facing error message, worded to be printed after the host name. Certificate errors get the same wording
   /// as when libcurl runs the request.
   var userMessage: String {
-    // Code 62 is `X509_V_ERR_HOSTNAME_MISMATCH`. It keeps `text`, which already has both the expected and the actual
-    // names.
+    // Code 62 is `X509_V_ERR_HOSTNAME_MISMATCH`. For that error, this failure's own `text` is the better message,
+    // because it has both the expected host name and the names in the certificate.
     guard case .certificate(let code) = cause, code != 62 else { return text }
     return CertificateErrorMessage.text(Int(code), or: text)
   }

@@ -5,7 +5,7 @@ package import Loop
 package final class TargetGuard: Sendable {
   private let rules: TargetRules
   /// The members' listen addresses. The event loop that tracks cluster membership writes them, and every client reads
-  /// them.
+  /// them. They are denied only if `rules.deniesLocalTargets` is set.
   ///
   /// Guarded by: its lock.
   private let members = Lock<Set<SocketAddress>>([])
@@ -14,15 +14,16 @@ package final class TargetGuard: Sendable {
 
   package func update(members addresses: Set<SocketAddress>) { members.withLock { $0 = addresses } }
 
-  /// Returns the reason why `host` must not be reached at `address`, or nil if it may.
+  /// Returns the reason why connecting to `host` at `address` is denied, or nil if it is allowed.
   func denial(of host: String, at address: SocketAddress) -> String? {
     let isMemberAddress = rules.deniesLocalTargets && members.withLock { $0.contains(address) }
     return rules.denial(of: host, at: address, isMemberAddress: isMemberAddress)
   }
 
-  /// Returns the reason why a request must not take the route (its target, and its proxy if any), or nil if it may. At
-  /// least one address of the host that the client connects to must be allowed. If that host is a proxy, the target
-  /// must be allowed too.
+  /// Returns the reason why a request on `route` is denied, or nil if it is allowed.
+  ///
+  /// The host that the client connects to, which is the proxy if there is one, is denied only if it has known addresses
+  /// and all of them are denied. With a proxy, the target in the request's URL must be allowed too.
   func denial(of route: Route) -> String? {
     if route.proxy != nil, let denial = denial(behindProxy: route.target) { return denial }
     let denials = route.dialed.addresses.all.map { denial(of: route.dialed.host, at: $0) }

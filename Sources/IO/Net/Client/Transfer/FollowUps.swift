@@ -2,8 +2,8 @@ import COpenSSL
 import HTTP
 import Messages
 
-/// Decides whether a response requires a follow-up request, to follow a redirect or to meet a Digest authentication
-/// challenge, and builds that request.
+/// Decides whether a response requires a follow-up request, and builds that request. A follow-up request either follows
+/// a redirect or replies to a Digest authentication challenge.
 struct FollowUps {
   struct Failure: Error {
     let code: HTTPClientError.Code
@@ -30,7 +30,8 @@ struct FollowUps {
       pending = .redirect(redirect)
     } else if head.status == 401, request.digestCredentials != nil, let challenge = DigestChallenge(head.headers) {
       // A second challenge means that the credentials were rejected, so its 401 response is final. The exception is a
-      // challenge with `stale=true`: only the nonce had expired, so the request is retried a limited number of times.
+      // challenge with `stale=true`, which means that only the nonce had expired. It gets a reply too, up to
+      // `maxDigestChallenges` replies in total.
       let shouldReply = challengeCount == 0 || challenge.isStale && challengeCount < ClientLimits.maxDigestChallenges
       pending = shouldReply ? .challenge(challenge) : nil
     }
@@ -116,7 +117,8 @@ struct FollowUps {
       }
     var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
     var count: UInt32 = 0
-    // If OpenSSL's policy forbids MD5, the digest is empty and the server rejects the credentials.
+    // This can fail if OpenSSL's policy forbids MD5. The request is then sent with an empty digest, which the server
+    // rejects as wrong credentials.
     guard EVP_Digest(bytes, bytes.count, &digest, &count, algorithm, nil) == 1 else { return [] }
     return Array(digest[..<Int(count)])
   }

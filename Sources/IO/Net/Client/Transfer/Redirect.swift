@@ -1,16 +1,16 @@
 import HTTP
 import Messages
 
-/// The rules for building the request that follows a redirect (RFC 9110, section 15.4).
+/// The rules for building the new request after a redirect (RFC 9110, section 15.4).
 ///
-/// The client follows redirects itself instead of leaving that to libcurl, so that each redirected request goes through
-/// the client's DNS resolution and concurrency limits like any other request, and callers never see the head of an
-/// intermediate response.
+/// The client follows redirects itself instead of leaving that to libcurl, for two reasons. Each redirected request
+/// goes through the client's DNS resolution and concurrency limits like any other request. And callers never see the
+/// head of an intermediate response.
 enum Redirect {
   /// A redirect response: status 301, 302, 303, 307 or 308, with a `Location`.
   struct Response {
     let status: Int
-    /// The raw bytes of the `Location` field, because a path may be in any character encoding.
+    /// The value of the `Location` field. It is kept as raw bytes, because the path in it need not be UTF-8.
     let location: [UInt8]
     let headers: HTTPHeaders
 
@@ -26,8 +26,8 @@ enum Redirect {
       headers = head.headers
     }
 
-    /// The location for use in error messages, truncated and without the parts that may be secret: the userinfo, the
-    /// query and the fragment.
+    /// The location for use in error messages, truncated to 200 bytes. Parts that may be secret are hidden: the query
+    /// and the fragment are removed, and the userinfo is replaced with "…".
     var redactedLocation: String {
       let shown = location.prefix { $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") }.prefix(200)
       let host = shown.firstRange(of: Array("//".utf8)).map { shown[$0.upperBound...] } ?? []
@@ -43,13 +43,15 @@ enum Redirect {
     /// The redirect requires resending the body, as 307 and 308 do, but the body was a streamed upload that cannot be
     /// replayed.
     case bodyNotReplayable
-    /// The redirect would resend a body that contains credentials to another origin.
+    /// The redirect leads to another origin and requires resending the body, but the body contains credentials that
+    /// this origin must not receive.
     case bodyContainsCredentials
-    /// The caller refused to let the redirect change the method to GET. See `HTTPClientRequest.redirectToGetVeto`.
+    /// The redirect would change the method to GET, and the request's `redirectToGetVeto` callback refused that. The
+    /// string is the callback's reason.
     case methodChangeRefused(String)
   }
 
-  /// Builds the request that follows a redirect of `request` to `url`.
+  /// Builds the new request after `request` was redirected to `url`, or returns why the redirect cannot be followed.
   ///
   /// - Parameter secrets: the secrets that must not be sent to another origin.
   static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, secrets: [SecretMask]) -> Outcome {
@@ -86,8 +88,8 @@ enum Redirect {
     return .request(next)
   }
 
-  /// Returns whether a redirect from the URL `source` to the URL `target` may carry the request's credentials: the
-  /// origin is the same, or only changes from `http` to `https`.
+  /// Returns whether a redirect from the URL `source` to the URL `target` may carry the request's credentials. It may
+  /// if the origin is the same, or if it goes from `http` to `https` on the same host, whatever the ports are.
   static func keepsCredentials(from source: String, to target: String) -> Bool {
     guard let source = try? ParsedURL(request: Array(source.utf8)),
       let target = try? ParsedURL(request: Array(target.utf8))

@@ -1,7 +1,7 @@
 import Clockwork
 
-/// The error messages that the HTTP/1.1 engine and the libcurl engine share. Each is printed after the host name, which
-/// "its" in a message refers to.
+/// The error messages that the HTTP/1.1 engine and the libcurl engine share. Each is printed after the host name, so
+/// "its" in a message means "the host's".
 enum TransferFailure {
   /// A snapshot of a transfer's progress, for timeout messages.
   struct Progress: CustomStringConvertible {
@@ -11,7 +11,8 @@ enum TransferFailure {
     let awaitsDelivery: Bool
     let status: Int?
     let bodyBytes: Int
-    /// The 1-based number of the redirect whose response is being read, if any.
+    /// The 1-based number of the redirect whose response is being read. It is also set for a Digest challenge, and is
+    /// nil for any other response.
     let redirectNumber: Int?
 
     var description: String {

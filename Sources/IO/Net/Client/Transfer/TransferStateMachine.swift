@@ -5,20 +5,22 @@ import Clockwork
 ///
 /// Every hop (the first request, a redirect or the reply to a Digest challenge) goes through the same phases:
 ///
-///     resolving → awaitingAdmission → awaitingSlot → awaitingConnection → [connecting] → awaitingStart → exchanging
+///     resolving → awaitingAdmission → awaitingSlot → awaitingConnection → [connecting]
+///       → awaitingSendPermission → exchanging
 ///
 /// The request's `RequestGate`, such as a rate limiter, is consulted twice: in `awaitingAdmission` for permission to
 /// proceed, and in `awaitingSendPermission` for permission to send. In `awaitingSlot`, the hop waits until the limits
 /// on requests in flight allow it. In `exchanging`, the request is sent and the response is read.
 ///
-/// Each input names the step that has completed, and the returned action names the next one. `HTTPTransfer` reports
-/// `blocked` only when a step cannot complete immediately, so a request that never waits never stops or resumes its
-/// clock.
+/// Most inputs report that a step has completed, and the returned action names the next step. `HTTPTransfer` reports
+/// `blocked` only when a step cannot complete immediately. `clock`, which tracks the timeouts, can stop only on that
+/// input, so a request that never waits never stops it.
 struct TransferStateMachine {
   enum Phase {
     case created, resolving, awaitingAdmission, awaitingSlot, awaitingConnection, connecting, awaitingSendPermission,
       exchanging
-    /// The connection closed while the transfer was waiting for permission to send.
+    /// The connection closed while the transfer was waiting for permission to send. The transfer keeps waiting, and
+    /// requests another connection once it has the permission.
     case awaitingSendPermissionDisconnected
     /// The transfer has failed, but cannot notify its owner yet, because libcurl, the HTTP/1.1 parser or the code that
     /// started the transfer is still on the call stack.
@@ -30,14 +32,14 @@ struct TransferStateMachine {
     case start, resolved, admitted, slotGranted, dialStarted, connectionAssigned, sendPermitted
     /// The current step has to wait in one of the client's queues.
     case blocked
-    /// The memory budget allows the response body to resume.
+    /// The response body was paused because the memory budget was exhausted, and may now resume.
     case unblocked
     /// The connection closed before any of the response arrived.
     case connectionLost(wasReused: Bool, wasSent: Bool, isIdempotent: Bool)
     /// The server refused HTTP/1.1 during the TLS handshake (ALPN), so the hop must fall back to libcurl.
     case http1Refused
     /// The response requires a follow-up request. `mayHaveBeenProcessed` is whether the server may have processed the
-    /// request: true after a redirect, and false after a Digest challenge.
+    /// request that got this response: true for a redirect, and false for a Digest challenge.
     case nextHop(mayHaveBeenProcessed: Bool)
     case abort, end
   }
@@ -47,7 +49,7 @@ struct TransferStateMachine {
     case fail(ConnectionLoss)
   }
 
-  /// The reason why a request whose connection was lost is not resent.
+  /// The reason why a request is not resent after its connection was lost.
   enum ConnectionLoss { case newConnectionClosed, notIdempotent }
 
   private(set) var phase = Phase.created
@@ -55,10 +57,12 @@ struct TransferStateMachine {
   private(set) var wait: RequestWait?
   /// Whether a server may have processed the request when it was sent earlier, in this hop or a previous one.
   private(set) var mayHaveBeenProcessed = false
-  /// Whether the next attempt must use a new connection. Set after a reused connection is lost, so that a request that
-  /// crashes its server is resent only once.
+  /// Whether the next attempt must use a new connection. Set after a reused connection is lost. The loss of a new
+  /// connection is final, so a request that crashes its server is resent only once, rather than once per idle
+  /// connection.
   private(set) var needsNewConnection = false
-  /// Whether the `RequestGate` has granted permission to send, and that permission is still unused.
+  /// Whether the `RequestGate` has permitted the current hop to send. If the connection is lost before the request is
+  /// sent, the permission carries over to the next connection.
   private var isClearedToSend = false
   private var excludesQueueTime = false
   var clock: TransferClock
@@ -94,8 +98,9 @@ struct TransferStateMachine {
     case (.awaitingSendPermission, .sendPermitted):
       isClearedToSend = true
       return enter(.exchanging, .send, at: now)
-    // Servers routinely close a connection on which no request arrives. The transfer reconnects only once it may send.
-    // If it reconnected now, the new connection would be idle and closed too, and this could repeat forever.
+    // Servers routinely close a connection on which no request arrives. If the transfer reconnected now, the new
+    // connection would be idle and get closed too, and this could repeat forever. It therefore reconnects only after it
+    // has permission to send.
     case (.awaitingSendPermission, .connectionLost):
       phase = .awaitingSendPermissionDisconnected
       return .none

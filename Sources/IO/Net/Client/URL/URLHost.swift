@@ -5,8 +5,11 @@ import Loop
 /// The normalization of a URL's host into the name or address to connect to.
 ///
 /// Ordinary ASCII names and IP addresses are handled here. Any other host, such as an internationalized name or
-/// `0x7f.1`, is delegated to libcurl's URL parser, for two reasons. libcurl has the complete IDNA tables. And both
-/// parsers must agree: if the SSRF checks saw a name where libcurl sees an IP address, the checks could be bypassed.
+/// `0x7f.1` (127.0.0.1), is delegated to libcurl's URL parser, for two reasons:
+///
+/// - libcurl has the complete IDNA tables.
+/// - This code must interpret a host as libcurl does. If the SSRF checks saw a name where libcurl sees an IP address,
+///   the checks could be bypassed.
 enum URLHost {
   /// Returns the host in lowercase ASCII. An IPv6 address has no brackets and keeps its zone ID: `fe80::1%eth0`.
   static func normalized(for url: ParsedURL) throws(URLParseError) -> String {
@@ -15,21 +18,23 @@ enum URLHost {
       return String(decoding: PercentEncoding.decoded(host.dropFirst().dropLast(), plusIsSpace: false), as: UTF8.self)
     }
     if isPlain(host) { return url.host }
-    // IDNA may map full-width characters to digits or to delimiters, so its result is parsed again.
+    // libcurl's IDNA conversion may map full-width characters to digits or to URL delimiters such as `/`. The converted
+    // host is therefore parsed again, and rejected if it is no longer just a host.
     let ascii = try asciiHostUsingLibcurl(host)
     let mapped = try ParsedURL(request: Array("http://\(ascii)/".utf8))
     guard mapped.text == "http://\(mapped.host)/", mapped.hostBytes.allSatisfy(isNameByte) else { throw .host(host) }
     return mapped.host
   }
 
-  /// Returns whether the host is an ordinary ASCII name or an IPv4 address, which needs no normalization.
+  /// Returns whether the host needs no normalization, because it is an ordinary lowercase ASCII name or an IPv4 address
+  /// in the standard dotted form.
   private static func isPlain(_ host: ArraySlice<UInt8>) -> Bool {
     guard host.allSatisfy(isNameByte) else { return false }
     let name = host.last == UInt8(ascii: ".") ? host.dropLast() : host
     let label = name.lastIndex(of: UInt8(ascii: ".")).map { name[($0 + 1)...] } ?? name
     guard let first = label.first else { return false }
-    // A host whose last label does not start with a digit (0x30 is "0") is a name. Any other host is plain only if it
-    // is an IPv4 address in the standard dotted form.
+    // If the last label does not start with a digit (0x30 is "0"), the host is a name. If it does, the host may be an
+    // IPv4 address in an unusual form such as `0x7f.1`, so only the standard dotted form counts as plain.
     return first &- 0x30 > 9 || SocketAddress(ip: String(decoding: host, as: UTF8.self), port: 0) != nil
   }
 
