@@ -25,7 +25,8 @@ package final class BackgroundThread: Sendable {
 
   deinit { queue.close() }
 
-  /// Runs `body` on the thread, then calls `then` with the result on `loop`, which must still be running.
+  /// Runs `body` on the thread, then passes its result to `then` on `loop`. The caller must keep `loop` running until
+  /// `then` has been called.
   package func run<Value: Sendable>(
     on loop: EventLoop, _ body: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
   ) {
@@ -47,8 +48,11 @@ package final class BackgroundThread: Sendable {
   /// loop.
   private static let parserThread = try? BackgroundThread("documents")
 
-  /// Runs `body`, which parses or serializes about `bytes` bytes, and passes its result to `then`. Small inputs run
-  /// inline; large ones run on a shared background thread, so that they do not block the event loop.
+  /// Runs `body` and passes its result to `then`. If `bytes` is at most `LoopLimits.maxInlineParseBytes`, both run
+  /// before this function returns. For a larger size, `body` runs on a shared background thread so that it does not
+  /// block the event loop, and `then` runs later on `loop`.
+  ///
+  /// - Parameter bytes: the approximate size of the document that `body` parses or serializes.
   package static func offloadIfLarge<Value: Sendable>(
     _ bytes: Int, on loop: EventLoop, _ body: @escaping @Sendable () -> Value, then: @escaping (Value) -> Void
   ) {
@@ -60,8 +64,8 @@ package final class BackgroundThread: Sendable {
   package func run(_ body: @escaping @Sendable () -> Void) { queue.append(body) }
 }
 
-/// Wraps a non-`Sendable` completion callback so that it can cross threads. Guarded by: the background thread only
-/// passes the callback back to the event loop that created it, and only that loop calls it.
+/// Wraps a non-`Sendable` completion callback so that it can cross threads. Guarded by: the thread of the event loop
+/// that created the callback. The background thread never calls the callback; it only hands it back to that loop.
 private struct LoopCompletion<Value>: @unchecked Sendable {
   let call: (Value) -> Void
 }
@@ -95,7 +99,7 @@ private final class BlockingWorkQueue: @unchecked Sendable {
     pthread_mutex_lock(mutex)
     pending.append(work)
     pthread_mutex_unlock(mutex)
-    // Signal after unlocking, or the woken thread would immediately block on the mutex.
+    // Signal after unlocking. If the mutex were still held, the woken thread would immediately block on it.
     pthread_cond_signal(notEmpty)
   }
 

@@ -14,9 +14,10 @@ final class BlockingThread: Sendable {
 
   /// Starts the thread. Returns 0 on success, or the error number from `pthread_create`.
   func start() -> Int32 {
-    // The new thread inherits the caller's signal mask, so block the termination signals while creating it. Some
-    // threads, such as those of a download store, start before the process has blocked these signals at startup. If
-    // such a thread received one, the default action would terminate the process without a graceful shutdown.
+    // Block the termination signals while creating the thread, so that it inherits a mask that blocks them. The process
+    // blocks these signals during startup and then reads them from a signalfd (see `Signals`), but some threads start
+    // before that. If such a thread received one of the signals, the default action would terminate the process without
+    // a graceful shutdown.
     var mask = sigset_t()
     pthread_sigmask(SIG_BLOCK, nil, &mask)
     Signals.block([SIGTERM, SIGINT, SIGHUP])

@@ -18,7 +18,8 @@ package enum WallClock {
     return Timestamp(milliseconds: Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000)
   }
 
-  /// Microseconds since the Unix epoch, to distinguish events within one millisecond.
+  /// The current time in microseconds since the Unix epoch. Use it where the millisecond resolution of `now` is too
+  /// coarse.
   package static var microseconds: Int64 {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)

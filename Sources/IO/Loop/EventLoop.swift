@@ -8,14 +8,15 @@ import TLS
 ///
 /// The loop has two executor roles: it is the `SerialExecutor` of the actors pinned to it and the `TaskExecutor` of the
 /// tasks spawned on it, and it runs each job in both roles. Resuming a continuation from a loop callback then costs one
-/// enqueue on this loop. If the loop had only one role, it would cost two enqueues or a hop through the global thread
-/// pool (`HopBudgetTests` counts them). The data plane uses plain callbacks on the loop's thread; async functions are
-/// for multi-step control flow.
+/// enqueue on this loop. If the loop had only one role, resuming would cost two enqueues or a hop through the global
+/// thread pool (`HopBudgetTests` counts the enqueues). Code on the hot path of I/O uses plain callbacks on the loop's
+/// thread; async functions are for multi-step control flow.
 ///
 /// Each iteration:
 /// 1. Waits in `epoll_wait` for ready file descriptors or the next timer.
-/// 2. Calls their handlers. After each batch of events, runs the jobs they enqueued and flushes pending writes.
-/// 3. Fires expired timers, runs the remaining jobs, including those from other threads, and flushes again.
+/// 2. Calls the handlers of the ready file descriptors. After every `LoopLimits.eventsPerBatch` events, runs queued
+///    jobs and flushes, that is, sends the data that TCP connections have queued.
+/// 3. Fires expired timers, runs queued jobs, including those from other threads, and flushes again.
 ///
 /// High-priority file descriptors (`UrgentWatches`) are also polled in the middle of a long iteration. `now` is updated
 /// once per iteration.
@@ -29,7 +30,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   }
 
   package let name: String
-  /// The actor that isolates this loop's tasks. Lazy only because it refers back to the loop; `init` creates it.
+  /// The actor that isolates this loop's tasks. It is `lazy` only because its initializer needs `self`; `init` forces
+  /// its creation.
   private(set) lazy var isolation = LoopIsolation(self)
   /// The pool of reusable Swift tasks, for short async operations that are too numerous to get a new task each.
   package private(set) lazy var swiftTaskPool = SwiftTaskPool(loop: self)
@@ -38,13 +40,15 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   /// The work that other threads have submitted.
   private let inbox = Inbox()
   private let isStopping = Atomic<Bool>(false)
-  /// The `pthread_t` of the thread in `run()`: 0 before it runs, `.max` after. Only that thread writes it.
+  /// The `pthread_t` of the thread that is in `run()`. It is 0 before `run()` is called and `.max` after `run()` ends.
+  /// Only that thread writes it.
   private let thread = Atomic<UInt>(0)
   private let enqueues = Atomic<Int>(0)
   private let crossThreadEnqueues = Atomic<Int>(0)
 
-  // Guarded by: the loop's thread. Exclusivity checks are disabled for variables that cannot be accessed reentrantly,
-  // because the check costs more than the access.
+  // Guarded by: the loop's thread, as are the properties below. `@exclusivity(unchecked)` turns off Swift's runtime
+  // check for overlapping accesses, which costs more than the access itself. It is used only on properties that cannot
+  // be accessed reentrantly.
   @exclusivity(unchecked) private var localQueue: [Work] = []
   /// The index in `localQueue` of the next job to run.
   private var localQueueHead = 0
@@ -63,8 +67,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   private var iterationEnd = Instant.zero
   private var lagMeter = LagMeter()
   let poller: Poller
-  /// The receive buffer shared by all sockets of this loop, which owns it. Its contents are valid until the read
-  /// handler returns.
+  /// The receive buffer that all sockets and pipes of this loop share. The loop owns it. Data in it is valid only until
+  /// the handler that read the data returns.
   let receiveBuffer = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: LoopLimits.receiveBufferBytes)
 
   /// - Throws: `exhausted` if the process has no file descriptor left for the epoll instance or its eventfd.
@@ -109,13 +113,15 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   /// Enqueues `work` on the loop. Calls from the same thread run in submission order.
   package func execute(_ work: @escaping @Sendable () -> Void) { submit(.call(work)) }
 
-  /// Makes `run()` return soon. Queued jobs still run, for at most `LoopLimits.maxShutdownIterations` iterations.
+  /// Makes `run()` return soon. After the current iteration, the loop runs at most `LoopLimits.maxShutdownIterations`
+  /// more iterations to finish queued jobs.
   package func stop() {
     isStopping.store(true, ordering: .releasing)
     poller.wakeUp()
   }
 
-  /// The total number of executor jobs enqueued on this loop, and the number enqueued from other threads.
+  /// The total number of Swift concurrency jobs enqueued on this loop, and how many of them came from other threads.
+  /// Closures passed to `execute` are not counted.
   package var enqueueCounts: (all: Int, crossThread: Int) {
     (enqueues.load(ordering: .relaxed), crossThreadEnqueues.load(ordering: .relaxed))
   }
@@ -146,7 +152,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   /// The cached monotonic time at which this iteration's `epoll_wait` returned.
   package var now: Instant { iterationStart }
 
-  /// The event loop lag: the longest time between two `epoll_wait` calls within the last one to two seconds.
+  /// The event loop lag: the duration of the longest recent iteration, not counting its wait in `epoll_wait`. "Recent"
+  /// covers the last one to two seconds (see `LagMeter`).
   package var lag: Duration {
     assertCurrent()
     return lagMeter.peak(at: MonotonicClock.now)
@@ -171,14 +178,15 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
 
   private func runIteration(canBlock: Bool) {
     drainInbox()
-    // Do not block while jobs are queued or output is waiting for a flush. Such output is left over if a delegate wrote
-    // from `connectionDrained` during the last flush, and no epoll event would report it.
+    // Do not block while jobs are queued or output is waiting for a flush. Output can be waiting here because a
+    // connection's delegate may write from its `connectionDrained` callback, which runs during the previous iteration's
+    // last flush. No epoll event would wake the loop for that output.
     let isBusy = localQueueHead < localQueue.count || !pendingFlushes.isEmpty
     poller.wait(until: !canBlock || isBusy ? .zero : timers.earliest ?? .distantFuture, now: iterationEnd)
     iterationStart = MonotonicClock.now
     jobBudget = LoopLimits.maxJobsPerIteration
     // Run the jobs and flush the writes of each batch of events before dispatching the next batch. The data is then
-    // still in the CPU caches, and the peer can process it in the meantime.
+    // sent while it is still in the CPU caches, and the peers can process it while this loop handles the next batch.
     poller.dispatch(afterEach: pollUrgentWatches) {
       if localQueueHead < localQueue.count { runJobs() }
       if !pendingFlushes.isEmpty { flush() }
@@ -234,9 +242,11 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     }
   }
 
-  /// Removes the jobs that have run from `localQueue`, and keeps `remaining`. The jobs are released only after they
-  /// have been swapped out of `localQueue`, because a closure may hold the last reference to an object whose `deinit`
-  /// appends to that queue. Swapping two arrays avoids allocation.
+  /// Removes the jobs that have run from `localQueue`. Releasing a job's closure may run a `deinit` that appends to
+  /// `localQueue`, which must not happen while that array is being modified. So the old contents are first swapped into
+  /// `completedWork` and are released there. Swapping two arrays also avoids allocation.
+  ///
+  /// - Parameter remaining: the jobs that have not run yet. They become the new `localQueue`.
   private func removeCompletedWork(keeping remaining: ArraySlice<Work>) {
     completedWork.append(contentsOf: remaining)
     swap(&localQueue, &completedWork)
@@ -244,7 +254,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     completedWork.removeAll(keepingCapacity: completedWork.capacity <= 4 * LoopLimits.maxJobsPerIteration)
   }
 
-  /// Runs `work` on the loop after `delay`: never early, and at most one iteration late. Event loop thread only.
+  /// Runs `work` on the loop, in the first iteration whose `now` is at least `delay` after this call. Event loop thread
+  /// only.
   @discardableResult
   package func schedule(after delay: Duration, _ work: @escaping () -> Void) -> LoopTimer {
     schedule(at: MonotonicClock.now + delay, work)
@@ -267,7 +278,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     timers.remove(timer)
   }
 
-  /// Registers a connection with pending output for the next flush, which coalesces its writes into one `send`.
+  /// Registers a connection with pending output for the next flush. Deferring the output coalesces several writes to
+  /// the connection into one `send`.
   func scheduleFlush(_ connection: TCPConnection) { pendingFlushes.append(connection) }
 
   private func flush() {

@@ -6,8 +6,8 @@ import Synchronization
 /// It is a Treiber stack ("Systems Programming: Coping with Parallelism", 1986): producers push with compare-and-swap,
 /// and the loop takes the whole stack at once. Nodes are never popped individually, so there is no ABA problem.
 final class Inbox: @unchecked Sendable {
-  // Guarded by: atomic operations on `top`. The thread that allocated or removed a node owns it, and a node is
-  // immutable once pushed.
+  // Guarded by: atomic operations on `top`. The pushing thread owns a node until the push succeeds. The node is then
+  // immutable, and the thread that takes it in `takeAll()` becomes its owner.
   private struct Node {
     let work: EventLoop.Work
     var next: UnsafeMutablePointer<Node>?

@@ -19,7 +19,8 @@ package enum LocalAddresses {
     }
   }
 
-  /// The source address that the routing table selects for a peer; nil if there is no route. Sends nothing.
+  /// Returns the source address that the routing table selects for `peer`, or nil if there is no route or no socket can
+  /// be opened. It connects a UDP socket to find out, which sends nothing.
   package static func source(toward peer: SocketAddress) -> SocketAddress? {
     let descriptor = socket(peer.family, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return nil }
@@ -30,8 +31,8 @@ package enum LocalAddresses {
 
   /// The addresses of the interface that has the IPv4 default route.
   package static var ofDefaultRoute: [SocketAddress] {
-    // Columns: interface, destination, gateway, flags, references, use, metric, mask. A default route has a zero mask.
-    // Lower metrics come first, so the first match is the preferred route.
+    // The columns are interface, destination, gateway, flags, references, use, metric and mask. A default route has a
+    // zero mask. The kernel lists routes with lower metrics first, so the first match is the preferred route.
     let routes = File.text(at: "/proc/net/route").split(separator: "\n").map { $0.split(separator: "\t") }
     guard let route = routes.first(where: { $0.count > 7 && $0[7] == "00000000" }) else { return [] }
     return all.filter { $0.interface == route[0] }.map(\.address)

@@ -2,10 +2,12 @@ import Clockwork
 import Glibc
 import Synchronization
 
-/// A structured logger that writes one line per event to standard error: the event name, then its fields.
+/// A structured logger that writes one line per event to standard error: the time, the level, the event name and the
+/// event's fields.
 ///
 /// The text format is `2026-01-31T12:00:00.000Z info member_joined name=n2 address=127.0.0.1:7947`. The JSON format has
-/// the same content as one object, in which a field whose name ends in `_s`, `_ms` or `_bytes` is a number.
+/// the same content as one object. Its values are strings, except that a numeric value is written as a JSON number if
+/// the field's name ends in `_s`, `_ms` or `_bytes`.
 package struct Log: Sendable {
   package enum Level: Int, Comparable, CaseIterable, Sendable {
     case debug, info, warning, error
@@ -23,8 +25,11 @@ package struct Log: Sendable {
   private let process: String?
   private let sink: @Sendable ([UInt8]) -> Void
 
+  /// Creates a logger that discards events below `level`.
+  ///
   /// - Parameters:
-  ///   - process: the first field of every line, which distinguishes processes that share a terminal.
+  ///   - process: a name that distinguishes processes that share a terminal. If given, it is written as the field
+  ///     `process` in every line, before the event's own fields.
   ///   - sink: receives each complete line. Defaults to standard error.
   package init(level: Level, format: Format, process: String? = nil, sink: (@Sendable ([UInt8]) -> Void)? = nil) {
     self.level = level
@@ -33,7 +38,7 @@ package struct Log: Sendable {
     self.sink = sink ?? { StandardError.shared.write($0) }
   }
 
-  /// A logger that discards everything, for tests and for client commands that print their own output.
+  /// A logger that discards everything, for tests and other callers that want no log output.
   package static let silent = Log(level: .error, format: .text, sink: { _ in })
 
   // The fields are evaluated only if the level is enabled.
@@ -44,9 +49,9 @@ package struct Log: Sendable {
   }
   package func error(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) { log(.error, event, fields) }
 
-  /// Logs output forwarded from a user's worker process. The line is labeled `info`, but is written even if the
-  /// configured level is `warning`: a user sets that level to quiet this process, not to hide their own program's
-  /// output.
+  /// Logs output forwarded from a worker, which is a child process that runs a user's program. The line is labeled
+  /// `info`, but is written even if the configured level is `warning`. A user sets that level to quiet this process,
+  /// not to hide their own program's output. Only the level `error` suppresses the line.
   package func relay(_ event: StaticString, _ fields: @autoclosure () -> Fields = [:]) {
     if level <= .warning { log(.info, event, fields, isRelayed: true) }
   }
@@ -68,8 +73,8 @@ package struct Log: Sendable {
     }
   }
 
-  /// Returns the JSON value of a field: a number if the key has a unit suffix and `text` is numeric, otherwise a
-  /// string.
+  /// Returns the JSON value of a field: a number if `key` ends in `_s`, `_ms` or `_bytes` and `text` is numeric,
+  /// otherwise a string.
   private static func jsonValue(_ text: String, of key: String) -> String {
     ["_s", "_ms", "_bytes"].contains { key.hasSuffix($0) } && isNumber(text) ? text : quoted(text)
   }

@@ -9,19 +9,21 @@ package struct Readiness: OptionSet, Sendable {
 
   package static let read = Readiness(rawValue: UInt32(EPOLLIN.rawValue))
   package static let write = Readiness(rawValue: UInt32(EPOLLOUT.rawValue))
-  /// The peer has shut down its sending side. Requested together with `read`, or alone while reading is paused.
+  /// The peer has shut down its sending side. A connection requests this event together with `read`, or without `read`
+  /// while its reading is paused.
   package static let peerClosed = Readiness(rawValue: UInt32(EPOLLRDHUP.rawValue))
   /// An error or a hangup. epoll always reports these, even if they are not in the interest set.
   package static let failed = Readiness(rawValue: UInt32(EPOLLERR.rawValue) | UInt32(EPOLLHUP.rawValue))
 }
 
-/// A level-triggered epoll registration of a file descriptor with an event loop. It does not own the file descriptor:
-/// the caller closes it after `cancel()`.
+/// A level-triggered epoll registration of a file descriptor with an event loop. The registration does not own the file
+/// descriptor: the caller must close the descriptor after `cancel()`.
 package final class Watch: @unchecked Sendable {
   // Guarded by: the event loop's thread; each entry point asserts it.
   package let descriptor: Int32
   private let loop: EventLoop
-  /// The `epoll_data` of this registration: its slot index in `Poller` (high 32 bits) and that slot's generation.
+  /// The `epoll_data` of this registration. The high 32 bits are its slot index in `Poller`, and the low 32 bits are
+  /// that slot's generation.
   fileprivate var key: UInt64
   fileprivate var handler: ((Readiness) -> Void)?
   private(set) var interest: Readiness
@@ -44,8 +46,9 @@ package final class Watch: @unchecked Sendable {
     loop.poller.modify(self, interest)
   }
 
-  /// Lets the handler also run in the middle of a long iteration; see `UrgentWatches`. The handler must then tolerate a
-  /// second, spurious call for the same event.
+  /// Lets the handler also run in the middle of a long iteration of the event loop; see `UrgentWatches`. The handler
+  /// must then tolerate spurious calls, because epoll may already have returned an event that the extra call handles
+  /// first.
   package func makeUrgent() {
     loop.assertCurrent()
     if handler != nil { loop.poller.urgentWatches.add(self) }
@@ -73,15 +76,17 @@ extension EventLoop {
   }
 }
 
-/// An event loop's epoll instance, its registrations, and the eventfd that wakes it.
+/// An event loop's epoll instance, its registrations, and the eventfd that wakes the loop.
 ///
-/// Each event carries a slot index and that slot's generation. A stale event, for a file descriptor that has been
-/// closed and whose number and slot have been reused, has an old generation and is dropped.
+/// Each registration occupies a slot in `watches`. A slot has a generation, which is incremented whenever the slot is
+/// freed. Each epoll event carries the slot index and the generation. An event for a canceled registration is therefore
+/// recognized and dropped, even if the slot and the file descriptor number have been reused.
 final class Poller: @unchecked Sendable {
   // Guarded by: the event loop's thread, except for `wakeUp()`, which the `isOpen` lock guards.
   private let epoll: Int32
   private let wakeUpDescriptor: Int32
-  /// Whether the eventfd is still open. Once it is closed, its number may be reused and must not be written to.
+  /// Whether the eventfd is still open. Once it is closed, another file may get the same descriptor number, so
+  /// `wakeUp()` must not write to that number.
   private let isOpen = Lock(true)
 
   private var watches: [Watch?] = []
@@ -146,11 +151,12 @@ final class Poller: @unchecked Sendable {
     urgentWatches.remove(watch)
     generations[slot] &+= 1
     freeSlots.append(slot)
-    _ = epoll_ctl(epoll, EPOLL_CTL_DEL, watch.descriptor, nil)  // Fails harmlessly if it is already closed.
+    // This fails harmlessly if the descriptor is already closed.
+    _ = epoll_ctl(epoll, EPOLL_CTL_DEL, watch.descriptor, nil)
   }
 
-  /// Blocks in `epoll_wait` until an event is ready or `deadline` passes; the timeout is computed from `now`. Never
-  /// inlined, so that a profile distinguishes idle time from work.
+  /// Blocks in `epoll_wait` until an event is ready or `deadline` passes. The timeout is computed from `now`. This
+  /// method is never inlined, so that a profiler shows the idle time separately from the loop's work.
   @inline(never)
   func wait(until deadline: Instant, now: Instant) {
     // Round the timeout up to whole milliseconds: waking early would find no expired timer and busy-loop.
@@ -176,8 +182,8 @@ final class Poller: @unchecked Sendable {
     readyCount = 0
   }
 
-  /// Drops all registrations and closes the epoll instance and the eventfd. A stopped event loop stays allocated for
-  /// tasks that resume later, and must not leak these two file descriptors.
+  /// Drops all registrations and closes the epoll instance and the eventfd. This cannot be left to `deinit`: a stopped
+  /// event loop stays allocated, because Swift tasks that resume later still refer to it.
   func close() {
     watches = []
     urgentWatches.removeAll()

@@ -23,8 +23,8 @@ package struct ProcessUsage: Sendable {
 
   // MARK: File descriptors
 
-  /// Returns the number of open file descriptors. Since Linux 6.2 that is the size of `/proc/self/fd`; older kernels
-  /// report a size of 0, so the entries are counted instead.
+  /// Returns the number of open file descriptors. Since Linux 6.2, stat(2) reports that number as the size of
+  /// `/proc/self/fd`. Older kernels report a size of 0, so there the directory's entries are counted instead.
   private static func countDescriptors() -> Int {
     if let size = try? FileStatus(at: "/proc/self/fd").size, size > 0 { return size }
     // Exclude the file descriptor that is used to read the directory.
@@ -33,7 +33,8 @@ package struct ProcessUsage: Sendable {
 
   // MARK: Start time
 
-  /// The start time, computed once because the result would shift with every adjustment of the wall clock.
+  /// The process start time in seconds since the Unix epoch. It is computed only once, because a later computation
+  /// would give a different result if the wall clock had been adjusted.
   private static let startTime = readStartTime() ?? 0
 
   /// Reads the start time, which the kernel reports in clock ticks since boot, and converts it to Unix time.

@@ -8,8 +8,8 @@ package final class Signals: @unchecked Sendable {
   private let descriptor: Int32
   private var watch: Watch?
 
-  /// Blocks `signals` in the calling thread and in every thread that it starts later, which prevents their default
-  /// action. Call it first in `main`.
+  /// Blocks `signals` in the calling thread, which prevents their default action on that thread. Threads that it starts
+  /// later inherit the signal mask. To block signals in the whole process, call this before starting any thread.
   package static func block(_ signals: [Int32]) {
     var set = Self.set(of: signals)
     pthread_sigmask(SIG_BLOCK, &set, nil)

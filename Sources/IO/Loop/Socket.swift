@@ -11,7 +11,7 @@ enum Socket {
     return descriptor
   }
 
-  /// Binds the socket. Closes the file descriptor on failure.
+  /// Binds the socket, and makes an IPv6 socket IPv6-only (`IPV6_V6ONLY`). Closes the file descriptor on failure.
   static func bind(_ descriptor: Int32, to address: SocketAddress) throws(LoopError) {
     if address.isIPv6 { setOption(descriptor, Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1) }
     guard address.withSockAddr({ Glibc.bind(descriptor, $0, $1) }) == 0 else {
@@ -29,7 +29,8 @@ enum Socket {
   /// Returns the number of datagrams dropped because the socket's receive buffer was full (`SO_MEMINFO`, Linux 4.12),
   /// or 0 if the kernel does not report it.
   static func droppedDatagrams(_ descriptor: Int32) -> Int {
-    // These are the values of `SO_MEMINFO` and of `SK_MEMINFO_DROPS`, the index of the drop counter in its result.
+    // `option` is the value of `SO_MEMINFO`, which returns an array of counters. `index` is the value of
+    // `SK_MEMINFO_DROPS`, the position of the drop counter in that array.
     let option: Int32 = 55
     let index: Int = 8
     var counters = [UInt32](repeating: 0, count: index + 1)
@@ -38,9 +39,10 @@ enum Socket {
     return succeeded ? Int(counters[index]) : 0
   }
 
-  /// Sends the bytes from offset `start` until the socket would block.
+  /// Sends the bytes from offset `start` until all are sent or the socket would block.
   ///
-  /// - Returns: the number of bytes sent, or -1 with `errno` set if an error occurred before any were sent.
+  /// - Returns: the number of bytes sent, which is 0 if the socket would block at once. If any other error occurs
+  ///   before the first byte is sent, returns -1 with `errno` set.
   static func send(_ bytes: [UInt8], from start: Int, to descriptor: Int32) -> Int {
     bytes.withUnsafeBytes { bytes in
       var offset = start
@@ -49,7 +51,7 @@ enum Socket {
         if count >= 0 {
           offset += count
         } else if errno != EINTR {
-          // After a partial write, return the count: the next call encounters the error again.
+          // If some bytes were sent before the error, return their count. The next call then reports the failure.
           return errno == EAGAIN || offset > start ? offset - start : -1
         }
       }
@@ -82,7 +84,8 @@ enum Socket {
     return gather()
   }
 
-  /// Enables TCP keepalive: probes start after 60 idle seconds, and the connection fails after 60 more without a reply.
+  /// Enables TCP keepalive. Probes start after 60 idle seconds and are sent every 15 seconds. The connection fails
+  /// after four unanswered probes.
   static func enableKeepAlive(_ descriptor: Int32) {
     setOption(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
     setOption(descriptor, Int32(IPPROTO_TCP), TCP_KEEPIDLE, 60)
@@ -91,7 +94,8 @@ enum Socket {
   }
 
   /// Returns whether this machine has a source address for the destination. It tests this by connecting a UDP socket,
-  /// which sends nothing. If the test itself fails for lack of a socket or a local port, it returns true.
+  /// which sends nothing. If no socket or local port is available for the test, the answer is unknown and the result is
+  /// true.
   static func hasSourceAddress(for destination: SocketAddress) -> Bool {
     guard let descriptor = try? open(destination, stream: false) else { return true }
     defer { close(descriptor) }

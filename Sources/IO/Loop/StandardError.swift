@@ -4,12 +4,15 @@ import Glibc
 ///
 /// An event loop that blocked on a paused terminal or a hung log collector would stop responding, and the other members
 /// of the cluster would declare this process dead. A line is dropped if the file descriptor is not writable within
-/// `writeTimeout`, and the number of dropped lines is reported before the next line that is written. `O_NONBLOCK` is
-/// not set, because the open file description may be shared with other processes.
+/// `writeTimeout`, and the number of dropped lines is reported before the next line that is written.
+///
+/// This class uses poll(2) instead of setting `O_NONBLOCK`. That flag would also affect other processes that share the
+/// open file description.
 package final class StandardError: Sendable {
   package static let shared = StandardError(STDERR_FILENO)
 
-  /// `PIPE_BUF`: a write of at most this size to a writable pipe does not block.
+  /// The maximum size of one write(2). It equals `PIPE_BUF`, because a write of at most that size does not block once
+  /// poll(2) has reported the pipe as writable.
   private static let chunkBytes = 4096
   private static let writeTimeout: Duration = .milliseconds(50)
 
@@ -23,7 +26,8 @@ package final class StandardError: Sendable {
   /// Writes one complete line. Callable from any thread.
   package func write(_ line: [UInt8]) {
     droppedLineCount.withLock { droppedLineCount in
-      // After one timeout, do not wait again until the file descriptor has become writable.
+      // If the previous line was dropped, check without waiting. A stalled reader then costs one timeout, not one per
+      // line.
       guard isWritable(within: droppedLineCount == 0 ? Self.writeTimeout : .zero) else {
         droppedLineCount += 1
         return

@@ -16,9 +16,9 @@ package protocol PooledJob: AnyObject, Sendable {
 /// A per-event-loop pool of reusable Swift tasks that run asynchronous jobs.
 ///
 /// Creating a Swift task costs 1.5 µs and 1.4 KB, several times the cost of a short job. A pooled task therefore takes
-/// the next queued job when it finishes one, and a new task is created only while all others are suspended in a job. A
-/// bounded number of idle tasks is kept. A canceled task is never reused, because cancellation is permanent. Jobs do
-/// not inherit the submitter's task-local values.
+/// the next queued job when it finishes one, and a new task is created only if every existing task is suspended in the
+/// middle of a job. A bounded number of idle tasks is kept. A canceled task is never reused, because cancellation is
+/// permanent. Jobs do not inherit the submitter's task-local values.
 ///
 /// Guarded by: the event loop's thread; `start` asserts it.
 package final class SwiftTaskPool: @unchecked Sendable {
@@ -30,7 +30,8 @@ package final class SwiftTaskPool: @unchecked Sendable {
   private var unstartedTasks = FIFO<PooledTask>()
   private var isDispatchScheduled = false
   private var isClosed = false
-  /// The start time of the event loop iteration that `startedThisIteration` counts jobs for.
+  /// The `loop.now` of the event loop iteration to which `startedThisIteration` applies. A different `loop.now` means
+  /// that a new iteration has begun.
   private var iterationStart = Instant.zero
   private var startedThisIteration = 0
 
@@ -57,9 +58,9 @@ package final class SwiftTaskPool: @unchecked Sendable {
     loop.execute { [self] in dispatch() }
   }
 
-  /// Wakes or creates one pooled task, and schedules another `dispatch`. The event loop runs that task first, and the
-  /// task keeps taking jobs until one suspends it. So if jobs are still queued at the next `dispatch`, another task is
-  /// needed.
+  /// If jobs are queued, wakes or creates one pooled task and schedules another `dispatch`. The event loop runs the
+  /// task before that `dispatch`, and the task keeps taking jobs until one of them suspends. So if jobs are still
+  /// queued at the next `dispatch`, another task is needed.
   private func dispatch() {
     isDispatchScheduled = false
     guard !queuedJobs.isEmpty else { return }
@@ -68,7 +69,8 @@ package final class SwiftTaskPool: @unchecked Sendable {
     scheduleDispatch()
   }
 
-  /// Whether another job may start in this iteration. The limit leaves time for the event loop's other work.
+  /// Whether another job may start in this iteration. The limit leaves time for the event loop's other work. The first
+  /// read in a new iteration resets `startedThisIteration`.
   private var canStartJob: Bool {
     if iterationStart != loop.now {
       iterationStart = loop.now
@@ -84,8 +86,8 @@ package final class SwiftTaskPool: @unchecked Sendable {
 
   // MARK: Called by pooled tasks
 
-  /// Returns the handle of the calling task, which has just started. Tasks start in creation order, so it is the
-  /// oldest.
+  /// Removes the handle of the calling task, which has just started, from `unstartedTasks` and returns it. Tasks start
+  /// in creation order, so the caller's handle is the first in that queue.
   fileprivate func takeUnstartedTask() -> PooledTask {
     guard let task = unstartedTasks.popFirst() else { preconditionFailure("a carrier begins that nobody has made") }
     assert(withUnsafeCurrentTask { $0?.hashValue } == task.hashValue, "carriers begin in another order than that")
@@ -106,9 +108,10 @@ package final class SwiftTaskPool: @unchecked Sendable {
 }
 
 extension LoopIsolation {
-  /// The main loop of a pooled task. It is split into non-inlined functions to keep its async frame small. 100,000
-  /// tasks may be suspended at once, and the frames of each task and its job should fit in the first slab of memory
-  /// that the Swift runtime gives a task, so that no second slab is allocated.
+  /// The main loop of a pooled task. Its steps are separate, non-inlined functions, which keeps its async frame small.
+  ///
+  /// The Swift runtime allocates a task's async frames in slabs. If the frames of this loop and of the job fit in the
+  /// first slab, no second slab is allocated. That saving matters because 100,000 tasks may be suspended at once.
   func runPooledTask() async {
     let task = loop.swiftTaskPool.takeUnstartedTask()
     repeat {
@@ -125,7 +128,8 @@ extension LoopIsolation {
     loop.swiftTaskPool.dequeueJob(on: task)
   }
 
-  /// Suspends until the pool has another job. Returns false if the task should exit instead.
+  /// Suspends the calling task as an idle task until `dispatch` or `close` wakes it. Returns true if the task should
+  /// look for a job. Returns false if it should exit, because the pool is closed or has enough idle tasks.
   @inline(never)
   private func park() async -> Bool {
     guard loop.swiftTaskPool.canPark else { return false }

@@ -2,7 +2,8 @@ import Glibc
 
 /// A single non-blocking connection attempt to one address, with a timeout.
 final class TCPConnector: @unchecked Sendable {
-  // Guarded by: the event loop's thread. The closures of `watch` and `timer` retain it until the attempt finishes.
+  // Guarded by: the event loop's thread. The closures of `watch` and `timer` keep the connector alive until the attempt
+  // finishes.
   private let address: SocketAddress
   private let loop: EventLoop
   private var completion: ((Result<TCPConnection, LoopError>) -> Void)?
@@ -50,7 +51,8 @@ final class TCPConnector: @unchecked Sendable {
         connector.finish(.failure(LoopError(.timeout, "connect to \(address) within \(timeout)")))
       }
     } catch {
-      // Defer the completion: callers set up their state after this call returns.
+      // Report the failure asynchronously, because a caller may not be ready for the completion until `start` has
+      // returned.
       loop.execute { connector.finish(.failure(error)) }
     }
     return connector

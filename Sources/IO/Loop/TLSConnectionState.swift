@@ -5,7 +5,7 @@ import TLS
 /// Guarded by: the event loop thread of the connection that owns it.
 final class TLSConnectionState {
   let stream: TLSStream
-  /// The offset of the first unsent byte of the stream's ciphertext.
+  /// The offset in `stream.pendingOutput` of the first ciphertext byte that has not been written to the socket.
   private(set) var start = 0
   private var onHandshake: (() -> Void)?
 
@@ -17,8 +17,10 @@ final class TLSConnectionState {
   var pendingBytes: Int { stream.pendingOutput.count - start }
   var hasOutput: Bool { pendingBytes > 0 }
 
-  /// Encrypts up to `LoopLimits.tlsChunkBytes` of `queue` from offset `start`. Returns the number of bytes consumed,
-  /// which is 0 during a renegotiation.
+  /// Encrypts up to `LoopLimits.tlsChunkBytes` of the plaintext in `queue`, beginning at the given offset, and appends
+  /// the ciphertext to `stream.pendingOutput`.
+  ///
+  /// - Returns: the number of plaintext bytes consumed. It is 0 if none are left or a TLS renegotiation is in progress.
   func encrypt(bytes queue: [UInt8], from start: Int) throws(LoopError) -> Int {
     let count = min(queue.count - start, LoopLimits.tlsChunkBytes)
     guard count > 0 else { return 0 }
@@ -30,13 +32,14 @@ final class TLSConnectionState {
   func markSent(_ count: Int) {
     start += count
     guard start == stream.pendingOutput.count else { return }
-    // Keep the capacity for the next request, unless a burst has made the buffer large.
+    // Keep the buffer's capacity for later output, unless a burst has made the buffer large.
     stream.pendingOutput.removeAll(
       keepingCapacity: stream.pendingOutput.capacity <= LoopLimits.maxRetainedCiphertextBytes)
     start = 0
   }
 
-  /// Releases the handshake callback to break a retain cycle: it usually captures the connection that owns this object.
+  /// Releases the handshake callback to break a retain cycle. The callback usually captures the connection, which owns
+  /// this object.
   func releaseHandshakeCallback() { onHandshake = nil }
 
   func notifyHandshakeIfComplete() {

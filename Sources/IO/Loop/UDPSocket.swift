@@ -9,10 +9,14 @@ package final class UDPSocket: @unchecked Sendable {
   private let descriptor: Int32
   private var watch: Watch?
   /// The number of datagrams that `sendto` rejected, for example because the send buffer was full or there was no
-  /// route. They are not retried: this socket carries the cluster's gossip protocol, which tolerates packet loss.
+  /// route. Such datagrams are not resent: this socket carries the cluster's gossip protocol, which tolerates packet
+  /// loss.
   package private(set) var sendErrorCount = 0
 
-  /// - Parameter onDatagram: called on the event loop for each datagram. The bytes are valid only during the call.
+  /// Opens a socket, binds it to `address` and starts receiving.
+  ///
+  /// - Parameter onDatagram: called on the event loop with the payload and the source address of each datagram. The
+  ///   payload is valid only during the call.
   package init(
     loop: EventLoop, address: SocketAddress, onDatagram: @escaping (Span<UInt8>, SocketAddress) -> Void
   ) throws(LoopError) {
@@ -41,7 +45,8 @@ package final class UDPSocket: @unchecked Sendable {
     if count < 0 { sendErrorCount += 1 }
   }
 
-  /// The number of incoming datagrams dropped because the receive buffer was full; 0 if the kernel does not report it.
+  /// The number of incoming datagrams dropped because the receive buffer was full. It is 0 after `close()`, or if the
+  /// kernel does not report the number.
   package var receiveDropCount: Int {
     loop.assertCurrent()
     return watch == nil ? 0 : Socket.droppedDatagrams(descriptor)
@@ -60,7 +65,8 @@ package final class UDPSocket: @unchecked Sendable {
       let (count, source) = SocketAddress.read {
         Int32(recvfrom(descriptor, buffer.baseAddress, buffer.count, 0, $0, $1))
       }
-      // Errors such as `ECONNREFUSED` refer to an earlier send; the socket is still usable.
+      // `EAGAIN` means that no datagram is left. After any other error the socket is still usable, so keep reading. For
+      // example, `ECONNREFUSED` only reports that an earlier send failed.
       if count < 0 { if errno == EAGAIN { return } else { continue } }
       guard let source else { continue }
       onDatagram(Span(_unsafeElements: UnsafeBufferPointer(buffer)[..<Int(count)]), source)

@@ -2,6 +2,9 @@ import CLinux
 import Glibc
 
 /// An open directory, plus static functions that list, create, rename and remove directory entries. Every call blocks.
+///
+/// Unless stated otherwise, a `parent` parameter is the base of a relative `path`, like the `dirfd` of openat(2). Nil
+/// means the working directory.
 package struct Directory: Sendable {
   package let file: File
 
@@ -12,10 +15,11 @@ package struct Directory: Sendable {
     file = try File(path, followsLink ? .directory : [.directory, .noFollow], in: parent?.file)
   }
 
-  /// Makes created, renamed and removed entries durable. Succeeds if the file system cannot sync directories.
+  /// Syncs this directory to disk, so that the creation, renaming and removal of its entries survive a crash. If the
+  /// file system cannot sync directories, does nothing and succeeds.
   package func sync() throws(FileError) { try file.syncIfSupported(.all) }
 
-  /// Syncs the parent directory of `path`, which makes its directory entry durable.
+  /// Syncs the directory that contains `path`, so that the entry for `path` survives a crash.
   package static func syncParent(of path: String) throws(FileError) {
     let parent = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
     try File(parent, .directory, name: "the directory").syncIfSupported(.all)
@@ -84,7 +88,8 @@ package struct Directory: Sendable {
     for end in bytes.indices.dropFirst() where bytes[end] == slash && bytes[end - 1] != slash {
       let directory = String(decoding: bytes[..<end], as: UTF8.self)
       do { if try create(directory, permissions: permissions) { created.append(directory) } } catch {
-        // A sandbox or a network file system may fail mkdir(2) with another error even though the directory exists.
+        // A sandbox or a network file system may fail mkdir(2) for an existing directory with an error other than
+        // `EEXIST`.
         guard exists(directory) else { throw FileError("create the directory \(path)", code: error.code) }
       }
     }
@@ -102,19 +107,22 @@ package struct Directory: Sendable {
 
   /// Renames `path` without replacing an existing destination (`RENAME_NOREPLACE`).
   ///
+  /// - Parameter parent: the base of a relative `destination`. It does not apply to `path`.
   /// - Returns: false if the destination exists.
   package static func move(_ path: String, toNew destination: String, in parent: Directory) throws(FileError) -> Bool {
     let result = shim_rename_exclusive(AT_FDCWD, path, directoryDescriptor(parent), destination)
     guard result < 0, errno == EINVAL || errno == ENOSYS || errno == EOPNOTSUPP else {
       return try succeeded(result, unless: EEXIST, "move \(path)")
     }
-    // NFS does not support `RENAME_NOREPLACE`, but link(2) also fails instead of replacing a file.
+    // The file system does not support `RENAME_NOREPLACE`; NFS is an example. Link and then unlink instead, because
+    // link(2) never replaces an existing file either.
     if linkat(AT_FDCWD, path, directoryDescriptor(parent), destination, 0) == 0 {
       unlink(path)
       return true
     }
-    // FUSE mounts such as rclone's support neither `RENAME_NOREPLACE` nor hard links, so check and then rename. This is
-    // racy: another process may create the destination after the check.
+    // The link failed: the destination exists, or the file system has no hard links, as with rclone's FUSE mounts. So
+    // check for the destination and then rename. This is racy: a file that another process creates between the two
+    // steps is replaced.
     let check = faccessat(directoryDescriptor(parent), destination, F_OK, AT_SYMLINK_NOFOLLOW)
     guard try !succeeded(check, unless: ENOENT, "move \(path)") else { return false }
     try move(path, to: destination, in: parent)
@@ -143,7 +151,8 @@ package struct Directory: Sendable {
 
   /// Checks the result of a system call.
   ///
-  /// - Returns: false if the call failed with the `expected` errno. Any other failure is thrown.
+  /// - Returns: true if the call succeeded, or false if it failed with the errno `expected`.
+  /// - Throws: a `FileError` for any other failure.
   @discardableResult
   private static func succeeded(_ result: Int32, unless expected: Int32, _ operation: @autoclosure () -> String)
     throws(FileError) -> Bool

@@ -12,7 +12,8 @@ package struct FileError: Error, Equatable, Sendable, CustomStringConvertible {
     self.code = code
   }
 
-  /// Throws `errno` if a system call has returned a negative result.
+  /// Returns `result`, the return value of a system call. If it is negative, throws a `FileError` with the current
+  /// `errno` instead.
   @discardableResult
   package static func check<Value: SignedInteger>(_ result: Value, _ operation: @autoclosure () -> String)
     throws(FileError) -> Value
@@ -23,9 +24,9 @@ package struct FileError: Error, Equatable, Sendable, CustomStringConvertible {
     throw FileError(operation(), code: code)
   }
 
-  /// The error message in lowercase, for use inside a sentence: `permission denied`.
+  /// The description of `code` in lowercase, for use inside a sentence: `permission denied`.
   package var reason: String { LoopError.text(of: code) }
-  /// The message from strerror(3): `Permission denied`.
+  /// The description of `code` exactly as strerror(3) returns it: `Permission denied`.
   package var systemMessage: String { String(cString: strerror(code)) }
   /// The operation and the reason: `open /data/lock: permission denied`.
   package var description: String { "\(operation): \(reason)" }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Creates temporary directories under `TMPDIR`. The caller deletes its directory when it no longer needs it.
+/// Creates temporary directories under `TMPDIR`. The caller must delete its directory when it no longer needs it.
 package enum ScratchDirectory {
   /// The value of `TMPDIR`, or `/tmp` if it is unset or empty.
   package static var parent: String {
@@ -9,8 +9,9 @@ package enum ScratchDirectory {
 
   private static let prefix = "ignareo-run-"
 
-  /// Creates a directory with mode 0700, locks it until the process exits, and returns its path. First deletes unlocked
-  /// scratch directories that killed processes left behind.
+  /// Creates a directory with mode 0700 and returns its path. This process holds a flock(2) on the directory until it
+  /// exits, which marks the directory as in use. Before creating it, this function deletes the scratch directories that
+  /// are no longer locked, such as those of killed processes.
   package static func create() throws(FileError) -> String {
     for name in (try? Directory.names(in: parent)) ?? [] where name.hasPrefix(prefix) {
       try? removeIfAbandoned("\(parent)/\(name)")
@@ -22,7 +23,8 @@ package enum ScratchDirectory {
     return path
   }
 
-  /// Removes a scratch directory of this user whose creator has exited. Throws if the creator still holds its lock.
+  /// Removes the scratch directory at `path` if the current user owns it, it is not empty, and no process holds its
+  /// lock. Throws if the lock is held, which means that the directory's creator is still running.
   private static func removeIfAbandoned(_ path: String) throws(FileError) {
     let directory = try Directory(path, followsLink: false)
     // Skip an empty directory: another process may have just created it and not locked it yet.

@@ -6,9 +6,9 @@ import Glibc
 struct ChildPipe {
   enum Direction { case toChild, fromChild }
 
-  /// The lowest descriptor number allowed for the child's end. The spawn uses dup2(2) to set up descriptors 0 to 3 (the
-  /// standard streams and `ChildStreams.lifeline`), so a pipe end with one of those numbers could be overwritten before
-  /// it is duplicated.
+  /// The lowest descriptor number allowed for `childEnd`. During the spawn, dup2(2) copies the child's pipe ends to
+  /// descriptors 0 to 3 (the standard streams and `ChildStreams.lifeline`). A pipe end that already had one of those
+  /// numbers could be overwritten before it is copied.
   static let minChildDescriptor: Int32 = 4
 
   let parentEnd: Int32
@@ -28,8 +28,11 @@ struct ChildPipe {
     _ = fcntl(parentEnd, F_SETFL, O_NONBLOCK)
   }
 
-  /// Moves `descriptor` to a number of at least `minChildDescriptor`, if it is not there already. On failure, closes it
-  /// and returns nil with `errno` set. A negative `descriptor` also yields nil.
+  /// Returns `descriptor` itself if it is at least `minChildDescriptor`. A lower descriptor is duplicated to such a
+  /// number and then closed, and the duplicate is returned.
+  ///
+  /// Returns nil with `errno` set if the duplication fails. Also returns nil if `descriptor` is negative, so the result
+  /// of open(2) can be passed unchecked.
   static func moveAboveReserved(_ descriptor: Int32) -> Int32? {
     guard (0..<minChildDescriptor).contains(descriptor) else { return descriptor < 0 ? nil : descriptor }
     let duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, minChildDescriptor)

@@ -1,20 +1,22 @@
 import Glibc
 
-/// The descriptors that are opened for a child's standard streams before it is spawned: both ends of each pipe, and
-/// `/dev/null` if needed.
+/// The file descriptors that are opened for a child process's standard streams before it is spawned: both ends of each
+/// pipe, and `/dev/null` if needed.
 struct ChildStreams {
   private(set) var input: ChildPipe?
   private(set) var output: ChildPipe?
   private(set) var errors: ChildPipe?
-  /// A pipe that detects the parent's death. The parent holds the write end and never writes to it; when that end
-  /// closes, the kernel signals the child's process group.
+  /// A pipe that signals the child when the parent dies; nil if the command has no `parentDeathSignal`. The parent
+  /// holds the write end and never writes to it. `ChildProcess` sets `O_ASYNC` on the read end, so the kernel sends
+  /// that signal to the child's process group when the write end closes.
   private(set) var lifeline: ChildPipe?
   /// The descriptor of `/dev/null`; nil if no stream is redirected to it.
   private var nullDescriptor: Int32?
 
   /// Opens the descriptors that `command` needs.
   ///
-  /// - Throws: `exhausted`. No descriptor is left open in that case.
+  /// - Throws: a `LoopError`, such as `exhausted` if the process is out of file descriptors. Any descriptors opened
+  ///   before the failure are closed.
   init(for command: ProcessCommand) throws(LoopError) {
     do throws(LoopError) {
       input = try Self.pipe(.toChild, command.input)
@@ -28,8 +30,9 @@ struct ChildStreams {
     }
   }
 
-  /// Returns the descriptors to pass to the child, indexed by their number in the child. For a nil entry, the child
-  /// inherits this process's descriptor with that number.
+  /// Returns the descriptors to pass to the child, indexed by their number in the child: 0 to 2 for the standard
+  /// streams, and 3 for `lifeline` if there is one. For a nil entry, the child inherits this process's descriptor with
+  /// that number.
   func descriptors(for command: ProcessCommand) -> [Int32?] {
     let standard = [(command.input, input), (command.output, output), (command.errors, errors)].map {
       stream, pipe -> Int32? in
@@ -42,8 +45,8 @@ struct ChildStreams {
     return standard + (lifeline.map { [$0.childEnd] } ?? [])
   }
 
-  /// Closes the parent's copies of the child's ends after the spawn. Otherwise the parent would never see EOF or
-  /// `EPIPE` when the child closes them.
+  /// Closes the parent's copies of the child's pipe ends, and `/dev/null`. Call it after the spawn: while the parent
+  /// holds a copy of the child's end, it sees neither EOF nor `EPIPE` when the child closes that end.
   func closeChildEnds() {
     for pipe in pipes { Glibc.close(pipe.childEnd) }
     if let nullDescriptor { Glibc.close(nullDescriptor) }

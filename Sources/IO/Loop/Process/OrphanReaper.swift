@@ -3,9 +3,9 @@ import Glibc
 /// Reaps orphaned zombies when this process is PID 1 of a container. Orphans are reparented to PID 1, and nothing else
 /// would wait for them.
 ///
-/// A child that this program spawned must be left to the code that waits for its exit status. That code reaps it
-/// promptly, so this class reaps only zombies that two consecutive scans, `LoopLimits.orphanReapInterval` apart, both
-/// find.
+/// This class must not reap a child that this program spawned, because `ChildProcess` needs that child's exit status.
+/// `ChildProcess` reaps its children promptly, so a zombie that lingers is taken to be an orphan. A zombie is therefore
+/// reaped only if two consecutive scans, `LoopLimits.orphanReapInterval` apart, both find it.
 ///
 /// Guarded by: the loop's thread.
 package final class OrphanReaper: @unchecked Sendable {

@@ -29,8 +29,10 @@ package final class PipeWriter: @unchecked Sendable {
   /// Takes ownership of `descriptor`, which must be non-blocking. If this throws, the caller still owns it.
   ///
   /// - Parameters:
-  ///   - onDrained: called when the queue falls to the low watermark after `isCongested` was true.
-  ///   - onBroken: called once, when the last reader has closed the pipe.
+  ///   - onDrained: called when the queue falls to `LoopLimits.pipeLowWatermark` after `isCongested` was true.
+  ///   - onBroken: called once, when a write fails or the last reader closes the pipe.
+  ///
+  /// Neither callback is called after `closeAfterFlush()` or `close()`.
   package init(
     _ descriptor: Int32, on loop: EventLoop, onDrained: @escaping () -> Void, onBroken: @escaping () -> Void
   ) throws(LoopError) {
@@ -53,8 +55,8 @@ package final class PipeWriter: @unchecked Sendable {
     return queuedBytes > 0 || state != .closed && ioctl(descriptor, UInt(FIONREAD), &count) == 0 && count > 0
   }
 
-  /// Lets `body` append to the queue. Does nothing if the pipe is closing or closed. If the pipe is broken, the data
-  /// stays in the queue.
+  /// Lets `body` append to the queue, and schedules a flush. Does nothing if the pipe is closing or closed. If the pipe
+  /// is broken, the data is still queued but is never written.
   package func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()
     guard state == .open else { return }
@@ -73,10 +75,10 @@ package final class PipeWriter: @unchecked Sendable {
     scheduleFlush()
   }
 
-  /// Discards all unread data, including the pipe's buffer, and closes the pipe immediately. Use it when the reader has
-  /// exited or is about to.
+  /// Discards the data in the queue and in the kernel's pipe buffer, and closes the pipe immediately. Use it when the
+  /// reader has exited or is about to.
   ///
-  /// - Returns: the number of bytes at the end of the written data that were not read and never will be.
+  /// - Returns: the number of bytes discarded. They are always the last bytes that were passed to `write`.
   func closeDiscardingUnread() -> Int {
     let unread = state == .closed ? 0 : queuedBytes + drainPipe()
     close()
@@ -104,7 +106,8 @@ package final class PipeWriter: @unchecked Sendable {
 
   private func flush() {
     isFlushScheduled = false
-    // A broken pipe keeps its queue so that `closeDiscardingUnread()` can count it.
+    // `watch` is nil if the pipe is closed or broken. A broken pipe keeps its queue, so that `closeDiscardingUnread()`
+    // can count the bytes in it.
     guard watch != nil else { return }
     while queuedBytes > 0 {
       let count = queue.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress! + queueStart, queuedBytes) }
@@ -139,8 +142,8 @@ package final class PipeWriter: @unchecked Sendable {
     if !readiness.isDisjoint(with: .failed) { fail() } else if readiness.contains(.write) { flush() }
   }
 
-  /// Handles a broken pipe. The descriptor stays open for `closeDiscardingUnread()`, but is removed from epoll, which
-  /// would otherwise keep reporting the error.
+  /// Handles a broken pipe. Removes the descriptor from epoll, which would otherwise keep reporting the error. Unless
+  /// the pipe is already closing, the descriptor stays open for `closeDiscardingUnread()`.
   private func fail() {
     guard watch != nil else { return }
     watch?.cancel()
@@ -153,7 +156,7 @@ package final class PipeWriter: @unchecked Sendable {
   /// instead of only counting them, guarantees that no other process reads them later.
   private func drainPipe() -> Int {
     let reader = open("/proc/self/fd/\(descriptor)", O_RDONLY | O_NONBLOCK | O_CLOEXEC)
-    // Without `/proc` the count is unknown, so assume that everything was read.
+    // If the pipe cannot be reopened, for example because `/proc` is not mounted, assume that its buffer is empty.
     guard reader >= 0 else { return 0 }
     defer { Glibc.close(reader) }
     var unread = 0

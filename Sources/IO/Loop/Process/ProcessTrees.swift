@@ -3,8 +3,9 @@ import Glibc
 /// Measures the memory and CPU time of processes together with their descendants, using `/proc`. Every call blocks.
 package enum ProcessTrees {
   package struct Usage: Sendable, Equatable {
-    /// The resident memory that is not file-backed (`Pss_Anon` and `Pss_Shmem`). Shared pages are divided among their
-    /// processes, because forked workers and browsers share many.
+    /// The resident memory that is not file-backed (`Pss_Anon` and `Pss_Shmem`). A page that N processes share counts
+    /// as 1/N for each. Counting it in full would overstate the usage of forked workers and browsers, which share many
+    /// pages.
     package var memoryBytes = 0
     /// The CPU time, including that of descendants that have exited and been reaped.
     package var cpuTime: Duration = .zero
@@ -25,7 +26,7 @@ package enum ProcessTrees {
     let ticks: Int
   }
 
-  /// The clock tick, which is the unit of CPU time in `/proc`.
+  /// The duration of one clock tick, which is the unit of CPU time in `/proc`.
   static let tick = Duration.seconds(1) / max(1, sysconf(Int32(_SC_CLK_TCK)))
 
   /// Returns the usage of each process tree, keyed by the PID of its root.
@@ -47,7 +48,8 @@ package enum ProcessTrees {
     return processes(of: Set(entries.filter { $0.value.parent == ownPID }.keys), in: entries)
   }
 
-  /// Returns the proportional set size (PSS): resident memory, with shared pages divided among their processes.
+  /// Returns the proportional set size (PSS) of a process: its resident memory, where a page that N processes share
+  /// counts as 1/N.
   static func residentBytes(of id: pid_t) -> Int { memory(of: id, counting: ["Pss:"]) }
 
   private static var allEntries: [pid_t: ProcessStat] {
@@ -62,7 +64,9 @@ package enum ProcessTrees {
     }
   }
 
-  /// Returns the root of the tree that a process belongs to, by its process group or else by its ancestors.
+  /// Returns the root of the tree that process `id` belongs to, or nil if it belongs to none. If the ID of its process
+  /// group is in `roots`, that ID is the result. If not, the result is the first PID in `roots` on the path from the
+  /// process itself up through its ancestors.
   private static func root(of id: pid_t, _ entry: ProcessStat, _ entries: [pid_t: ProcessStat], _ roots: Set<pid_t>)
     -> pid_t?
   {

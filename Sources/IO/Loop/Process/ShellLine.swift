@@ -2,9 +2,11 @@ import Glibc
 
 /// Prepares a command line for `sh -c`.
 enum ShellLine {
-  /// Prefixes a simple command with `exec`, so that the child's exit status, signals and memory usage are the command's
-  /// own. Most shells would otherwise remain as the command's parent. Anything more complex, such as a pipeline, a list
-  /// or an assignment, is returned unchanged, and the shell waits for it.
+  /// Prefixes a simple command with `exec`, so that the command replaces the shell. Without `exec`, most shells stay
+  /// alive as the command's parent. The caller would then signal and measure the shell instead of the command, and get
+  /// the shell's exit status.
+  ///
+  /// Any other line, such as a pipeline, a list or an assignment, is returned unchanged.
   static func replacingShell(_ line: String) -> String { isSimpleCommand(line) ? "exec \(line)" : line }
 
   /// Returns whether the line is a single external program with arguments. Returns false when in doubt, because `exec`

@@ -1,16 +1,17 @@
 import Glibc
 
-/// A watchdog that terminates this process's descendants if this process is killed and cannot clean them up itself. It
-/// is a child shell that waits for this process to die, and then finds the descendants by the `ProcessMark` that they
-/// inherited.
+/// A watchdog that terminates this process's marked descendants if this process is killed and cannot clean them up
+/// itself. The watchdog is a child shell that waits for this process to die. It then signals every process that carries
+/// a given `ProcessMark`, which children inherit from their parents.
 ///
 /// Guarded by: the loop's thread.
 package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
-  /// The watchdog's script. EOF on stdin means that this process has died. The script then sends SIGTERM to every
-  /// marked process, and SIGKILL two seconds later.
+  /// The watchdog's script. Its stdin is a pipe from this process, so EOF means that this process has died. The script
+  /// then sends SIGTERM to every marked process, and SIGKILL two seconds later.
   ///
   /// A process is marked if its environment has the entry `$1`, or if its `RLIMIT_LOCKS` ("Max file locks") starts with
-  /// the digits `$2`. `ProcessMark` uses that otherwise unused limit because it survives a change of environment.
+  /// the digits `$2`. `ProcessMark` stores the mark in that limit because Linux does not enforce it, and because a
+  /// process keeps it even after replacing its environment.
   private static let script = """
     trap '' INT TERM HUP
     while read -r line; do :; done
@@ -33,7 +34,8 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
       executable: "/bin/sh",
       arguments: ["ignareo-strays", "-c", Self.script, "ignareo-strays", mark.entry, "\(mark.number)"],
       environment: ProcessCommand.environment())
-    // The watchdog must not inherit stdout or stderr, or it would delay EOF for readers of a killed process's output.
+    // The watchdog must not inherit stdout or stderr. It outlives this process by a few seconds, and a reader of this
+    // process's output would not see EOF until the watchdog had exited too.
     command.input = .pipe
     command.output = .null
     command.errors = .null

@@ -4,8 +4,8 @@ import Glibc
 /// The UDP sockets that a resolver uses for its DNS queries.
 ///
 /// Each socket is connected, so the kernel picks a random source port, drops datagrams from other senders and reports
-/// ICMP errors. A socket is closed when its last query finishes. To keep source ports unpredictable (RFC 5452), a busy
-/// socket is replaced after `queriesPerPort` queries if the descriptor limit allows.
+/// ICMP errors. A socket is closed when its last query finishes. To keep source ports unpredictable (RFC 5452), new
+/// queries move to a new socket after `queriesPerPort` queries, as far as `maxDescriptors` allows.
 ///
 /// Guarded by: the loop's thread.
 final class QuerySockets {
@@ -65,9 +65,11 @@ final class QuerySockets {
     if port.pendingCount == 0 { close(port) }
   }
 
+  /// Returns the socket for the next query to `server`, and opens one if needed.
   private func port(for server: NameServer) throws(LoopError) -> QuerySocket {
     guard let current = sockets.last(where: { $0.server == server }) else { return try open(to: server) }
-    // Switch to a new socket only if enough descriptors remain for each of the other name servers to get one.
+    // Switch to a new socket once the current one has sent `queriesPerPort` queries. Do so only if, after the switch,
+    // `maxDescriptors` still allows one socket for each of the other name servers.
     guard current.sentCount >= Self.queriesPerPort, sockets.count + DNSLimits.maxNameServers <= Self.maxDescriptors
     else {
       return current

@@ -46,9 +46,10 @@ package final class Resolver: @unchecked Sendable {
   private let systemTTL: Duration
   /// The source of the system's resolver configuration; nil if the configuration is fixed.
   private let files: ResolverFiles?
-  /// The time from which the next lookup triggers a reload of `files`; `.distantFuture` during a reload.
+  /// The time at which the loaded configuration expires. The first lookup after that time reloads `files`. It is
+  /// `.distantFuture` during a reload, so that no second reload starts.
   private var reloadAt = Instant.zero
-  /// Limits how long new lookups wait for the configuration to be reloaded; nil when they are not waiting.
+  /// The timer that limits how long `pendingLookups` are held back during a reload; nil when they are not held back.
   private var reloadTimer: LoopTimer?
 
   private var machine: ResolverMachine
@@ -93,9 +94,10 @@ package final class Resolver: @unchecked Sendable {
     self.init(loop: loop, files: nil, systemResolver: SystemResolver(blocking), systemTTL: ttl)
   }
 
-  /// Resolves a host with `getaddrinfo`, without caching. May be called from any thread. It is meant for the few host
-  /// names that a cluster member listens on, advertises or joins. It bypasses the loop's resolver, so that these
-  /// lookups never queue behind the DNS queries for downloads.
+  /// Resolves a host with `getaddrinfo`, without caching. May be called from any thread. This function is meant for the
+  /// few host names that a cluster member needs itself: its listen address, its advertised address and the addresses of
+  /// the peers it joins. It bypasses the loop's `Resolver`, so that these lookups never wait for the DNS queries of
+  /// downloads.
   ///
   /// - Throws: `unresolved` with the reason, `timeout`, or `exhausted`.
   package static func resolve(
@@ -113,9 +115,11 @@ package final class Resolver: @unchecked Sendable {
   /// Starts resolving `host`.
   ///
   /// - Parameters:
-  ///   - group: the fairness key. Queued lookups are served round-robin across groups.
-  ///   - completion: called once, after this method returns, unless the lookup is canceled. The error is `unresolved`,
-  ///     or `exhausted` if the process is out of file descriptors or the queue is full.
+  ///   - group: an arbitrary ID that groups related lookups. Queued lookups are served round-robin across groups, so a
+  ///     large group cannot starve the others.
+  ///   - completion: called once, after this method returns, unless the lookup is canceled. The error is `exhausted` if
+  ///     a local resource, such as file descriptors or queue capacity, has run out. Any other failure, including a
+  ///     timeout, is `unresolved`.
   @discardableResult
   package func lookUp(
     _ host: String, group: UInt64 = 0, completion: @escaping (Result<LookupResult, LoopError>) -> Void
@@ -167,8 +171,9 @@ package final class Resolver: @unchecked Sendable {
     }
   }
 
-  /// Feeds an input to the state machine and performs the resulting effects. If an effect causes another input, that
-  /// input is queued and handled after the remaining effects.
+  /// Feeds an input to the state machine, performs the resulting effects, and sets the timer for the machine's next
+  /// deadline. If an effect causes another input, that input is queued until all effects of the current input have been
+  /// performed.
   private func handle(_ input: ResolverInput) {
     inputs.append(input)
     guard !isHandling else { return }
@@ -181,7 +186,8 @@ package final class Resolver: @unchecked Sendable {
     }
     isHandling = false
     scheduleJob()
-    // If the batch limit has left inputs in the queue, a timer that is already due continues with them.
+    // The loop above handles a limited number of inputs. If some are left, set the timer to fire at once, so that they
+    // are handled next.
     let deadline = inputs.isEmpty ? machine.nextDeadline : loop.now
     guard deadline != timer?.deadline else { return }
     timer.take()?.handle.cancel()

@@ -3,15 +3,15 @@ import Clockwork
 import Glibc
 import Synchronization
 
-/// A resolver that calls `getaddrinfo` on a bounded thread pool. That call blocks, for half a minute if a name server
-/// does not respond.
+/// A resolver that calls `getaddrinfo` on a bounded thread pool. That call blocks, and can take half a minute if a name
+/// server does not respond.
 final class SystemResolver: Sendable {
   typealias Outcome = Result<[SocketAddress], LoopError>
 
   static let shared = SystemResolver(getAddresses)
 
-  /// The queue of pending lookups. All threads share it, so a slow lookup occupies one thread and delays no other
-  /// lookup.
+  /// The queued lookups and the number of pool threads. All threads take from this one queue, so a lookup never waits
+  /// for a slow one while another thread is free.
   private struct Backlog {
     var calls = FIFO<SystemLookup>()
     var threadCount = 0
@@ -22,10 +22,12 @@ final class SystemResolver: Sendable {
 
   init(_ blockingLookup: @escaping @Sendable (_ host: String) -> Outcome) { self.blockingLookup = blockingLookup }
 
-  /// Queues a lookup. Must be called on the thread of `loop`.
+  /// Queues a lookup, and starts another pool thread unless the pool is at its maximum size. Must be called on the
+  /// thread of `loop`.
   ///
   /// - Parameters:
-  ///   - timeout: starts when a thread picks up the lookup. The wait for a thread has a separate timeout.
+  ///   - timeout: the time limit from when a thread picks up the lookup. The wait for a thread is limited separately,
+  ///     by `LoopLimits.resolverQueueTimeout`.
   ///   - completion: called once, asynchronously, on `loop`.
   func lookUp(_ host: String, on loop: EventLoop, timeout: Duration, completion: @escaping (Outcome) -> Void) {
     let call = SystemLookup(host, loop, timeout, completion)
@@ -42,13 +44,14 @@ final class SystemResolver: Sendable {
     }
     call.setTimeout(LoopLimits.resolverQueueTimeout, "wait for a thread to resolve \(host)")
     guard needsThread else { return }
-    // A dispatch queue is unsuitable: it has only about one thread per core, even when those threads are blocked.
+    // Use a dedicated thread. A `DispatchQueue` runs only about one thread per core, even when those threads are
+    // blocked, so a few slow lookups would stall all others.
     let failure = BlockingThread("resolver") { [self] in runWorker() }.start()
     if failure != 0 { threadDidNotStart(errno: failure) }
   }
 
-  /// Handles a failure to start a thread. The remaining threads serve the queue; if there are none, the queued calls
-  /// fail.
+  /// Handles a failure to start a thread. If another pool thread is running, it will serve the queue. If none is, all
+  /// queued lookups fail.
   private func threadDidNotStart(errno: Int32) {
     let stranded: [SystemLookup] = backlog.withLock { backlog in
       backlog.threadCount -= 1
@@ -72,7 +75,8 @@ final class SystemResolver: Sendable {
     }
   }
 
-  /// Dequeues the next lookup. If there is none, returns nil and stops counting the calling thread, which must exit.
+  /// Dequeues the next lookup. If there is none, decrements `threadCount` and returns nil; the calling thread must then
+  /// exit.
   private func dequeueLookup() -> SystemLookup? {
     backlog.withLock { backlog in
       if let call = backlog.calls.popFirst() { return call }
@@ -104,7 +108,8 @@ final class SystemResolver: Sendable {
   }
 }
 
-/// One blocking lookup. Guarded by: the loop's thread, except for the atomic flag, which the pool's threads read.
+/// One blocking lookup. Guarded by: the loop's thread, except for the atomic `isFinished`, which the pool's threads
+/// read.
 private final class SystemLookup: @unchecked Sendable {
   let host: String
   let loop: EventLoop
@@ -121,7 +126,7 @@ private final class SystemLookup: @unchecked Sendable {
     self.completion = completion
   }
 
-  /// Makes the lookup fail with `timeout` after `duration`, replacing any earlier timeout.
+  /// Makes the lookup fail with a timeout error if it has not finished after `duration`. Replaces any earlier timeout.
   ///
   /// - Parameter context: the operation to name in the error.
   func setTimeout(_ duration: Duration, _ context: String) {
