@@ -27,12 +27,13 @@ package struct BucketCounts: Sendable, Equatable {
     for bucket in other.counts.indices.reversed() { add(other.counts[bucket], to: bucket) }
   }
 
-  /// Returns the 1-based rank of the quantile `quantile` (0 to 1), by the nearest-rank method.
+  /// Returns the 1-based position, among all recorded values in ascending order, of the value at `quantile` (0 to 1).
+  /// It uses the nearest-rank method: with 200 values, the quantile 0.5 has rank 100.
   package func rank(of quantile: Double) -> UInt64 {
     max(1, UInt64(exactly: (min(1, max(0, quantile)) * Double(total)).rounded(.up)) ?? total)
   }
 
-  /// Returns the bucket of the value with the given 1-based rank, or nil if there are fewer values.
+  /// Returns the bucket that holds the value with the given 1-based rank, or nil if `rank` is greater than `total`.
   package func bucket(atRank rank: UInt64) -> Int? {
     var cumulative: UInt64 = 0
     return counts.firstIndex { count in

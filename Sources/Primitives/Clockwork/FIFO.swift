@@ -1,10 +1,10 @@
-/// A first-in, first-out queue with amortized O(1) `append` and `popFirst`. It releases an element as soon as it is
-/// removed.
+/// A first-in, first-out queue with amortized O(1) `append` and `popFirst`. It keeps no reference to a removed element.
 ///
-/// It is public only so that the compiler can specialize it in the package's other modules; it is not part of any
+/// The type is public only so that the compiler can specialize it in the package's other modules. It is not part of any
 /// library's API.
 public struct FIFO<Element> {
-  /// The oldest elements, in reverse order.
+  /// The older elements, in reverse order: the last one is popped next. When this array is empty, `popFirst` refills it
+  /// from `back`.
   @usableFromInline var front: [Element] = []
   /// The newest elements, in order of insertion.
   @usableFromInline var back: [Element] = []

@@ -1,7 +1,7 @@
 /// A binary min-heap.
 @usableFromInline package struct MinHeap<Element: Comparable & Sendable>: Sendable {
-  /// The elements in heap order. Only the heap may modify them; the setter is not private because that would prevent
-  /// inlining.
+  /// The elements in heap order. Other types must not modify this array. Its setter is not private only because the
+  /// `@inlinable` methods could not use a private setter.
   @usableFromInline package var elements: [Element] = []
 
   @inlinable package init() {}

@@ -12,9 +12,10 @@ package struct Timestamp: Comparable, Hashable, Sendable {
     let date = CalendarDay(daysSince1970: days)
     let seconds = rest / 1000
     let fraction = rest % 1000
-    // A year that does not fit in four digits has no RFC 3339 form, so only the date is returned.
+    // A year outside 0 to 9999 has no RFC 3339 form. Return only the date, as unpadded `year-month-day`.
     guard (0...9_999).contains(date.year) else { return "\(date.year)-\(date.month)-\(date.day)" }
-    // The digits are written in place, because this runs for every task result and concatenation is ten times slower.
+    // Write the digits directly into the string's buffer. This property is read for every task result that the cluster
+    // produces, and string concatenation is ten times slower.
     return String(unsafeUninitializedCapacity: 24) { text in
       var end = 0
       func appendDigits(_ value: Int64, _ width: Int, _ separator: Unicode.Scalar) {
@@ -43,7 +44,9 @@ extension Timestamp {
   /// that the result is never earlier than the input.
   package init?(rfc3339 text: some StringProtocol) {
     var rest = Array(text.utf8.prefix(64))[...]
-    /// Consumes a number of exactly `digits` digits and then, if `separators` is given, one of its characters.
+    /// Consumes a number of exactly `digits` digits from `rest`. If `separators` is given, also consumes the next
+    /// character, which must be in that string. Returns nil if the input does not match or the number is outside
+    /// `range`.
     func number(_ digits: Int, in range: ClosedRange<Int64>, before separators: String? = nil) -> Int64? {
       guard rest.count >= digits, rest.prefix(digits).allSatisfy({ $0 &- 0x30 < 10 }) else { return nil }
       let value = rest.prefix(digits).reduce(0) { $0 * 10 + Int64($1 - 0x30) }
@@ -61,7 +64,7 @@ extension Timestamp {
     if rest.first == UInt8(ascii: ".") {
       let digits = rest.dropFirst().prefix { $0 &- 0x30 < 10 }
       guard !digits.isEmpty else { return nil }
-      // Pad with zeros (0x30) to three digits, which are the milliseconds.
+      // The first three digits are the milliseconds. Pad a shorter fraction with ASCII zeros (0x30), so `.5` is 500 ms.
       fraction = (Array(digits) + [0x30, 0x30]).prefix(3).reduce(0) { $0 * 10 + Int64($1 - 0x30) }
       if digits.dropFirst(3).contains(where: { $0 != 0x30 }) { fraction += 1 }
       rest = rest[digits.endIndex...]

@@ -1,5 +1,6 @@
 extension Double {
-  /// The number with thousands separators and up to three decimals: `1,200`, `0.25`. A dash if it is too large or NaN.
+  /// The number with thousands separators and up to three decimals, such as `1,200` or `0.25`. The result is `-` for
+  /// NaN and for a magnitude of 10^12 or more.
   package var formattedToThreeDecimals: String {
     guard isFinite, magnitude < 1e12 else { return "-" }
     let thousandths = Int((magnitude * 1000).rounded())

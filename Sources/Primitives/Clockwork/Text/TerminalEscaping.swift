@@ -1,7 +1,8 @@
 /// Escapes control characters in untrusted text before it is shown on a terminal, to prevent escape sequence injection.
 package enum TerminalEscaping {
-  /// Returns the text with each terminal control character replaced by its JSON escape (`\uXXXX`). Line breaks (LF or
-  /// CRLF) and tabs are kept, because this program's own output formats use them.
+  /// Returns the UTF-8 text with each terminal control character (`Unicode.Scalar.isTerminalControl`) replaced by its
+  /// JSON escape (`\uXXXX`). Line breaks (LF or CRLF) and tabs are kept, because this program's own output formats use
+  /// them. Invalid UTF-8 becomes U+FFFD.
   package static func escape(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     // Fast path: text that has only printable ASCII and line feeds needs no escaping.
     guard bytes.contains(where: { $0 < 0x20 && $0 != 0x0a || $0 >= 0x7f }) else { return bytes }
@@ -12,7 +13,8 @@ package enum TerminalEscaping {
     while index < text.endIndex {
       let scalar = text[index]
       index = text.index(after: index)
-      // A bare carriage return is escaped, because the text after it would overwrite the start of the line.
+      // A carriage return without a following line feed is not a line break and must be escaped. The text after it
+      // would otherwise overwrite the start of the line.
       let isLineBreak = scalar == "\n" || scalar == "\r" && index < text.endIndex && text[index] == "\n"
       if isLineBreak || scalar == "\t" || !scalar.isTerminalControl {
         result += UTF8.encode(scalar)!

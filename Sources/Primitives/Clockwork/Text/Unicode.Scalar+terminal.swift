@@ -1,7 +1,7 @@
 extension Unicode.Scalar {
   /// Whether a terminal interprets this scalar instead of displaying it: C0 and C1 control characters (including ESC),
-  /// DEL, line and paragraph separators, and bidirectional controls. Untrusted text must be shown without them, or its
-  /// author could redraw the screen.
+  /// DEL, line and paragraph separators, and bidirectional controls. These scalars must be replaced or escaped in
+  /// untrusted text before it is shown, because they would let the text's author redraw the screen.
   package var isTerminalControl: Bool {
     switch value {
     case ..<0x20, 0x7f...0x9f, 0x2028, 0x2029: true
@@ -13,8 +13,8 @@ extension Unicode.Scalar {
 }
 
 extension String {
-  /// The string with each terminal control character replaced by a space, so that it can neither move the cursor nor
-  /// start a new line.
+  /// The string with each terminal control character replaced by a space. Printing the result cannot reposition the
+  /// cursor or start a new line.
   package var printable: String {
     guard unicodeScalars.contains(where: \.isTerminalControl) else { return self }
     return String(UnicodeScalarView(unicodeScalars.map { $0.isTerminalControl ? " " : $0 }))
