@@ -2,8 +2,9 @@ import COpenSSL
 
 /// Base64 encoding and decoding with the standard alphabet and padding (RFC 4648, section 4).
 package enum Base64 {
-  /// The maximum input size per OpenSSL call, which is limited because OpenSSL takes 32-bit lengths. It is a multiple
-  /// of both 3 and 4, so that only the last chunk is padded.
+  /// The maximum input size per OpenSSL call; OpenSSL takes only 32-bit lengths. Base64 maps 3 bytes to 4 characters,
+  /// so the size is a multiple of both 3 and 4. Every chunk but the last then holds whole groups, when encoding and
+  /// when decoding.
   private static let chunkBytes = 12 << 16
 
   package static func encode(_ bytes: [UInt8]) -> String {
