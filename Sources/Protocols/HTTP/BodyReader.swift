@@ -1,7 +1,8 @@
-/// An incremental reader of an HTTP/1.1 message body in any framing (RFC 9112, sections 6 and 7).
+/// An incremental reader of an HTTP/1.1 message body, which may have a fixed length, be chunked, or end when the
+/// connection closes (RFC 9112, sections 6 and 7).
 ///
-/// `HTTPRequestParser` and `HTTPResponseParser` copy this struct in and out of their state enums, so it is kept small:
-/// the parser owns the buffers and passes them in as a `ParsingContext`.
+/// `HTTPRequestParser` and `HTTPResponseParser` copy this struct in and out of their state enums, so it is kept small.
+/// Those parsers own the buffers and pass them in as a `ParsingContext`.
 struct BodyReader: Sendable {
   enum Step {
     /// The range of the input that holds the next body bytes.
@@ -36,7 +37,7 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// Throws 413 if the declared content length exceeds the limit.
+  /// Throws an error with status 413 if the declared content length exceeds `limits.maxBodyBytes`.
   init(_ framing: HTTPFraming, limits: HTTPLimits) throws(HTTPError) {
     switch framing {
     case .none: state = .length(remaining: 0)
@@ -48,8 +49,8 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// Whether the body is complete if the connection closes now. This also holds after the last chunk of a chunked body,
-  /// because some servers omit the final empty line.
+  /// Whether the body would be complete if the connection closed now. That is true of a close-delimited body. It is
+  /// also true of a chunked body after its last chunk, because some servers omit the final empty line.
   var isCompleteAtEOF: Bool {
     switch state {
     case .untilClose, .trailers: true
@@ -129,11 +130,13 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// Parses a chunk-size line, `1*HEXDIG [ BWS ";" extensions ]`, and returns the size. The extensions are ignored.
+  /// Parses a chunk-size line, which is a hexadecimal size and optional `;name=value` extensions, and returns the size.
+  /// The extensions are validated but not used.
   ///
   /// In a request, the extensions must be well-formed: a reverse proxy could disagree with this parser about where a
-  /// malformed line ends, which allows request smuggling. In a response (`isLenient`), malformed extensions and
-  /// trailing whitespace are tolerated, because rejecting them would only fail a download that is otherwise usable.
+  /// malformed line ends, which allows request smuggling. In a response (`isLenient`), trailing whitespace is
+  /// tolerated, and the extensions only have to be free of control characters. A stricter check would only fail a
+  /// usable download.
   private static func chunkSize(_ span: Span<UInt8>, _ line: Range<Int>, _ isLenient: Bool) throws(HTTPError) -> Int {
     var size = 0
     var offset = line.lowerBound

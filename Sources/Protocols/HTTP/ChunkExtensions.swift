@@ -1,9 +1,11 @@
-/// A validator for the `chunk-ext` grammar of RFC 9112, section 7.1.1:
-/// `*( BWS ";" BWS token [ BWS "=" BWS ( token / quoted-string ) ] )`.
+/// A validator for chunk extensions, the optional parameters after a chunk size in a chunked HTTP body. The grammar
+/// (RFC 9112, section 7.1.1) is `*( BWS ";" BWS token [ BWS "=" BWS ( token / quoted-string ) ] )`, where `BWS` is
+/// optional whitespace.
 enum ChunkExtensions {
   /// Returns whether the bytes in `range` match the grammar.
   ///
-  /// - Parameter range: the rest of the line after the chunk size. It must not contain control characters.
+  /// - Parameter range: the rest of the line after the chunk size. The caller must already have rejected control
+  ///   characters, because quoted strings are not checked for them here.
   static func areValid(_ span: Span<UInt8>, _ range: Range<Int>) -> Bool {
     var rest = range
     while !rest.isEmpty {

@@ -3,7 +3,8 @@ package enum ContentCoding: Sendable, Equatable {
   case identity
   case gzip
 
-  /// Returns nil if the coding is unsupported or the field lists more than one.
+  /// Returns nil if the field names an unsupported coding or lists more than one coding. A missing or empty field gives
+  /// `.identity`.
   package init?(_ headers: HTTPHeaders) {
     switch headers["Content-Encoding"]?.lowercased() {
     case nil, "", "identity": self = .identity

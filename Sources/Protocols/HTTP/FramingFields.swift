@@ -1,4 +1,5 @@
-/// The header fields that determine a message's framing and connection handling, collected in one pass.
+/// The header fields that determine where a message's body ends (its framing) and whether the connection stays open,
+/// plus `Host` and `Expect`. They are collected in one pass over the fields.
 struct FramingFields {
   private(set) var contentLength: Int?
   private(set) var hasTransferEncoding = false
@@ -16,14 +17,15 @@ struct FramingFields {
   private(set) var expectation: HTTPHeaders.Field?
 
   /// Whether the message is a response. A response may repeat the same `Content-Length`, have empty list members and
-  /// list the `identity` transfer coding. A request may not, because a proxy may have interpreted it differently.
+  /// list the `identity` transfer coding. A request may do none of these: a proxy in front of this server might find a
+  /// different end of the body, which allows request smuggling.
   let isResponse: Bool
 
   init(_ headers: HTTPHeaders, isResponse: Bool) throws(HTTPError) {
     self.isResponse = isResponse
     let span = headers.bytes.span
     for field in headers.fields {
-      // Switching on the name's length first means that most other fields cost only an integer comparison.
+      // Switching on the name's length first rules out most irrelevant fields without comparing their names.
       switch field.name.count {
       case 4 where span.equals("host", in: field.name):
         host = host ?? field
@@ -38,7 +40,7 @@ struct FramingFields {
     }
   }
 
-  /// Throws 501 if `Transfer-Encoding` lists a coding other than `chunked`.
+  /// Throws an error with status 501 if `Transfer-Encoding` lists a coding other than `chunked`.
   func checkCodings() throws(HTTPError) {
     guard !hasOtherCoding else {
       throw HTTPError(status: 501, reason: "the only supported transfer coding is chunked")

@@ -1,7 +1,7 @@
-/// The reason why an HTTP message was rejected: the status code to respond with and a description of the cause.
+/// The reason why an HTTP message was rejected: a status code and a description of the cause.
 ///
-/// After such an error in a request, the server cannot tell where the next request starts, so it must respond and close
-/// the connection. An error in a received response, which `HTTPResponseParser` throws, always has status 502.
+/// For a rejected request, the server must respond with `status` and close the connection, because it cannot tell where
+/// the next request starts. For a response that `HTTPResponseParser` rejects, `status` is always 502 (Bad Gateway).
 package struct HTTPError: Error, Equatable, Sendable, CustomStringConvertible {
   package let status: Int
   package let reason: String

@@ -16,7 +16,8 @@ package struct HTTPHeaders: Sendable {
     package var value: Range<Int> { valueRange.range }
   }
 
-  /// The storage for names and values. It may hold other bytes too: in a parsed head it includes the start line.
+  /// The storage for names and values. It may hold other bytes too, such as the request line or status line of a parsed
+  /// message.
   private(set) var bytes: [UInt8] = []
   private(set) var fields: [Field] = []
 
@@ -62,7 +63,7 @@ package struct HTTPHeaders: Sendable {
   }
 
   package func contains(_ name: String) -> Bool {
-    // This runs for every response and usually finds nothing, so it compares lengths first.
+    // Lengths are compared first for speed: this method runs for every response and usually finds no match.
     let length = name.utf8.count
     for field in fields where field.name.count == length && matches(field, name) { return true }
     return false
@@ -70,7 +71,7 @@ package struct HTTPHeaders: Sendable {
 
   /// Returns whether any field name starts with `prefix`, ignoring case.
   ///
-  /// - Parameter prefix: lowercase letters and hyphens only.
+  /// - Parameter prefix: must consist only of lowercase letters and hyphens.
   package func hasName(startingWith prefix: StaticString) -> Bool {
     let length = prefix.utf8CodeUnitCount
     for field in fields where field.name.count >= length {
@@ -95,8 +96,8 @@ package struct HTTPHeaders: Sendable {
     }
   }
 
-  /// Appends a field. To prevent header injection, each invalid byte (such as a line break) is replaced with a space in
-  /// the value and with a hyphen in the name. To reject untrusted input instead, check it first with `isValidName` and
+  /// Appends a field. To prevent header injection, each invalid byte (such as a line break) is replaced: with a hyphen
+  /// in the name, and with a space in the value. To reject invalid input instead, check it first with `isValidName` and
   /// `isValidValue`.
   package mutating func add(_ name: String, _ value: String) {
     let start = bytes.count
@@ -115,7 +116,8 @@ package struct HTTPHeaders: Sendable {
     fields.append(Field(name: start..<valueStart, value: valueStart..<bytes.count))
   }
 
-  /// Appends a field whose value need not be valid UTF-8. Invalid bytes are replaced as in `add(_:_:)`.
+  /// Appends a field whose value need not be valid UTF-8. Bytes that a field may not contain, such as line breaks, are
+  /// replaced as in `add(_:_:)`.
   package mutating func add(_ name: String, bytes value: ArraySlice<UInt8>) {
     add(name, "")
     let last = fields.removeLast()
@@ -140,8 +142,9 @@ package struct HTTPHeaders: Sendable {
     fields.map { (String(decoding: bytes[$0.name], as: UTF8.self), String(decoding: bytes[$0.value], as: UTF8.self)) }
   }
 
-  // The validators below are deliberately not generic. Other modules call them for every field and could not specialize
-  // them, and the unspecialized calls would cost a tenth of a request's processing time.
+  // The validators below are deliberately not generic. Other modules call them for every field, and the compiler cannot
+  // specialize a generic function across modules. Unspecialized calls would cost a tenth of a request's processing
+  // time.
 
   /// Returns whether `text` is a valid field name (a token).
   package static func isValidName(_ text: String) -> Bool {
@@ -153,7 +156,7 @@ package struct HTTPHeaders: Sendable {
     !bytes.isEmpty && bytes.allSatisfy(Octet.isToken)
   }
 
-  /// Returns whether `text` is a valid field value, which has no control characters other than tab.
+  /// Returns whether `text` is a valid field value, that is, contains no control characters other than tab.
   package static func isValidValue(_ text: String) -> Bool {
     var text = text
     return text.withUTF8 { $0.allSatisfy(Octet.isFieldText) }

@@ -4,20 +4,20 @@
 ///     while let event = try parser.next(in: received.span, at: &offset) { … }
 ///     // All of `received` has been consumed. The next buffer starts at offset 0 again.
 ///
-/// Pass each buffer, starting at offset 0, until `next` returns nil. The parser copies an incomplete head, so the
-/// caller need not retain the buffer. The events do not depend on how the input is split, except that a body is
-/// reported in one event per buffer that it spans.
+/// Pass each buffer, starting at offset 0, until `next` returns nil. The parser copies an incomplete head (the request
+/// line and header fields), so the caller need not retain the buffer. How the input is split affects only the `.body`
+/// events, since each one refers to a single buffer.
 ///
-/// After an error, every call throws that same error. After a request that closes the connection (`keepsAlive` is
-/// false), the parser discards all further input and returns nil. After `.end`, the offset points to the first byte
-/// after the request: the start of the next request or of an upgraded protocol.
+/// After an error, every call throws that same error. After a request that closes the connection
+/// (`HTTPRequestHead.keepsAlive` is false), the parser discards all further input and returns nil. After `.end`, the
+/// offset points to the first byte after the request: the start of the next request or of an upgraded protocol.
 package struct HTTPRequestParser: Sendable {
   package enum Event: Sendable {
     case head(HTTPRequestHead)
     /// The range of the input that holds the next body bytes.
     case body(Range<Int>)
-    /// The request is complete. `trailers` holds the trailer fields of a chunked body; never merge them into the header
-    /// fields.
+    /// The request is complete. `trailers` holds the trailer fields of a chunked body. Do not merge them into the
+    /// header fields, which RFC 9110, section 6.5.1, forbids in general.
     case end(trailers: HTTPHeaders)
   }
 
@@ -31,15 +31,15 @@ package struct HTTPRequestParser: Sendable {
 
   private var state = State.requestLine
   private var context: BodyReader.ParsingContext
-  /// The number of empty lines skipped before the next request line.
+  /// The number of empty lines skipped so far while waiting for a request line.
   private var emptyLineCount = 0
 
   package init(limits: HTTPLimits = .standard) {
     context = BodyReader.ParsingContext(limits: limits, isLenient: false)
   }
 
-  /// Whether the parser is between requests and has received no byte of the next one, so that the connection can be
-  /// closed without a response.
+  /// Whether no request is in progress, so that the connection can be closed without a response. It is also true after
+  /// a request that closes the connection.
   package var isIdle: Bool {
     switch state {
     case .requestLine: context.lines.pendingByteCount == 0
@@ -111,8 +111,8 @@ package struct HTTPRequestParser: Sendable {
     }
   }
 
-  /// Throws if `byte` cannot start a request. Without this check, the parser would keep waiting for a line terminator
-  /// when a client sends a TLS ClientHello, whose first byte is 0x16 (a handshake record).
+  /// Throws if `byte` cannot start a request line or an empty line. Without this check, a client that starts a TLS
+  /// handshake (first byte 0x16) would hang while the parser waits for a line terminator.
   private func checkFirstByte(_ byte: UInt8) throws(HTTPError) {
     guard Octet.isToken(byte) || byte == Octet.carriageReturn || byte == Octet.lineFeed else {
       throw .malformed(

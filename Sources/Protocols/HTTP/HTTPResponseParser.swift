@@ -1,12 +1,16 @@
 /// An incremental parser of the HTTP/1.1 responses on one connection. The input may be split at any byte. Pass each
 /// buffer to `next`, starting at offset 0, until it returns nil.
 ///
-/// Set `requestMethod` before each response begins, because it determines whether a body follows. Malformed responses
-/// are tolerated as they are in browsers. If a header line had to be repaired or the framing is ambiguous, the head's
-/// `keepsAlive` is false and no further response is parsed. All errors have status 502.
+/// Set `requestMethod` before each response begins, because the method determines whether the response has a body. All
+/// errors have status 502.
+///
+/// The parser tolerates the same kinds of malformed response as browsers do. If it had to repair a malformed header
+/// line, or the body's length is ambiguous, the connection is not safe to reuse. `HTTPResponseHead.keepsAlive` is then
+/// false, and no further response is parsed.
 package struct HTTPResponseParser: Sendable {
   package enum Event: Sendable {
-    /// An interim (1xx) response, after which another head follows. 101 is treated as final and reported as `head`.
+    /// An interim (1xx) response, after which another response follows. The exception is 101 (Switching Protocols),
+    /// which is final and is reported as `.head`.
     case informational(HTTPResponseHead)
     case head(HTTPResponseHead)
     /// The range of the input that holds the next body bytes.
@@ -33,7 +37,7 @@ package struct HTTPResponseParser: Sendable {
     context = BodyReader.ParsingContext(limits: limits, isLenient: true)
   }
 
-  /// Whether the parser is between responses and has received no byte of the next one.
+  /// Whether no response is in progress. It is also true if `isClosed` is.
   package var isIdle: Bool {
     switch state {
     case .statusLine: context.lines.pendingByteCount == 0
@@ -42,11 +46,11 @@ package struct HTTPResponseParser: Sendable {
     }
   }
 
-  /// Whether the last response ended the connection, through its header fields or its framing. Further input is
-  /// discarded.
+  /// Whether no further response can follow on this connection, for example after `Connection: close` or a body that
+  /// ends at EOF. All further input is discarded.
   package var isClosed: Bool { if case .closed = state { true } else { false } }
 
-  /// The raw bytes received so far of an incomplete or malformed head.
+  /// The raw bytes received so far of an incomplete or malformed head (the status line and header fields).
   package var unfinishedHead: [UInt8] { context.lines.bytes }
 
   /// Returns the next event, or nil if the input is exhausted and more is needed.
@@ -58,8 +62,8 @@ package struct HTTPResponseParser: Sendable {
     }
   }
 
-  /// Handles EOF from the peer. Returns `.end` if that completes the body, or nil between responses. Throws if the
-  /// response is truncated.
+  /// Handles EOF from the peer. Returns `.end` if EOF completes the current body, or nil if no response is in progress.
+  /// Throws if the response is truncated or an earlier call threw.
   package mutating func endOfInput() throws(HTTPError) -> Event? {
     if case .body(let reader, _) = state, reader.isCompleteAtEOF {
       state = .closed
@@ -123,7 +127,8 @@ package struct HTTPResponseParser: Sendable {
     }
   }
 
-  /// Skips the CR and LF bytes that some servers send after a body or before a head.
+  /// Skips the CR and LF bytes that some servers send before a status line. Throws if there are too many, or if the
+  /// next byte cannot start a status line.
   private mutating func skipEmptyLines(_ span: Span<UInt8>, _ offset: inout Int) throws(HTTPError) {
     while offset < span.count, span[offset] == Octet.lineFeed || span[offset] == Octet.carriageReturn {
       emptyLineBytes += 1

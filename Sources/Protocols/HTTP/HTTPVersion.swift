@@ -2,7 +2,8 @@
 package enum HTTPVersion: Sendable, Equatable {
   case http10, http11
 
-  /// Parses `HTTP/1.x`. Throws 400 if the version is malformed and 505 if the major version is not 1.
+  /// Parses the bytes of `span` in `range` as `HTTP/1.x`. The error has status 400 if the version is malformed, and 505
+  /// if the major version is not 1.
   init(_ span: Span<UInt8>, _ range: Range<Int>) throws(HTTPError) {
     let start = range.lowerBound
     guard range.count == 8, Self.prefixMatches(span, start), Octet.isDigit(span[start + 5]),

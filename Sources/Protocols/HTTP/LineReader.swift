@@ -1,4 +1,5 @@
-/// An incremental line splitter that accumulates all lines of a message head in one buffer.
+/// An incremental line splitter for HTTP/1.1 messages. Lines accumulate in `bytes` until `reset` or `takeBytes` is
+/// called, so a message's start line and header fields end up in one buffer.
 ///
 /// The results do not depend on how the input is split across calls.
 struct LineReader: Sendable {
@@ -19,7 +20,7 @@ struct LineReader: Sendable {
   /// Consumes the rest of the current line, starting at `offset`, and advances `offset` past the consumed bytes.
   /// `maxLength` is the maximum line length, excluding the line terminator.
   mutating func next(_ span: Span<UInt8>, _ offset: inout Int, maxLength: Int) -> Line {
-    // The 2 allows for the CRLF.
+    // `maxLength` excludes the line terminator, so 2 bytes are added for a CRLF.
     let remaining = max(0, maxLength + 2 - pendingByteCount)
     let window = min(span.count - offset, remaining)
     if let lineFeed = Self.lineFeed(span, offset..<offset + window) {
@@ -50,7 +51,8 @@ struct LineReader: Sendable {
     lineStart = 0
   }
 
-  /// Overwrites buffered bytes with spaces, to remove obsolete line folding or control characters from a field value.
+  /// Overwrites the buffered bytes in `range` with spaces. The field parser uses this to blank out control characters,
+  /// and the line breaks in a value that continues on the next line (obsolete line folding).
   mutating func overwriteWithSpaces(_ range: Range<Int>) {
     for offset in range { bytes[offset] = Octet.space }
   }
@@ -67,10 +69,10 @@ struct LineReader: Sendable {
     var offset = range.lowerBound
     while offset &+ 8 <= range.upperBound {
       let word = UInt64(littleEndian: span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self))
-      // The XOR turns each LF into a zero byte. `found` is the standard "word has a zero byte" test, which sets the top
-      // bit of each zero byte.
+      // The XOR turns each LF into a zero byte.
       let zeroed = word ^ (ones &* UInt64(Octet.lineFeed))
-      // The subtraction can also flag bytes above a zero byte, but the lowest flagged byte is always a real match.
+      // This is the standard "word has a zero byte" test, which sets the top bit of each zero byte. It may also set the
+      // top bit of more significant bytes, but the lowest bit set always marks a real match.
       let found = (zeroed &- ones) & ~zeroed & 0x8080_8080_8080_8080
       if found != 0 { return offset &+ found.trailingZeroBitCount / 8 }
       offset &+= 8

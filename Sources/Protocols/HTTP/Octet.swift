@@ -20,8 +20,8 @@ enum Octet {
   static let at: UInt8 = 0x40
   static let backslash: UInt8 = 0x5c
 
-  // In these range checks, the wrapping subtraction turns a byte below the range into a large value, so one comparison
-  // tests both bounds. 0x41 is "A", 0x61 is "a", and setting bit 0x20 lowercases a letter.
+  // `isDigit`, `isLetter` and `lowercased` test a range with one comparison: the wrapping subtraction turns a byte
+  // below the range into a large value. 0x41 is "A", 0x61 is "a", and setting bit 0x20 lowercases a letter.
   @inline(__always) static func isDigit(_ byte: UInt8) -> Bool { byte &- zero < 10 }
   @inline(__always) static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- 0x61 < 26 }
   @inline(__always) static func isWhitespace(_ byte: UInt8) -> Bool { byte == space || byte == tab }
@@ -39,15 +39,15 @@ enum Octet {
   @inline(__always)
   static func isFieldText(_ byte: UInt8) -> Bool { byte >= 0x20 && byte != 0x7f || byte == tab }
 
-  /// Returns whether all bytes in `range` are valid in a field value. It tests eight bytes at a time, and checks them
-  /// individually only if one is DEL or below 0x20.
+  /// Returns whether all bytes in `range` are valid in a field value. It tests eight bytes at a time for speed.
   static func areFieldText(_ span: Span<UInt8>, _ range: Range<Int>) -> Bool {
     let ones: UInt64 = 0x0101_0101_0101_0101
     var offset = range.lowerBound
     while offset &+ 8 <= range.upperBound {
       let word = span.bytes.unsafeLoadUnaligned(fromByteOffset: offset, as: UInt64.self)
       // The XOR turns each DEL into a zero byte. `suspects` combines the standard word-at-a-time tests for a byte below
-      // 0x20 and for a zero byte. A tab is flagged too although it is valid, hence the check of each byte.
+      // 0x20 (in `word`) and for a zero byte (in `delete`). The first test also flags a tab, which is valid, so a
+      // flagged word is checked byte by byte.
       let delete = word ^ (ones &* 0x7f)
       let suspects = (((word &- ones &* 0x20) & ~word) | ((delete &- ones) & ~delete)) & 0x8080_8080_8080_8080
       if suspects != 0 {

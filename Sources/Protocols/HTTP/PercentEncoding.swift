@@ -47,8 +47,9 @@ package enum PercentEncoding {
       || byte == UInt8(ascii: "_") || byte == UInt8(ascii: "~")
   }
 
-  /// Returns the normalized form of `text` (section 6.2.2): unreserved characters are decoded, other escapes use
-  /// uppercase hexadecimal digits, and bytes that are not allowed in a URI are encoded.
+  /// Returns the normalized form of `text` (RFC 3986, section 6.2.2). Escapes of unreserved characters are decoded, and
+  /// other escapes get uppercase hexadecimal digits. Bytes that are not allowed in a URI are encoded, as are `#`, `'`
+  /// and a `%` that begins no escape.
   package static func normalized(_ text: ArraySlice<UInt8>) -> [UInt8] {
     var normal: [UInt8] = []
     normal.reserveCapacity(text.count)
@@ -66,8 +67,9 @@ package enum PercentEncoding {
       index += 1
       switch Unicode.Scalar(byte) {
       case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": normal.append(byte)
-      // The apostrophe is deliberately missing from these reserved characters, so it is always encoded. Browsers encode
-      // it in a query, and a URL with `'` must normalize to the same bytes as one with `%27`.
+      // A reserved character stays as it was written, escaped or not. The apostrophe is reserved too, but is left to
+      // `default` so that it is always encoded. Browsers encode it in a query, so `'` and `%27` must normalize to the
+      // same bytes.
       case ":", "/", "?", "[", "]", "@", "!", "$", "&", "(", ")", "*", "+", ",", ";", "=":
         if isEscaped { append(byte, to: &normal) } else { normal.append(byte) }
       default: append(byte, to: &normal)

@@ -1,13 +1,16 @@
-/// The `Referer` header under browsers' default policy, `strict-origin-when-cross-origin` (W3C Referrer Policy).
+/// Computes the `Referer` header as browsers do by default: with the `strict-origin-when-cross-origin` policy (W3C
+/// Referrer Policy).
 package enum Referrer {
   package static let fieldName = "Referer"
   /// The maximum length of the value in bytes. A longer URL is reduced to its origin, as the policy specifies.
   private static let maxLength = 4_096
 
-  /// Returns the `Referer` value for a request from `source` to `target`. Returns nil if `source` is not an HTTP(S) URL
-  /// or the request is a downgrade from `https`.
+  /// Returns the `Referer` value for a request to `target` that comes from the page at `source`. A same-origin request
+  /// gets `source` without its fragment and credentials. A cross-origin request gets only the origin of `source`.
   ///
-  /// - Parameter isPrivate: whether to omit the source's path and query even in a same-origin request.
+  /// Returns nil if `source` is not an HTTP(S) URL, or if `source` is `https` and `target` is not.
+  ///
+  /// - Parameter isPrivate: whether to return only the origin for a same-origin request too.
   package static func value(from source: ParsedURL, to target: ParsedURL, isPrivate: Bool = false) -> String? {
     guard source.isHTTP else { return nil }
     guard source.hasSameOrigin(as: target) else {

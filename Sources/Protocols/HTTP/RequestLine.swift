@@ -1,11 +1,13 @@
-/// A parsed request line: `method SP request-target SP HTTP-version` (RFC 9112, section 3).
+/// A parsed request line: `method SP request-target SP HTTP-version` (RFC 9112, section 3). Each `ByteRange` holds
+/// offsets into the bytes that were parsed.
 struct RequestLine: Sendable {
   let method: ByteRange
   let target: ByteRange
   let version: HTTPVersion
   let path: ByteRange
   let query: ByteRange
-  /// The authority of an absolute-form or `CONNECT` target. It takes precedence over the `Host` field.
+  /// The `host[:port]` of a target that is an absolute URL or belongs to a `CONNECT` request; nil for any other target.
+  /// It takes precedence over the `Host` field.
   let authority: ByteRange?
 
   init(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) {
@@ -17,7 +19,8 @@ struct RequestLine: Sendable {
     let method = line.lowerBound..<offset
     let targetStart = offset + 1
     offset = targetStart
-    // The target may contain only visible ASCII characters other than '#', because clients must not send a fragment.
+    // The target may contain only visible ASCII characters. '#' is rejected too, because clients must not send a
+    // fragment.
     while offset < line.upperBound, span[offset] > 0x20, span[offset] < 0x7f, span[offset] != UInt8(ascii: "#") {
       offset += 1
     }
@@ -67,7 +70,8 @@ struct RequestLine: Sendable {
     return (range.lowerBound..<questionMark, min(questionMark + 1, range.upperBound)..<range.upperBound)
   }
 
-  /// Returns the offset after a leading `http://` or `https://`, or nil if the target has neither.
+  /// Returns the offset after a leading `http://` or `https://`. Returns nil if the target has neither prefix, or
+  /// nothing after it.
   private static func authorityStart(_ span: Span<UInt8>, _ target: Range<Int>) -> Int? {
     for scheme: StaticString in ["http://", "https://"] {
       let count = scheme.utf8CodeUnitCount

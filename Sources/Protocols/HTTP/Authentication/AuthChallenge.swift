@@ -3,11 +3,11 @@
 package struct AuthChallenge: Sendable {
   /// The scheme name in lowercase, such as `basic`.
   package let name: String
-  /// The parameters by lowercase name. A quoted value is stored without its quotes but is not unescaped.
+  /// The parameters by lowercase name. A quoted value is stored without its quotes, but keeps its backslash escapes.
   package fileprivate(set) var parameters: [String: String] = [:]
 
-  /// Returns all challenges in `headers`. One field may hold several, and commas separate both challenges and their
-  /// parameters.
+  /// Returns the challenges of all `WWW-Authenticate` fields in `headers`. One field may hold several challenges, as in
+  /// `Basic realm="a", Digest realm="b", nonce="c"`.
   package static func all(in headers: HTTPHeaders) -> [AuthChallenge] {
     headers.all.filter { $0.name.lowercased() == "www-authenticate" }.flatMap { challenges(Array($0.value.utf8)) }
   }

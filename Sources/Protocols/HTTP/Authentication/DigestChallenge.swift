@@ -12,8 +12,8 @@ package struct DigestChallenge: Sendable, Equatable {
   /// Whether the server rejected the previous request only because its nonce had expired. The credentials were valid,
   /// so a retry with this challenge should succeed.
   package let isStale: Bool
-  // The next four properties are the challenge's parameters of the same names. They are stored as received, without
-  // their quotes, and echoed back unchanged.
+  // `realm`, `nonce`, `opaque` and `algorithm` are parameters of the challenge. They are stored as received, without
+  // their quotes, and `authorization` sends them back unchanged.
   private let realm: String
   private let nonce: String
   private let opaque: String?
@@ -39,7 +39,8 @@ package struct DigestChallenge: Sendable, Equatable {
     algorithm = parameters["algorithm"]
     var name = (algorithm ?? "md5").lowercased()
     if name.hasSuffix(Self.sessionSuffix) { name.removeLast(Self.sessionSuffix.count) }
-    // Only `qop=auth` is supported. In practice no server offers only `auth-int`, which also covers the body.
+    // Only `qop=auth` is supported, so a challenge is rejected if its `qop` list lacks `auth`. The other option,
+    // `auth-int`, also hashes the request body, and in practice no server requires it.
     let qopOptions = parameters["qop"]?.lowercased().split { $0 == "," || $0 == " " }
     guard let hash = Hash(rawValue: name), qopOptions?.contains("auth") ?? true else { return nil }
     self.hash = hash
@@ -51,14 +52,15 @@ package struct DigestChallenge: Sendable, Equatable {
     usesUserHash = parameters["userhash"]?.lowercased() == "true"
   }
 
-  /// The suffix of the session variant of an algorithm, such as `MD5-sess`, which also hashes the nonces into HA1.
+  /// The suffix that marks the session variant of an algorithm, as in `MD5-sess`. That variant hashes the server and
+  /// client nonces into the hash of the credentials (the RFC's HA1).
   private static let sessionSuffix = "-sess"
 
   /// Returns the value of the `Authorization` field that responds to this challenge.
   ///
   /// - Parameters:
   ///   - target: the path and query, exactly as in the request line.
-  ///   - clientNonce: the client nonce, which must be new for each call.
+  ///   - clientNonce: the `cnonce` value. The caller must generate a new one for each call.
   ///   - digest: a function that hashes bytes with the given algorithm.
   package func authorization(
     user: String, password: String, method: String, target: String, clientNonce: String,

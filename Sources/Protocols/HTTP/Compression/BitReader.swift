@@ -9,14 +9,14 @@ struct BitReader {
     var isEmpty: Bool { count == 0 }
   }
 
-  /// The bit buffer. Bits above `count` are either zero or the next input bits, so the next refill can safely OR over
-  /// them.
+  /// The bit buffer. Only its lowest `count` bits are valid. Each higher bit is either zero or already equal to the
+  /// input bit that belongs there, so a refill can OR new input over it.
   var bits: UInt64
   /// The number of valid bits in `bits`, at most 63.
   var count: Int
   /// The offset of the next input byte to load.
   var offset: Int
-  /// The input buffer. The caller owns it, and it is valid only during the call that created this reader.
+  /// The input buffer. The caller owns it and must keep it valid for as long as this reader is used.
   let input: UnsafeRawBufferPointer
 
   init(_ pendingBits: PendingBits, _ input: UnsafeRawBufferPointer, from offset: Int) {
@@ -28,8 +28,7 @@ struct BitReader {
 
   var pendingBits: PendingBits { PendingBits(bits: bits & (1 << UInt64(count) - 1), count: count) }
 
-  /// Loads input until at least 56 bits are buffered or the input is exhausted. If possible it loads eight bytes at
-  /// once and counts only those that fit completely.
+  /// Loads input until at least 56 bits are buffered or the input is exhausted.
   @inline(__always) mutating func refill() {
     if input.count &- offset >= 8 {
       // The unwrap and the load are safe because at least eight bytes remain.
@@ -43,11 +42,13 @@ struct BitReader {
     }
   }
 
-  /// Refills the bit buffer with one 64-bit load. The caller must ensure that at least eight input bytes remain.
+  /// Refills the bit buffer with one 64-bit load. `base` is the base address of `input`. The caller must ensure that at
+  /// least eight input bytes remain.
   @inline(__always) mutating func refillWord(_ base: UnsafeRawPointer) {
     let word = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
     bits |= word &<< UInt64(truncatingIfNeeded: count)
-    // Only whole bytes that fit in 63 bits count as loaded. Adding their bits to `count` is the same as `count |= 56`.
+    // Only the whole bytes that fit within 63 buffered bits count as loaded. That leaves `count` between 56 and 63 with
+    // its low three bits unchanged, which is `count | 56`.
     offset &+= (63 &- count) &>> 3
     count |= 56
   }
@@ -79,8 +80,8 @@ struct BitReader {
     offset = input.count
   }
 
-  /// Copies as many bytes as are available and fit into `destination`, and returns their number. The reader must be at
-  /// a byte boundary.
+  /// Copies input bytes to `destination` until it is full or the input is exhausted, and returns the number copied. The
+  /// reader must be at a byte boundary.
   mutating func copy(to destination: UnsafeMutableRawBufferPointer) -> Int {
     var copied = 0
     while copied < destination.count, count > 0 {
@@ -90,7 +91,8 @@ struct BitReader {
     }
     let more = min(destination.count - copied, input.count - offset)
     guard more > 0 else { return copied }
-    // The bits above `count` are lookahead for the bytes about to be copied, so they must be cleared.
+    // `count` is 0 here, but `bits` may still hold a copy of the next input bytes. Those bytes are consumed below, so
+    // `bits` is cleared to keep a later refill from mixing them with new input.
     bits = 0
     UnsafeMutableRawBufferPointer(rebasing: destination[copied...])
       .copyMemory(from: UnsafeRawBufferPointer(rebasing: input[offset..<offset + more]))

@@ -1,13 +1,14 @@
-/// A streaming decompressor for `gzip` and `deflate` response bodies. It tolerates mislabeled codings (see
-/// `SniffedFormat`). A body may have been compressed several times; each coding is decoded by one `ContentLayer`.
+/// A streaming decompressor for `gzip` and `deflate` response bodies. It tolerates a body whose actual format differs
+/// from its `Content-Encoding` (see `SniffedFormat`). A body may have been compressed several times; each coding is
+/// decoded by one `ContentLayer`.
 ///
-/// A decoder allocates 80 KiB, although a small body touches few of those pages. `ContentDecoderPool` therefore reuses
-/// decoders for successive responses.
+/// Each layer allocates 80 KiB, even for a small body. To avoid that cost per response, `ContentDecoderPool` reuses
+/// decoders.
 ///
 /// Guarded by: the event loop thread of the HTTP client that owns the decoder.
 package final class ContentDecoder {
-  /// The maximum number of chunks decompressed per call, including those passed between layers. The limit keeps one
-  /// call from stalling the event loop.
+  /// The maximum number of chunks that one call of `decode` decompresses, including those passed between layers. The
+  /// limit keeps that call from stalling the event loop.
   private static let maxChunksPerCall = 16
 
   /// One layer per content coding, outermost (decoded first) to innermost. `begin` reuses the existing layers for the
@@ -21,7 +22,8 @@ package final class ContentDecoder {
   private var isPaused = false
   /// The number of decompressed bytes delivered so far.
   package private(set) var count = 0
-  /// Whether a call into this decoder is in progress, in which case it must not be reused for another body.
+  /// Whether `decode` or an `output` callback is running. The decoder must not be reused for another body during that
+  /// time.
   private(set) var isBusy = false
 
   package init(_ coding: ResponseCoding.Layers) { begin(coding) }
@@ -40,12 +42,14 @@ package final class ContentDecoder {
 
   /// Decompresses `bytes` and delivers the output in chunks of at most 64 KiB.
   ///
+  /// Decoding pauses when `output` returns false. It also pauses after `maxChunksPerCall` chunks (at most 1 MiB), so
+  /// that the caller can yield to other work on the event loop.
+  ///
   /// - Parameters:
   ///   - bytes: the next bytes of the encoded body.
-  ///   - output: receives a chunk, which is valid only during the callback, and returns false to pause decoding.
-  /// - Returns: whether all input was consumed. If not, the decoder buffers the remainder; call `resume` when ready for
-  ///   more output and before calling `end`. Decoding also pauses after at most 1 MiB of output, so that the caller can
-  ///   yield to other work on the event loop.
+  ///   - output: receives a chunk, which is valid only during the callback, and returns whether to continue.
+  /// - Returns: true if all input was decoded, or false if decoding paused. After a pause, the decoder keeps the
+  ///   unconsumed input. Call `resume` until it returns true, and only then call `end`.
   package func decode(
     _ bytes: UnsafeRawBufferPointer, _ output: (UnsafeRawBufferPointer) -> Bool
   ) throws(ContentError) -> Bool {
@@ -73,7 +77,7 @@ package final class ContentDecoder {
     return !isPaused
   }
 
-  /// Resumes decoding the buffered input. Returns whether all of it was consumed.
+  /// Resumes decoding after a pause. Returns true if all buffered input was decoded, or false if decoding paused again.
   package func resume(_ output: (UnsafeRawBufferPointer) -> Bool) throws(ContentError) -> Bool {
     try decode(.empty, output)
   }
@@ -111,7 +115,7 @@ package final class ContentDecoder {
     return output(chunk)
   }
 
-  /// Decodes up to `maxChunksPerCall` chunks. Returns whether all input was consumed.
+  /// Decodes up to `maxChunksPerCall` chunks. Returns true if all input was decoded, or false if decoding paused.
   private func run(
     _ input: UnsafeRawBufferPointer, _ offset: inout Int, _ output: (UnsafeRawBufferPointer) -> Bool
   ) throws(ContentError) -> Bool {

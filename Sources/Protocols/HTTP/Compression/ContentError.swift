@@ -1,6 +1,6 @@
 /// An error that stopped the decompression of a response body.
 package struct ContentError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// The underlying error. Its offset refers to the compressed bytes.
+  /// The decompressor's error. The offset that it reports is in the compressed input, not in the output.
   package let underlying: GzipError
   /// The number of decompressed bytes delivered before the error.
   package let outputByteCount: Int
@@ -10,7 +10,7 @@ package struct ContentError: Error, Equatable, Sendable, CustomStringConvertible
     self.outputByteCount = outputByteCount
   }
 
-  /// Whether the data is merely truncated, which is expected in a 206 (Partial Content) response.
+  /// Whether the error is that the compressed data ended early. That is expected in a 206 (Partial Content) response.
   package var isTruncated: Bool { underlying.cause == .truncated }
 
   package var description: String {

@@ -5,7 +5,8 @@
 /// a thousandfold.
 struct Decompressor: ~Copyable {
   enum Format {
-    /// The gzip format. Concatenated members form a single output stream (RFC 1952, section 2.2).
+    /// The gzip format. It consists of one or more members, each with a header, DEFLATE data and a trailer. The
+    /// members' outputs are concatenated (RFC 1952, section 2.2).
     case gzip
     /// The zlib format (RFC 1950).
     case zlib
@@ -17,10 +18,11 @@ struct Decompressor: ~Copyable {
     case gzipHeader(GzipHeader)
     case zlibHeader
     case data
-    /// Reading the trailer. The associated values are the bytes received so far, as a little-endian integer, and their
-    /// number.
+    /// The trailer is being read. The first value holds the bytes received so far, as a little-endian integer, and
+    /// `count` is their number.
     case trailer(UInt64, count: Int)
-    /// After a gzip member, in lenient mode. Another member may follow; any other data is ignored.
+    /// A gzip member has ended, in lenient mode. Another member may follow. If anything else follows, the stream is
+    /// finished.
     case afterMember
     /// The stream has ended, and all further input is ignored.
     case finished
@@ -28,7 +30,8 @@ struct Decompressor: ~Copyable {
   }
 
   private var format: Format
-  /// Whether to ignore trailing garbage and to accept a truncated stream whose output is complete (see `end`).
+  /// Whether to ignore trailing garbage after a gzip member, and to accept a truncated stream whose output is complete
+  /// (see `end`).
   private let isLenient: Bool
   private var state: State
   private var inflater = Inflater()
@@ -69,10 +72,11 @@ struct Decompressor: ~Copyable {
     }
   }
 
-  /// Returns the next chunk of output, which is valid until the next call, or nil if the input is exhausted and more is
-  /// needed.
+  /// Returns the next chunk of output, or nil if the input is exhausted and more is needed. The chunk is valid until
+  /// the next call.
   ///
-  /// All output that precedes an error is returned before the error is thrown, regardless of how the input is split.
+  /// If the data is corrupt, the output that precedes the corruption is returned first, and a later call throws. The
+  /// output thus does not depend on how the input is split.
   mutating func next(
     _ input: UnsafeRawBufferPointer, at offset: inout Int
   ) throws(GzipError) -> UnsafeRawBufferPointer? {
@@ -175,7 +179,8 @@ struct Decompressor: ~Copyable {
     state = format == .zlib ? .finished : isLenient ? .afterMember : .gzipHeader(GzipHeader())
   }
 
-  /// Compares the first `count` bytes of the trailer with the expected checksum and length. Returns nil if they match.
+  /// Compares the first `count` bytes of the trailer, given in `word`, with the checksum and length of the output.
+  /// Returns the error if they differ, or nil if they match.
   private func mismatch(inTrailer word: UInt64, count: Int) -> GzipError.Cause? {
     // A zlib trailer is a big-endian Adler-32. A gzip trailer is a CRC-32 and then the length, both little-endian.
     let expected = format == .zlib ? UInt64(adler.value.byteSwapped) : UInt64(length) << 32 | UInt64(crc.value)
@@ -183,8 +188,8 @@ struct Decompressor: ~Copyable {
     return difference == 0 ? nil : difference & 0xffff_ffff == 0 ? .lengthMismatch : .checksumMismatch
   }
 
-  /// Returns whether another gzip member follows, or nil if more input is needed to decide. Zero padding before the
-  /// member is skipped.
+  /// Consumes any zero padding, then returns whether the next bytes begin a gzip member. Returns nil if more input is
+  /// needed to decide.
   private static func memberBegins(_ reader: inout BitReader) -> Bool? {
     while true {
       reader.refill()
@@ -197,11 +202,15 @@ struct Decompressor: ~Copyable {
     return count == GzipHeader.magic.count ? true : nil
   }
 
-  /// Signals the end of the input and throws if the stream is incomplete. In lenient mode, a stream counts as complete
-  /// if no output can be missing:
-  /// - The DEFLATE data has ended, but the trailer is truncated or absent.
-  /// - The data ends with a sync flush instead of a final block. This is not accepted if the input ended because the
-  ///   connection closed (`atConnectionClose`), since more data might have followed.
+  /// Signals the end of the input and throws if the stream is incomplete. Lenient mode also accepts two kinds of
+  /// incomplete stream:
+  /// - The DEFLATE data has ended, and the trailer is truncated or absent. The trailer bytes that are present must be
+  ///   correct.
+  /// - The DEFLATE data ends with a sync flush (zlib's `Z_SYNC_FLUSH`) instead of a final block, and
+  ///   `atConnectionClose` is false.
+  ///
+  /// - Parameter atConnectionClose: whether the input ended because the connection closed. The sender might then have
+  ///   had more data to send after a sync flush.
   mutating func end(atConnectionClose: Bool = false) throws(GzipError) {
     switch state {
     case .failed(let error): throw error

@@ -19,7 +19,8 @@ package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
   }
 
   package let cause: Cause
-  /// The zero-based offset in the compressed input at which, or shortly before which, the error was detected.
+  /// The zero-based offset that the decompressor had reached in the compressed input when it detected the error. The
+  /// invalid bytes may come before that offset.
   package let offset: Int
 
   init(_ cause: Cause, at offset: Int) {
@@ -51,15 +52,17 @@ extension GzipError.Cause {
 /// The ways in which DEFLATE data can be invalid.
 package enum InflateError: Error, Equatable, Sendable {
   case invalidBlockType
-  /// A stored block's length (`LEN`) does not match its one's complement (`NLEN`).
+  /// In an uncompressed ("stored") block, the `NLEN` field is not the one's complement of the length field, `LEN`.
   case storedLengthMismatch
-  /// A dynamic block declares more codes than the alphabet has symbols.
+  /// A block with dynamic Huffman codes declares more codes than the alphabet has symbols.
   case tooManyCodes
-  /// The code lengths are over-subscribed or incomplete.
+  /// The code lengths do not form a valid Huffman code: there are more codes than bit patterns, or some bit patterns
+  /// are unused.
   case badCode
-  /// A code length repeat has no previous length to repeat, or runs past the last length.
+  /// In a block's run-length encoded list of code lengths, a repeat has no previous length to copy, or runs past the
+  /// end of the list.
   case badRepeat
-  /// A dynamic block has no code for the end-of-block symbol.
+  /// A block with dynamic Huffman codes has no code for the end-of-block symbol.
   case missingEndOfBlock
   case invalidSymbol
   /// A match distance reaches back before the start of the stream or of the window.

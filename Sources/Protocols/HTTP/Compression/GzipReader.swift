@@ -1,10 +1,11 @@
-/// A strict streaming gzip decompressor (RFC 1952) for files and submitted request bodies. The input must be one or
-/// more complete members with no trailing data.
+/// A strict streaming gzip decompressor (RFC 1952) for files and incoming request bodies. The input must be one or more
+/// complete gzip members (header, compressed data and trailer), with nothing after the last one.
 package final class GzipReader {
   /// The maximum size of a chunk that `next` returns.
   package static let maxChunkBytes = InflateMemory.outputBytes
 
-  // Exclusivity checks are unnecessary because `decompressor` makes no callbacks, so accesses cannot overlap.
+  // Swift's run-time exclusivity checks are disabled: `decompressor` makes no callbacks, so accesses to it cannot
+  // overlap.
   @exclusivity(unchecked) private var decompressor = Decompressor(.gzip, isLenient: false)
 
   package init() {}
@@ -14,7 +15,7 @@ package final class GzipReader {
   /// - Parameter offset: the read offset in `input`, which this call advances. Pass the same input until the result is
   ///   nil.
   package func next(in input: Span<UInt8>, at offset: inout Int) throws(GzipError) -> [UInt8]? {
-    // The chunk is valid only until the next call, so it is copied.
+    // The decompressor returns a view of its own buffer, which its next call overwrites, so the chunk is copied.
     try input.withUnsafeBytes { input throws(GzipError) in try decompressor.next(input, at: &offset).map { Array($0) } }
   }
 

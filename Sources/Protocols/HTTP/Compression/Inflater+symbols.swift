@@ -1,7 +1,8 @@
 /// The decoding of a DEFLATE block's literals and matches, which is the hot path of decompression.
 ///
-/// Each symbol is looked up as a 32-bit `PrefixCode` table entry. Its low byte (`entry & 0xff`) is the number of input
-/// bits to consume, and its high half (`entry >> 16`) is the literal or the base length or distance.
+/// Each symbol is looked up as a 32-bit `PrefixCode` table entry. The entry's low byte (`entry & 0xff`) is the number
+/// of input bits to consume. Its high half (`entry >> 16`) is the literal byte, or the base value of a match's length
+/// or distance, to which the extra bits are added.
 extension Inflater {
   /// Decodes symbols until the block ends, the output buffer is full, or the input is too short for the next symbol.
   ///
@@ -18,9 +19,11 @@ extension Inflater {
     }
   }
 
-  /// Decodes one symbol on the slow path, checking that all its bits are available. Returns nil if decoding can
-  /// continue. A match with its distance and extra bits takes at most 48 bits, and is consumed either completely or not
-  /// at all.
+  /// The slow path. Decodes one literal, match or end-of-block symbol, after checking that all its bits are available.
+  /// Returns nil if decoding can continue.
+  ///
+  /// A whole match (length, distance and extra bits) takes at most 48 bits, so one refill is enough. If the input ends
+  /// within a match, none of the match's bits are consumed.
   private static func step(
     _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ end: inout Int, _ reader: inout BitReader
   ) throws(InflateError) -> StopReason? {
@@ -55,12 +58,14 @@ extension Inflater {
   }
 
   /// The fast path, like zlib's `inflate_fast`. Decodes while at least 16 input bytes (two refills) remain and the
-  /// output buffer has space for another iteration. It stops before an end-of-block symbol or invalid data, which the
-  /// slow path, `step`, handles.
+  /// output has not reached `fullOffset`. It returns without consuming an end-of-block symbol or invalid data; `step`
+  /// handles both.
   ///
-  /// No per-byte bounds checks are needed: the tables have an entry for every bit pattern; one iteration writes at most
-  /// `InflateMemory.maxStepBytes` bytes, and the buffer has that much space after the offset `fullOffset`; and a match
-  /// always starts within the current stream's output.
+  /// No per-byte bounds checks are needed, for three reasons:
+  /// - The tables have an entry for every bit pattern.
+  /// - One iteration writes at most `InflateMemory.maxStepBytes` bytes, and the buffer has that much space after
+  ///   `fullOffset`.
+  /// - Each match's distance is checked, so a match never starts before `start`.
   private static func decodeFast(
     _ codes: Codes, _ output: UnsafeMutableRawPointer, from start: Int, _ callerEnd: inout Int,
     _ callerReader: inout BitReader
@@ -81,7 +86,8 @@ extension Inflater {
       reader.refillWord(input)
       var entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
       if entry & PrefixCode.literal != 0 {
-        // Three root table codes take at most 33 of the 56 buffered bits, so no refill is needed between them.
+        // A refill buffers at least 56 bits. Three codes from the root table take at most 33, so no refill is needed
+        // between them.
         write(entry, output, &end, &reader)
         entry = literals[Int(truncatingIfNeeded: reader.bits & literalMask)]
         if entry & PrefixCode.literal != 0 {
@@ -127,8 +133,8 @@ extension Inflater {
     reader.drop(Int(truncatingIfNeeded: literal & 0xff))
   }
 
-  /// Copies a match from earlier output to `end`. The source and destination may overlap. It may write up to 15 bytes
-  /// beyond `length`, so the output buffer must be valid that far.
+  /// Copies `length` bytes to `end` from `distance` bytes before it. The source and destination may overlap. Up to 15
+  /// extra bytes may be written after the match, so the output buffer must be valid that far.
   @inline(__always) private static func copy(_ length: Int, from distance: Int, _ end: UnsafeMutableRawPointer) {
     var from = UnsafeRawPointer(end - distance)
     var to = end
@@ -151,7 +157,8 @@ extension Inflater {
         to += 8
       }
     } else {
-      // Only the first `distance` bytes of each word are correct, so the copy advances by that much.
+      // The word that is loaded extends past `to`, into bytes that are not written yet. Only its first `distance` bytes
+      // are correct, so the copy advances by that much.
       while to < stop {
         to.storeBytes(of: from.loadUnaligned(as: UInt64.self), as: UInt64.self)
         from += distance

@@ -3,8 +3,8 @@
 extension PrefixCode {
   /// The symbols of a Huffman code and the size parameters of its lookup table.
   struct Alphabet {
-    /// The table entry for each symbol before its code length is added: bits 0-7 hold only the number of extra bits.
-    /// The array lives as long as the process.
+    /// A partial table entry for each symbol. Bits 0-7 hold only the number of extra bits; `Builder` adds the code
+    /// length. The array is never freed, so it lives as long as the process.
     let symbols: UnsafePointer<UInt32>
     let count: Int
     /// The maximum number of input bits that index the root table.
@@ -18,19 +18,21 @@ extension PrefixCode {
       self.rootBits = rootBits
     }
 
-    /// An upper bound on the number of table entries, including subtables. A subtable with n index bits has 2^n entries
-    /// and, because the code is complete, holds at least n + 1 codes. Each code thus accounts for at most 2^n / (n + 1)
-    /// entries, a ratio that is largest for the largest possible n.
+    /// An upper bound on the number of table entries, including subtables.
+    ///
+    /// A subtable with n index bits has 2^n entries. It holds at least n + 1 codes, because only a complete Huffman
+    /// code (one with no unused bit pattern) has subtables. Each symbol thus needs at most 2^n / (n + 1) subtable
+    /// entries. That ratio grows with n, so the bound uses the largest possible n.
     var capacity: Int {
       let subtableBits = PrefixCode.maxBits - rootBits
       return 1 << rootBits + count * (1 << subtableBits) / (subtableBits + 1)
     }
   }
 
-  /// Builds the lookup table for the canonical Huffman code with the given code lengths. A length of 0 marks an unused
-  /// symbol.
+  /// Builds the lookup table for the canonical Huffman code with the given code lengths.
   ///
   /// - Parameters:
+  ///   - lengths: the code length of each of the first `count` symbols of `alphabet`, or 0 for an unused symbol.
   ///   - table: the storage for the table, with at least `alphabet.capacity` entries.
   ///   - sorted: scratch space for `count` symbols.
   init(
@@ -47,7 +49,8 @@ extension PrefixCode {
     guard isComplete || maxLength <= 1 else { throw .badCode }
     rootBits = max(1, min(alphabet.rootBits, maxLength))
     entries = UnsafePointer(table)
-    // An incomplete code leaves root entries unused, so both entries are first marked as invalid one-bit codes.
+    // The root table of an incomplete code has two entries, and at least one stays unused. Both are first marked as
+    // invalid one-bit codes.
     if !isComplete { table.update(repeating: Self.exception | 1 << 8 | 1, count: 2) }
     if maxLength == 0 { return }
     var builder = Builder(table, alphabet, sorted: sorted, counts: counts, maxLength: maxLength, rootBits: rootBits)
@@ -56,8 +59,8 @@ extension PrefixCode {
     if maxLength > rootBits { builder.fillSubtables() }
   }
 
-  /// Calls `body` for each symbol that has a code. It skips unused symbols eight at a time, because most data uses few
-  /// symbols and those are clustered.
+  /// Calls `body` for each symbol whose code length is not 0. Unused symbols are skipped eight at a time, because
+  /// typical data leaves long runs of symbols unused.
   @inline(__always) private static func forEachCode(
     _ lengths: UnsafePointer<UInt8>, _ count: Int, _ body: (_ symbol: Int, _ length: Int) -> Void
   ) {
@@ -72,7 +75,8 @@ extension PrefixCode {
     }
   }
 
-  /// Returns whether the code with these counts per length is complete. Throws if it is over-subscribed.
+  /// Returns whether a Huffman code is complete, that is, leaves no bit pattern unused. `counts[n]` is the number of
+  /// n-bit codes. Throws if there are more codes than bit patterns (the code is over-subscribed).
   private static func isComplete(_ counts: InlineArray<16, Int>) throws(InflateError) -> Bool {
     var unusedCodes = 1
     for length in 1...maxBits {
@@ -85,8 +89,8 @@ extension PrefixCode {
   /// Fills a lookup table in canonical code order. The current code is kept bit-reversed, because DEFLATE input is read
   /// least significant bit first.
   ///
-  /// The caller owns the pointers, which are valid until its call returns. Every code's index is within the table,
-  /// because the lengths have been verified to form a prefix code.
+  /// The pointers are borrowed from `PrefixCode.init` and are valid until it returns. That initializer has verified
+  /// that the lengths form a prefix code, so every index is within the table.
   private struct Builder {
     private let table: UnsafeMutablePointer<UInt32>
     private let symbols: UnsafePointer<UInt32>
@@ -140,8 +144,8 @@ extension PrefixCode {
       code = code & (bit &- 1) | bit
     }
 
-    /// Fills the root table by repeated doubling. The table for codes of up to n bits is two copies of the table for
-    /// the shorter codes, with the n-bit codes in the slots that are still unused.
+    /// Fills the root table by repeated doubling. For each length n, the table built so far is duplicated to 2^n
+    /// entries, and the n-bit codes are then written to the entries that are still unused.
     mutating func fillRoot() {
       var size = 2
       for length in 1...rootBits {
@@ -186,8 +190,8 @@ extension PrefixCode {
       }
     }
 
-    /// Returns the number of index bits for a subtable whose first code has `length` bits, when `remaining` codes of
-    /// that length remain.
+    /// Returns the number of index bits for a new subtable whose first code has `length` bits. `remaining` is the
+    /// number of codes of that length that are not in the table yet, including that first code.
     private func subtableBits(_ length: Int, remaining: Int) -> Int {
       var bits = length - rootBits
       var unusedCodes = 1 << (length - rootBits) - remaining

@@ -1,25 +1,28 @@
 /// The content codings of a response body, from its `Content-Encoding` field (RFC 9110, section 8.4).
 package enum ResponseCoding: Sendable, Equatable {
-  /// The body is not encoded: the field is missing, is `identity`, or names no known coding. Servers send values such
-  /// as "utf-8", "none" and "binary"; browsers ignore them, and so does this client.
+  /// The body is not encoded: the field is missing, is `identity`, or names no known coding. Some servers send unknown
+  /// names such as "utf-8", "none" and "binary", which are ignored here as in browsers.
   case identity
   /// The body has only codings that `ContentDecoder` can decompress.
   case compressed(Layers)
-  /// The body is not for `ContentDecoder`: either a coding is `br` or `zstd`, which the HTTP client can decode only
-  /// through libcurl, or there are more than `Layers.maxCount` codings, which libcurl rejects too.
+  /// `ContentDecoder` cannot decompress the body, for one of two reasons:
+  /// - A coding is `br` or `zstd`. The HTTP client can decode these only through libcurl.
+  /// - There are more than `Layers.maxCount` codings.
   case unsupported
 
   /// A stack of content codings, each `gzip` or `deflate`.
   package struct Layers: Sendable, Equatable {
-    /// The maximum number of codings, the same as in browsers and libcurl. Each layer can expand its input about a
-    /// thousandfold.
+    /// The maximum number of codings, the same as in browsers and libcurl. The limit protects against decompression
+    /// bombs, since each layer can expand its input about a thousandfold.
     static let maxCount = 5
 
     private(set) var count = 0
-    /// One bit per coding, set for `deflate`. The lowest bit is the coding that was applied first.
+    /// One bit per coding: 1 for `deflate`, 0 for `gzip`. The lowest bit is for the coding that the server applied
+    /// first.
     private var deflateMask: UInt8 = 0
 
-    /// Returns whether a layer is `deflate`. Layer 0 is the outermost one, which is decompressed first.
+    /// Returns whether the layer at `index` is `deflate`. Layer 0 is the outermost one: the server applied it last, so
+    /// it is decompressed first.
     func isDeflate(_ index: Int) -> Bool { deflateMask >> UInt8(count - 1 - index) & 1 == 1 }
 
     mutating func add(isDeflate: Bool) {
@@ -46,7 +49,8 @@ package enum ResponseCoding: Sendable, Equatable {
     self = layers.count == 0 ? .identity : .compressed(layers)
   }
 
-  /// A coding name in `Content-Encoding`. `none` is `identity` or an unknown name, both of which are ignored.
+  /// A coding name in `Content-Encoding`. `.none` stands for `identity` or an unknown name, and `.unsupported` for `br`
+  /// or `zstd`.
   private enum Name {
     case none, gzip, deflate, unsupported
 

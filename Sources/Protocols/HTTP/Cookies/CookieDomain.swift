@@ -6,7 +6,8 @@ import Clockwork
 struct CookieDomain: Sendable {
   /// One cookie's attributes, and the location of its bytes in `text`.
   struct Entry {
-    /// The offset in the domain's `text` of the cookie's `name=value` pair, which is followed by its path.
+    /// The offset in the domain's `text` of the cookie's `name=value` pair. The cookie's path directly follows the
+    /// pair.
     fileprivate(set) var start: Int
     fileprivate let nameLength: UInt16
     fileprivate let pairLength: UInt16
@@ -16,7 +17,7 @@ struct CookieDomain: Sendable {
     fileprivate let isHTTPOnly: Bool
     /// The expiry time, or `endOfTime` for a session cookie.
     let expiresAt: Timestamp
-    /// The creation time, on the logical clock of `CookieStore`, which is a counter.
+    /// The creation time as a logical time: a value of a counter in `CookieStore` that only orders events.
     let created: UInt64
     /// The logical time at which the cookie was last set or selected for a request.
     fileprivate(set) var lastAccessed: UInt64
@@ -37,13 +38,14 @@ struct CookieDomain: Sendable {
     }
 
     fileprivate(set) var cookies: [Cookie] = []
-    /// The time until which this selection can be cached: the earliest expiry among the selected cookies and those
-    /// excluded only by their path.
+    /// The time until which this selection can be cached: the earliest expiry among the selected cookies and the
+    /// cookies that would match with another request path.
     fileprivate(set) var expiresAt = Timestamp.endOfTime
     /// Whether a different request path could select different cookies.
     fileprivate(set) var dependsOnPath = false
 
-    /// Sorts by longest path, then by oldest. This is needed only when the cookies come from several domains.
+    /// Sorts the cookies by longest path, then oldest first. Each domain's cookies are already in that order, so a
+    /// selection from one domain needs no sorting.
     mutating func sort() {
       cookies.sort { $0.pathLength == $1.pathLength ? $0.created < $1.created : $0.pathLength > $1.pathLength }
     }
@@ -51,8 +53,8 @@ struct CookieDomain: Sendable {
 
   let name: [UInt8]
   private(set) var entries: [Entry] = []
-  /// The `name=value` pairs and the paths of all cookies. The bytes of removed cookies remain until they make up most
-  /// of the buffer.
+  /// The `name=value` pairs and the paths of all cookies. The bytes of removed cookies remain until `compactText` drops
+  /// them.
   private var text: [UInt8] = []
 
   init(_ name: [UInt8]) { self.name = name }
@@ -78,8 +80,9 @@ struct CookieDomain: Sendable {
 
   // MARK: Storing cookies
 
-  /// Stores a cookie. It replaces one with the same name and path, and inherits that cookie's position and creation
-  /// time. A host-only cookie and one that includes subdomains never replace each other, as in browsers and libcurl.
+  /// Removes expired cookies and stores `cookie`. If a stored cookie has the same name, path and `includesSubdomains`,
+  /// `cookie` replaces it and inherits its position and creation time. A host-only cookie and one that includes
+  /// subdomains can thus coexist, as in browsers and libcurl.
   mutating func set(_ cookie: StoredCookie, at now: Timestamp, _ logicalTime: UInt64) {
     entries.removeAll { $0.expiresAt <= now }
     let existing = index(of: cookie)
@@ -98,7 +101,8 @@ struct CookieDomain: Sendable {
     compactText()
   }
 
-  /// Removes the stored cookie that `cookie` would replace, and returns whether there was one.
+  /// Removes the stored cookie with the same name, path and `includesSubdomains` as `cookie`, and returns whether there
+  /// was one.
   mutating func remove(_ cookie: StoredCookie) -> Bool {
     guard let existing = index(of: cookie) else { return false }
     entries.remove(at: existing)
@@ -123,7 +127,8 @@ struct CookieDomain: Sendable {
     return nil
   }
 
-  /// Drops the bytes of removed cookies from `text`, once they exceed the bytes in use by more than 1 KiB.
+  /// Drops the bytes of removed cookies from `text` if they outnumber the bytes of the stored cookies by more than 1
+  /// KiB.
   private mutating func compactText() {
     guard text.count > 1024 + 2 * entries.reduce(0, { $0 + $1.pair.count + $1.path.count }) else { return }
     let old = text
@@ -164,7 +169,8 @@ struct CookieDomain: Sendable {
     }
   }
 
-  /// Returns whether an unexpired Secure cookie has the same name as `cookie` and a path that covers `cookie`'s path.
+  /// Returns whether an unexpired Secure cookie has the same name as `cookie`, and a path that is `cookie`'s path or a
+  /// parent of it.
   func hasSecureCookie(shadowedBy cookie: StoredCookie, at now: Timestamp) -> Bool {
     for entry in entries
     where entry.isSecure && entry.expiresAt > now && Int(entry.nameLength) == cookie.nameLength
@@ -175,8 +181,8 @@ struct CookieDomain: Sendable {
 
   func append(_ cookie: Selection.Cookie, to field: inout [UInt8]) { field += text[cookie.pair] }
 
-  /// Returns whether `path` path-matches the cookie's path: it is the same path or one below it (RFC 6265, section
-  /// 5.1.4).
+  /// Returns whether `path` is the path of `entry` or is below it (RFC 6265, section 5.1.4). For example, `/a` and
+  /// `/a/b` match an entry with the path `/a`, but `/ab` does not.
   private func pathMatches(_ path: Span<UInt8>, _ entry: Entry) -> Bool {
     let count = Int(entry.pathLength)
     if count <= 1 { return true }

@@ -1,5 +1,5 @@
-/// The request URL that cookies are matched against, both to store a response's cookies and to select a request's (RFC
-/// 6265, section 5.1).
+/// The URL of a request, in the form needed to match cookies (RFC 6265, section 5.1). It determines which cookies are
+/// sent with the request, and which cookies the response may set.
 package struct CookieOrigin: Sendable {
   let url: String
   let host: String
@@ -33,15 +33,16 @@ package struct CookieOrigin: Sendable {
     byte == Octet.question || byte == UInt8(ascii: "#")
   }
 
-  /// The default path for a cookie without a `Path` attribute: the directory of the request path, without the trailing
-  /// slash.
+  /// The default path for a cookie without a `Path` attribute: the directory of the request path. For example, `/a/b`
+  /// gives `/a`, and `/a` gives `/`.
   var defaultPath: [UInt8] {
     let path = Array(url.utf8)[path]
     let directory = path.lastIndex(of: Octet.slash).map { path[..<$0] } ?? []
     return directory.isEmpty ? [Octet.slash] : Array(directory)
   }
 
-  /// Whether the host is an IP address, which has no parent domains.
+  /// Whether the host is an IP address rather than a domain name. An IP address has no parent domains to share cookies
+  /// with.
   var hostIsIPAddress: Bool {
     if host.utf8.contains(Octet.colon) { return true }
     // No top-level domain is numeric, so a numeric last label means an IPv4 address.
@@ -49,8 +50,8 @@ package struct CookieOrigin: Sendable {
     return !last.isEmpty && last.allSatisfy(Octet.isDigit)
   }
 
-  /// Whether Secure cookies may be set and sent. As in browsers and libcurl, loopback hosts count as secure without
-  /// TLS, which developers rely on to test locally.
+  /// Whether cookies with the `Secure` attribute may be set and sent. As in browsers and libcurl, loopback hosts count
+  /// as secure even without TLS, so that developers can test locally.
   var isSecure: Bool {
     isTLS || host == "localhost" || host == "::1" || host.hasSuffix(".localhost")
       || host.hasPrefix("127.") && hostIsIPAddress

@@ -1,7 +1,7 @@
 package import Clockwork
 
 /// The cookie store of one user agent. It stores the cookies that responses set and builds the `Cookie` header for
-/// requests. It implements RFC 6265 and the later changes that browsers and libcurl share.
+/// requests. It implements RFC 6265, plus the later changes that both browsers and libcurl have adopted.
 ///
 /// Its size is limited as in browsers; see `CookieStore+limits.swift`.
 package struct CookieStore: Sendable {
@@ -9,13 +9,14 @@ package struct CookieStore: Sendable {
   var domains: [CookieDomain] = []
   /// The number of cookies in all domains.
   var count = 0
-  /// A logical clock that advances whenever a cookie is set or cookies are selected for a request.
+  /// A counter that orders the cookies' creation and access times. It advances whenever a cookie is set or cookies are
+  /// selected for a request.
   private var logicalTime: UInt64 = 0
   /// Whether a Secure cookie has ever been stored.
   private var hasSecureCookies = false
 
-  /// The `Cookie` header of the previous request, cached if it did not depend on the path. The cache is effective
-  /// because most requests go to the same host as the previous one.
+  /// A `Cookie` header value that can be reused for any path on `host`. One cached value is enough, because most
+  /// requests go to the same host as the previous one.
   private struct CachedField {
     let host: String
     let isSecure: Bool
@@ -23,7 +24,8 @@ package struct CookieStore: Sendable {
     let field: [UInt8]?
   }
 
-  /// The cached header. Setting a cookie invalidates it.
+  /// The previous request's header. It is nil if that header depended on the request path, or if a cookie has been set
+  /// since.
   private var cachedField: CachedField?
 
   package init() {}
@@ -34,7 +36,8 @@ package struct CookieStore: Sendable {
 
   // MARK: Storing cookies
 
-  /// Stores the cookies from a response's `Set-Cookie` headers.
+  /// Stores the cookies from a response's `Set-Cookie` headers. Cookies that are invalid, or that `origin` may not set,
+  /// are ignored.
   ///
   /// - Parameter suffixes: the public suffix list, evaluated only if a cookie has a `Domain` attribute.
   package mutating func storeCookies(
@@ -57,7 +60,8 @@ package struct CookieStore: Sendable {
     }
   }
 
-  /// Stores a cookie or, if it has expired, removes the cookie that it replaces. An invalid cookie is ignored.
+  /// Stores `cookie`, unless it is invalid. If `cookie` has already expired, the stored cookie that it would replace is
+  /// removed instead; this is how a server deletes a cookie.
   package mutating func set(_ cookie: StoredCookie, at now: Timestamp) {
     guard cookie.validationError == nil else { return }
     logicalTime += 1
@@ -77,8 +81,10 @@ package struct CookieStore: Sendable {
     enforceLimits(at: index, now)
   }
 
-  /// Returns the hosts that a cookie applies to, given its `Domain` attribute, or nil if the server may not set cookies
-  /// for that domain.
+  /// Returns the domain to store a cookie under, and whether its subdomains get the cookie too. Returns nil if `origin`
+  /// may not set cookies for that domain.
+  ///
+  /// - Parameter domain: the cookie's `Domain` attribute, or empty if it has none.
   private static func scope(
     of domain: ArraySlice<UInt8>, at origin: CookieOrigin, _ suffixes: () -> PublicSuffixes
   ) -> (domain: [UInt8], includesSubdomains: Bool)? {
@@ -87,14 +93,14 @@ package struct CookieStore: Sendable {
     let domain = domain.map(Octet.lowercased)
     guard host.span.domainMatches(domain.span) else { return nil }
     let start = host.count - domain.count
-    // A cookie is shared with subdomains unless the host is an IP address or the domain is a public suffix. In those
-    // two cases, it is accepted only if the domain is the host itself, and becomes a host-only cookie.
+    // A cookie may not be shared with subdomains if the host is an IP address or `domain` is a public suffix, such as
+    // `co.uk`. Such a cookie is accepted only if `domain` is the host itself (`start == 0`), and is then host-only.
     let includesSubdomains = !origin.hostIsIPAddress && suffixes().allow(domainFrom: start, of: host.span)
     return includesSubdomains || start == 0 ? (domain, includesSubdomains) : nil
   }
 
-  /// Returns whether `cookie` would overwrite or shadow a Secure cookie. An insecure origin may do neither, because a
-  /// network attacker could forge a login that way.
+  /// Returns whether `cookie` would overwrite a Secure cookie, or shadow it by being sent under the same name. An
+  /// insecure origin may do neither, because a network attacker could then replace a session cookie.
   private func shadowsSecureCookie(_ cookie: StoredCookie, _ now: Timestamp) -> Bool {
     guard hasSecureCookies else { return false }
     for domain in domains
@@ -108,7 +114,8 @@ package struct CookieStore: Sendable {
 
   /// Returns the value of the `Cookie` header for a request, or nil if no cookie matches.
   package mutating func field(for origin: CookieOrigin, at now: Timestamp) -> [UInt8]? {
-    // Evaluate `origin.isSecure` only if it matters, because for plain HTTP it has to inspect the host.
+    // `origin.isSecure` has to inspect the host name for plain HTTP, so it is skipped if no Secure cookie was ever
+    // stored.
     let isSecure = hasSecureCookies && origin.isSecure
     if let cachedField, cachedField.expiresAt > now, cachedField.host == origin.host, cachedField.isSecure == isSecure {
       return cachedField.field

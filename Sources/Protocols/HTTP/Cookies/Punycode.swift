@@ -2,9 +2,9 @@
 /// `xn--bcher-kva` in a host name.
 ///
 /// The numbers in this file derive from the parameters in section 5 of the RFC: base 36, tmin 1, tmax 26, skew 38, damp
-/// 700, initial bias 72 and initial n 128.
+/// 700, initial bias 72 and initial n 128. For example, 455 is (base - tmin) * tmax / 2.
 enum Punycode {
-  /// Encodes one lowercase UTF-8 label, without the `xn--` prefix.
+  /// Encodes one label, which must be lowercase UTF-8. The result has no `xn--` prefix.
   static func encode(_ label: ArraySlice<UInt8>) -> [UInt8] {
     let codePoints = String(decoding: label, as: UTF8.self).unicodeScalars.map(\.value)
     var output = codePoints.filter { $0 < 0x80 }.map { UInt8($0) }
@@ -47,7 +47,8 @@ enum Punycode {
     }
   }
 
-  /// Returns the new bias after encoding `delta` (RFC 3492, section 6.1).
+  /// Returns the new bias after encoding `delta` (RFC 3492, section 6.1). `count` is the number of code points encoded
+  /// so far, including the current one. `isFirst` is true for the label's first delta.
   private static func adaptedBias(_ delta: UInt32, count: UInt32, isFirst: Bool) -> UInt32 {
     var delta = isFirst ? delta / 700 : delta / 2
     delta += delta / count

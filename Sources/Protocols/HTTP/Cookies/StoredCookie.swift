@@ -24,9 +24,9 @@ package struct StoredCookie: Sendable, Equatable {
     if name.contains(Octet.tab) { return "its name contains a tab" }
     if pair.count > Self.maxPairBytes { return "its name and value are longer than 4,096 bytes together" }
     if path.count > Self.maxPathBytes { return "its path is longer than 8,192 bytes" }
-    // The name prefixes `__Secure-` and `__Host-` assure a server that the cookie was set securely (RFC 6265bis). They
-    // are matched against the whole pair, because a nameless cookie with the value `__Host-a=b` would look like a
-    // prefixed cookie to the server.
+    // The name prefixes `__Secure-` and `__Host-` assure a server that the cookie was set securely (RFC 6265bis). The
+    // check uses `pair` instead of `name`, because a nameless cookie with the value `__Host-a=b` is sent exactly like a
+    // cookie named `__Host-a`.
     let secure = begins(with: "__secure-")
     let host = begins(with: "__host-")
     guard secure || host else { return nil }
@@ -40,9 +40,9 @@ package struct StoredCookie: Sendable, Equatable {
 
   package func isUnexpired(at now: Timestamp) -> Bool { expiresAt.map { $0 > now } ?? true }
 
-  /// The maximum length of `name=value`, including the equals sign.
+  /// The maximum length of `pair`: 4,096 bytes for the name and value together, plus the equals sign.
   private static let maxPairBytes = 4096 + 1
-  /// The maximum path length. Servers do not accept longer URLs.
+  /// The maximum length of `path`. Servers typically reject longer URLs, so a longer path would be of no use.
   private static let maxPathBytes = 8192
 
   /// Returns whether the pair starts with `prefix`. The comparison is case-insensitive, because a server may ignore the

@@ -2,10 +2,12 @@
 package struct BaseURL: Sendable {
   private let url: ParsedURL?
 
-  /// Creates the base URL for the page at the URL `page`. Any user name and password in that URL are removed; otherwise
-  /// every resolved link would expose them.
+  /// Creates the base URL of a page.
   ///
-  /// - Parameter baseHref: the page's `<base href>`.
+  /// - Parameters:
+  ///   - page: the page's own URL. Its user name and password are removed, so that resolved links do not expose them.
+  ///   - baseHref: the page's `<base href>`, which is resolved against `page`. If it is nil or invalid, `page` is the
+  ///     base.
   package init(page: String, baseHref: String?) {
     let pageURL = ParsedURL(page)?.withoutCredentials
     url = baseHref.flatMap { ParsedURL($0, base: pageURL) } ?? pageURL
@@ -19,7 +21,8 @@ package struct BaseURL: Sendable {
 
   /// Resolves `reference` to an absolute URL string. As in a browser, an invalid reference is returned unchanged.
   ///
-  /// - Parameter bases: the `xml:base` attributes of the enclosing elements, outermost first. Invalid ones are ignored.
+  /// - Parameter bases: the `xml:base` attributes of the XML elements that enclose the reference, outermost first. Each
+  ///   one is resolved against the base URL so far and replaces it. Invalid ones are ignored.
   package func resolve(_ reference: String, under bases: [String] = []) -> String {
     let base = bases.reduce(url) { ParsedURL($1, base: $0) ?? $0 }
     return ParsedURL(reference, base: base)?.text ?? reference

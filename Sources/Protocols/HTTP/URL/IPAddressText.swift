@@ -13,7 +13,8 @@ enum IPAddressText {
 
   // MARK: IPv4
 
-  /// Returns whether the last label is a number, in which case the host is either an IPv4 address or invalid.
+  /// Returns whether the last label of `host` is a decimal or `0x` hexadecimal number, ignoring a final dot. The
+  /// standard rejects such a host unless it is a valid IPv4 address.
   static func endsInNumber(_ host: ArraySlice<UInt8>) -> Bool {
     let name = withoutFinalDot(host)
     let label = name[(name.lastIndex(of: Octet.dot).map { $0 + 1 } ?? name.startIndex)...]
@@ -21,7 +22,8 @@ enum IPAddressText {
     return !label.isEmpty && label.allSatisfy(Octet.isDigit)
   }
 
-  /// Parses one to four decimal, octal or hexadecimal numbers. The last one fills the remaining bytes, as in `127.1`.
+  /// Parses one to four dot-separated numbers, each decimal, octal or hexadecimal. Every number but the last is one
+  /// byte of the address, and the last fills all remaining bytes: `127.1` is `127.0.0.1`.
   static func parseIPv4(_ host: ArraySlice<UInt8>) -> UInt32? {
     var rest = withoutFinalDot(host)
     var address = UInt32(0)
@@ -46,7 +48,8 @@ enum IPAddressText {
     }
   }
 
-  /// Parses one dot-separated number of an IPv4 address. The prefix `0x` means hexadecimal, and a leading zero octal.
+  /// Parses one dot-separated number of an IPv4 address. The prefix `0x` means hexadecimal, and a leading zero means
+  /// octal.
   private static func part(_ text: ArraySlice<UInt8>) -> UInt32? {
     if hasHexPrefix(text) { return text.count == 2 ? 0 : number(text.dropFirst(2), radix: 16) }
     return number(text, radix: text.first == Octet.zero ? 8 : 10)
@@ -74,7 +77,8 @@ enum IPAddressText {
     return before + [UInt16](repeating: 0, count: 8 - before.count - after.count) + after
   }
 
-  /// Appends the serialized address. The first longest run of two or more zero groups is compressed to `::`.
+  /// Appends the address as text, without brackets. The longest run of two or more zero groups is compressed to `::`;
+  /// in a tie, the first run is.
   static func append(ipv6 groups: [UInt16], to bytes: inout [UInt8]) {
     func joined(_ groups: ArraySlice<UInt16>) -> String { groups.map { String($0, radix: 16) }.joined(separator: ":") }
     var gap = 0..<0
@@ -88,7 +92,8 @@ enum IPAddressText {
 
   /// Parses the colon-separated groups on one side of `::`, or those of a whole address that has no `::`.
   ///
-  /// - Parameter endsAddress: whether `text` is the end of the address.
+  /// - Parameter endsAddress: whether `text` is the end of the address, the only place where an embedded IPv4 address
+  ///   is allowed.
   private static func groups(_ text: ArraySlice<UInt8>, endsAddress: Bool) -> [UInt16]? {
     if text.isEmpty { return [] }
     var groups: [UInt16] = []

@@ -1,7 +1,9 @@
-/// A URL, parsed and serialized according to the WHATWG URL Standard (https://url.spec.whatwg.org), as in browsers.
+/// A URL, parsed and serialized according to the WHATWG URL Standard (https://url.spec.whatwg.org), as in browsers. The
+/// serialized URL is stored in one buffer, along with the offsets of its components.
 ///
-/// It stores the serialized URL in one buffer, along with the offsets of its components. It deviates from the standard
-/// in two ways: `file:` is treated like any unknown scheme, and `IDNA` rejects names that need Unicode normalization.
+/// Parsing deviates from the standard in two ways:
+/// - `file:` is treated like any unknown scheme.
+/// - An internationalized host name is rejected if it needs Unicode normalization (see `IDNA`).
 package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   /// The serialized URL in UTF-8.
   package let bytes: [UInt8]
@@ -12,8 +14,8 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
     self.layout = layout
   }
 
-  /// Returns nil if the text is not a valid URL, or is relative and has no base. Invalid UTF-8 bytes are
-  /// percent-encoded.
+  /// Parses `text`. Returns nil if it is not a valid URL, or if it is relative and `base` is nil. Invalid UTF-8 bytes
+  /// are percent-encoded.
   package init?(_ text: some Collection<UInt8>, base: ParsedURL? = nil) {
     guard let url = try? URLParser.parse(Array(text)[...], base: base, dialect: .standard) else { return nil }
     self = url
@@ -30,7 +32,8 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   /// Whether the scheme is `http` or `https`.
   package var isHTTP: Bool { layout.scheme == .http || layout.scheme == .https }
 
-  /// Whether the URL has a user name or password, which lie between the three bytes of `://` and the host.
+  /// Whether the URL has a user name or password, that is, whether anything lies between `://` (three bytes) and the
+  /// host.
   package var hasCredentials: Bool { layout.hostStart > layout.schemeEnd + 3 }
 
   /// The percent-encoded `user` or `user:password`, or nil if the URL has no credentials.
@@ -42,22 +45,23 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   package var host: String { string(layout.hostStart..<layout.hostEnd) }
   package var hostBytes: ArraySlice<UInt8> { bytes[layout.hostStart..<layout.hostEnd] }
 
-  /// The explicit port, or nil if the serialized URL has none, as when the default port was removed.
+  /// The explicit port, or nil if the serialized URL has none. Standard parsing removes a default port, so
+  /// `http://host:80/` gives nil.
   package var port: UInt16? { layout.port }
 
   /// The explicit port, or else the scheme's default. It is never nil if `isHTTP` is true.
   package var effectivePort: UInt16? { layout.port ?? layout.scheme.defaultPort }
 
-  /// The serialized origin: `https://host` or `https://host:port`, or `null` for a scheme with an opaque origin, such
-  /// as `mailto:`.
+  /// The serialized origin, such as `https://host` or `https://host:port`. It is the string "null" unless the scheme is
+  /// `http`, `https`, `ws`, `wss` or `ftp`.
   package var origin: String {
     guard layout.scheme != .other else { return "null" }
     guard hasCredentials else { return string(0..<layout.pathStart) }
     return string(0..<(layout.schemeEnd + 3)) + string(layout.hostStart..<layout.pathStart)
   }
 
-  /// The percent-encoded path. In an HTTP URL it begins with a slash, except that a URL parsed with
-  /// `URLDialect.request` keeps an empty path, as in `http://host`.
+  /// The percent-encoded path. In an HTTP URL it begins with a slash, with one exception: parsing `http://host` with
+  /// `URLDialect.request` leaves the path empty.
   package var path: String { string(layout.pathStart..<layout.pathEnd) }
   package var pathBytes: ArraySlice<UInt8> { bytes[layout.pathStart..<layout.pathEnd] }
 
@@ -90,7 +94,8 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
     return ParsedURL(bytes: bytes, layout: layout)
   }
 
-  /// Returns whether the scheme, host and port are equal. It does not allocate.
+  /// Returns whether both URLs have the same scheme, host and effective port, without allocating. It is always false
+  /// for a URL whose `origin` is "null".
   package func hasSameOrigin(as other: ParsedURL) -> Bool {
     layout.scheme != .other && layout.scheme == other.layout.scheme && effectivePort == other.effectivePort
       && hostBytes == other.hostBytes

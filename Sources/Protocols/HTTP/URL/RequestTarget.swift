@@ -3,16 +3,17 @@ package enum RequestTarget {
   private typealias Bytes = SIMD16<UInt8>
 
   /// Returns whether the path and query, which begin at offset `start`, are already normalized. If so, the caller can
-  /// skip parsing the URL. The check takes a few instructions per 16 bytes. It is conservative: it returns false if
-  /// only the full parser can decide, and for any URL with a fragment.
+  /// skip parsing the URL. The check takes a few instructions per 16 bytes.
+  ///
+  /// The check is conservative: false means only that the URL must be parsed. A URL with a fragment always gives false.
   package static func isNormalized(_ url: UnsafeBufferPointer<UInt8>, from start: Int) -> Bool {
     // Guarded by: the caller, which owns the bytes and keeps them valid until this function returns.
     let bytes = UnsafeRawBufferPointer(url)
     guard bytes.count > 16 else { return isNormalized(short: url[start...]) }
     var offset = start
     while offset < bytes.count {
-      // The last block is moved back so that it ends with the URL. It may then overlap bytes that were already checked,
-      // or the host, which can only make the check more conservative.
+      // The last block is moved back so that it does not extend past the URL. It may then include bytes that were
+      // already checked, or bytes before `start`. At worst, those extra bytes cause an unnecessary parse.
       let blockStart = min(offset, bytes.count - 16)
       let block = bytes.loadUnaligned(fromByteOffset: blockStart, as: Bytes.self)
       guard areNormalized(block, precededBy: bytes.loadUnaligned(fromByteOffset: blockStart - 1, as: Bytes.self)) else {
@@ -23,7 +24,8 @@ package enum RequestTarget {
     return true
   }
 
-  /// Checks the path and query of a URL that is too short for 16-byte loads, by padding them with a harmless letter.
+  /// Checks the path and query of a URL that is too short for 16-byte loads. They are padded to 16 bytes with `x`,
+  /// which never needs parsing.
   private static func isNormalized(short rest: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
     var block = Bytes(repeating: UInt8(ascii: "x"))
     var before = Bytes(repeating: UInt8(ascii: "x"))
@@ -34,19 +36,21 @@ package enum RequestTarget {
     return areNormalized(block, precededBy: before)
   }
 
-  /// Returns whether none of the 16 bytes needs the full parser.
+  /// Returns whether none of the 16 bytes needs the URL parser.
   ///
-  /// - Parameter before: the byte that precedes each lane of `bytes` in the URL.
+  /// - Parameter before: the same part of the URL shifted by one byte, so that `before[i]` is the byte that precedes
+  ///   `bytes[i]`.
   @inline(__always)
   private static func areNormalized(_ bytes: Bytes, precededBy before: Bytes) -> Bool {
     func lanesEqual(_ character: Unicode.Scalar) -> SIMDMask<Bytes.MaskStorage> {
       bytes .== Bytes(repeating: UInt8(ascii: character))
     }
-    // Each of these pairs differs in one bit, so after setting that bit, one comparison finds both characters. Bit 0
-    // merges " with #. Bit 1 merges < with >, \ with ^, and } with DEL.
+    // One comparison can find two characters that differ in a single bit, if that bit is set first. Setting bit 0 turns
+    // `"` into `#`. Setting bit 1 turns `<` into `>`, `\` into `^`, and `}` into DEL.
     let withBit0Set = bytes | Bytes(repeating: 1)
     let withBit1Set = bytes | Bytes(repeating: 2)
-    // The signed comparison matches spaces, control characters and non-ASCII bytes, which are negative.
+    // This comparison matches spaces and control characters. It is signed, so it also matches non-ASCII bytes, which
+    // are negative as `Int8`.
     var needsParsing = SIMD16<Int8>(truncatingIfNeeded: bytes) .<= SIMD16<Int8>(repeating: 0x20)
     needsParsing = needsParsing .| (withBit0Set .== Bytes(repeating: UInt8(ascii: "#")))
       .| (withBit1Set .== Bytes(repeating: UInt8(ascii: ">")))

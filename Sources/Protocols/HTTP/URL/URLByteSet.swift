@@ -1,7 +1,7 @@
 /// A set of bytes, such as a percent-encode set of the WHATWG URL Standard (section 1.3). It always contains the
 /// control characters and all non-ASCII bytes.
 struct URLByteSet {
-  /// The bytes 0 to 31, and DEL (127).
+  /// The smallest set: the bytes 0 to 31, DEL (127) and, as in every set, all non-ASCII bytes.
   static let controls = URLByteSet(low: 0xffff_ffff, high: 1 << 63)
   static let fragment = controls.adding(" \"<>`")
   static let query = controls.adding(" \"#<>")
@@ -28,8 +28,8 @@ struct URLByteSet {
   @inline(__always)
   func contains(_ byte: UInt8) -> Bool { byte >= 128 || (byte < 64 ? low : high) &>> UInt64(byte) & 1 == 1 }
 
-  /// Appends `text`, percent-encoding the bytes in this set. A `%` is left unchanged, whether or not it begins an
-  /// escape.
+  /// Appends `text` to `bytes`, percent-encoding each byte that is in this set. No percent-encode set contains `%`, so
+  /// a `%` is copied unchanged, even if it does not begin a valid escape.
   func encode(_ text: ArraySlice<UInt8>, to bytes: inout [UInt8]) {
     guard let first = text.firstIndex(where: contains) else { return bytes.append(contentsOf: text) }
     bytes.append(contentsOf: text[..<first])

@@ -1,12 +1,13 @@
 /// The host parser of the WHATWG URL Standard (section 3.5).
 enum URLHostParser {
-  /// Parses `host` and appends its serialization to `bytes`.
+  /// Parses `host` and appends its normalized text to `bytes`.
   ///
   /// - Parameters:
-  ///   - host: the host as written. If it begins with `[`, it must end with `]`.
-  ///   - isSpecial: whether the URL is parsed like one with a special scheme, the standard's term for `http`, `ws` and
-  ///     a few others. The host of any other URL is not normalized.
-  ///   - dialect: `.standard` for the WHATWG rules, or `.request` for the more lenient rules of the HTTP client.
+  ///   - host: the host as written in the URL. If it begins with `[`, the caller must ensure that it ends with `]`.
+  ///   - isSpecial: whether to apply the standard's rules for "special" schemes, such as `http` and `ws`. If false, a
+  ///     host name keeps its case and its percent-escapes.
+  ///   - dialect: `.standard` for the WHATWG rules, or `.request` for the HTTP client's rules. The client also accepts
+  ///     an IPv6 zone and a name that ends in a number, and leaves an internationalized name in UTF-8.
   static func append(
     _ host: ArraySlice<UInt8>, to bytes: inout [UInt8], isSpecial: Bool, dialect: URLDialect
   ) throws(URLParseError) {
@@ -31,7 +32,7 @@ enum URLHostParser {
   {
     let text = host.dropFirst().dropLast()
     let end = dialect == .request ? text.firstIndex(of: Octet.percent) ?? text.endIndex : text.endIndex
-    // RFC 6874 requires `%25` before the zone, but a bare `%` is common and is accepted too.
+    // The zone follows `%25`, as RFC 6874 requires, or a bare `%`, which is a common mistake.
     let zone = text[end...].dropFirst(text[end...].count > 3 && text[end...].starts(with: "%25".utf8) ? 3 : 1)
     guard let groups = IPAddressText.parseIPv6(text[..<end]),
       end == text.endIndex || !zone.isEmpty && !zone.contains(where: URLByteSet.forbiddenInDomain.contains)
@@ -42,7 +43,8 @@ enum URLHostParser {
     bytes.append(UInt8(ascii: "]"))
   }
 
-  /// Appends an opaque host, the host of a non-special scheme, preserving its case and percent-escapes.
+  /// Appends the host of a URL with a non-special scheme (an "opaque host"). Control characters and non-ASCII bytes are
+  /// percent-encoded; case and existing escapes are preserved.
   private static func appendOpaque(_ host: ArraySlice<UInt8>, to bytes: inout [UInt8]) throws(URLParseError) {
     guard !host.contains(where: "\0 #/:<>?@[\\]^|".utf8.contains) else { throw .host(host) }
     URLByteSet.controls.encode(host, to: &bytes)

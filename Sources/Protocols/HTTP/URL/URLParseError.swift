@@ -1,9 +1,9 @@
 /// An error from parsing a URL.
 package struct URLParseError: Error, Equatable, Sendable {
-  /// The reason, such as "it has no host". Callers append it to `"…" is not a valid URL: `. It quotes no part of the
-  /// URL that may be secret.
+  /// The reason, such as "it has no host", worded to follow the prefix `"<URL>" is not a valid URL: `. The reason must
+  /// not quote a part of the URL that may be secret, such as the password or the query.
   package let text: String
-  /// Whether the URL is well-formed except for the characters of its host.
+  /// Whether the error is an invalid host name or IP address, as opposed to any other syntax error.
   package private(set) var isInvalidHost = false
 
   package init(text: String) { self.text = text }
@@ -19,7 +19,7 @@ package struct URLParseError: Error, Equatable, Sendable {
 
   /// Returns the error for a control character in a URL.
   ///
-  /// - Parameter position: the 1-based position, in characters.
+  /// - Parameter position: the 1-based position of `byte` in the URL, counted in characters.
   static func control(_ byte: UInt8, at position: Int) -> URLParseError {
     let escape = PercentEncoding.encoded(String(UnicodeScalar(byte)))
     let name =

@@ -1,5 +1,5 @@
-/// A URL scheme: one of the WHATWG URL Standard's special schemes, or `other`. A URL with a special scheme always has a
-/// host and treats a backslash as a slash.
+/// A URL scheme. Every case but `other` is a scheme that the WHATWG URL Standard calls "special": its URLs always have
+/// a host, and a backslash in them counts as a slash. The standard's special scheme `file` maps to `other`.
 enum URLScheme: UInt8 {
   case http, https, ws, wss, ftp, other
 

@@ -11,8 +11,8 @@ struct UTF8Validator: Sendable {
   /// Whether the input so far ends on a code point boundary, so that the text may end here.
   var isAtBoundary: Bool { remaining == 0 }
 
-  /// Validates the next chunk. Returns false if the input so far is not a prefix of valid UTF-8, after which the
-  /// validator must not be used again.
+  /// Validates the next chunk, which may end within a code point. Returns false if it contains an invalid byte; the
+  /// validator must not be used after that.
   mutating func validate(_ span: Span<UInt8>) -> Bool {
     var index = 0
     while index < span.count {
@@ -31,8 +31,8 @@ struct UTF8Validator: Sendable {
       allowed = 0x80...0xbf
       return true
     }
-    // A lead byte sets the number of continuation bytes. A narrower range for the first of them excludes overlong
-    // encodings (after E0 and F0), surrogates (after ED) and values above U+10FFFF (after F4).
+    // A lead byte determines the number of continuation bytes. Four lead bytes also narrow the range of the first
+    // continuation byte, to exclude overlong encodings (E0 and F0), surrogates (ED) and values above U+10FFFF (F4).
     switch byte {
     case 0x00...0x7f: return true
     case 0xc2...0xdf: remaining = 1
@@ -55,8 +55,8 @@ struct UTF8Validator: Sendable {
     return true
   }
 
-  /// Returns the index of the first non-ASCII byte at or after `start`, or the span's count. Scans eight bytes at a
-  /// time.
+  /// Returns the index of the first non-ASCII byte at or after `start`, or `span.count` if there is none. Scans eight
+  /// bytes at a time.
   private static func skipASCII(_ span: Span<UInt8>, from start: Int) -> Int {
     var index = start
     while index &+ 8 <= span.count {

@@ -21,8 +21,9 @@ package struct WebSocketCloseCode: RawRepresentable, Hashable, Sendable, CustomS
   package static let internalError = Self(rawValue: 1011)
   package static let tryAgainLater = Self(rawValue: 1013)
 
-  /// Whether the code is allowed in a Close frame. 1004 and 1016 to 2999 are reserved, and 1005, 1006 and 1015 are only
-  /// for local reporting. 3000 to 4999 are for libraries and applications.
+  /// Whether the code is allowed in a Close frame. The allowed codes are the registered ones, and 3000 to 4999 for
+  /// libraries and applications. The exceptions are 1004, which is reserved, and 1005, 1006 and 1015, which an endpoint
+  /// may only report to its own application.
   package var mayBeSent: Bool {
     switch rawValue {
     case 1000...1003, 1007...1014, 3000...4999: true

@@ -14,10 +14,11 @@ struct WebSocketFrameHeaderReader: Sendable {
   private enum Stage: Sendable {
     case opcode
     case length(WebSocketFrameHeader)
-    /// Reading a 2- or 8-byte extended length. The associated values are the header so far, the number of length bytes
-    /// that remain, their total number, and the length so far.
+    /// A 2- or 8-byte extended length is being read. `remaining` is the number of its bytes still to read, `of` is its
+    /// size (2 or 8), and the `UInt64` holds the bytes read so far.
     case extendedLength(WebSocketFrameHeader, remaining: Int, of: Int, UInt64)
-    /// Reading the 4-byte masking key. The last value is the key so far.
+    /// The 4-byte masking key is being read. `remaining` is the number of its bytes still to read, and the `UInt32`
+    /// holds the bytes read so far.
     case maskingKey(WebSocketFrameHeader, remaining: Int, UInt32)
   }
 
@@ -104,8 +105,8 @@ struct WebSocketFrameHeaderReader: Sendable {
     return nil
   }
 
-  /// Checks the payload length against the limits, so that an oversized frame is rejected before its payload arrives.
-  /// Returns the header unless a masking key follows.
+  /// Checks a data frame's payload length against the limits, so that an oversized frame is rejected before its payload
+  /// arrives. Returns the completed header, or nil if a masking key must still be read.
   private mutating func finishLength(
     _ frame: WebSocketFrameHeader, _ length: Int, _ rules: Rules
   ) throws(WebSocketError) -> WebSocketFrameHeader? {

@@ -1,12 +1,13 @@
-/// The size limits for incoming WebSocket data. Exceeding one fails the connection with close code 1009.
+/// The size limits for incoming WebSocket data. If the peer exceeds a limit, the connection is closed with code 1009
+/// (Message Too Big).
 package struct WebSocketLimits: Sendable, Equatable {
   /// The maximum payload length of one data frame, in bytes.
   package var maxFrameBytes = 2 << 20
-  /// The maximum size of a reassembled message, in bytes. The default is large enough for a message that submits a task
-  /// of the maximum size.
+  /// The maximum size of a reassembled message, in bytes. Clients submit tasks to the server in messages, so the
+  /// default leaves space for the largest allowed task.
   package var maxMessageBytes = 2 << 20
-  /// The maximum number of frames per message. Without it, endless empty fragments would use CPU time and never reach
-  /// the byte limit.
+  /// The maximum number of frames per message. Without this limit, a peer could use up CPU time with endless empty
+  /// frames, which never reach `maxMessageBytes`.
   package var maxMessageFragments = 4096
 
   package init() {}

@@ -1,8 +1,12 @@
 /// WebSocket payload masking (RFC 6455, section 5.3): payload byte `i` is XORed with key byte `i % 4`. The same
 /// operation unmasks.
 enum WebSocketMask {
-  /// Masks `bytes` in place from `start` to the end, eight bytes at a time. The frame's payload begins at
-  /// `payloadStart` and has already been processed up to `start`. Does nothing if `key` is nil.
+  /// Masks or unmasks `bytes[start...]` in place, eight bytes at a time. Does nothing if `key` is nil.
+  ///
+  /// - Parameters:
+  ///   - key: the masking key, with key byte 0 as its most significant byte.
+  ///   - payloadStart: the offset in `bytes` of the frame's first payload byte. It is less than `start` if an earlier
+  ///     call handled the first part of the payload.
   static func apply(_ key: UInt32?, to bytes: inout [UInt8], from start: Int, payloadStart: Int) {
     guard let key, key != 0 else { return }
     // The key is rotated so that its first byte is the one that applies at `start`, then repeated to fill a word.

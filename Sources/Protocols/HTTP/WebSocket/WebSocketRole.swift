@@ -4,8 +4,9 @@ package import Clockwork
 /// 5.1).
 package enum WebSocketRole: Sendable {
   case server
-  /// A client, with the generator of its masking keys. Section 10.3 requires unpredictable keys when untrusted content
-  /// passes through proxies. In that case, seed the generator from the system's random source.
+  /// A client, with the pseudorandom generator of its masking keys. If the client may send untrusted content through a
+  /// proxy, seed the generator from the system's random source: predictable keys allow cache poisoning (RFC 6455,
+  /// section 10.3).
   case client(maskingKeys: SplitMix64)
 
   /// Whether the frames that this endpoint receives must be masked.
