@@ -1,6 +1,7 @@
 import HTTP
 
-/// The `/login` page, where a browser submits a token and receives it as an `HttpOnly`, `SameSite=Strict` cookie.
+/// The `/login` page, where a browser submits an access token and gets it back as an `HttpOnly`, `SameSite=Strict`
+/// cookie.
 ///
 /// Every URL in the page is relative, because a reverse proxy may expose this server under a sub-path.
 package enum LoginPage {
@@ -39,16 +40,18 @@ package enum LoginPage {
     exchange.respond(status: 303, headers: ["Location": next, "Set-Cookie": cookie, "Cache-Control": "no-store"])
   }
 
-  /// Returns the `Set-Cookie` value. It has no `Path`, so the browser scopes the cookie to the directory of `/login`,
-  /// and other applications behind the same proxy do not receive the token.
+  /// Returns the `Set-Cookie` value. It has no `Path` attribute, so the browser scopes the cookie to the directory that
+  /// contains the login page. If a reverse proxy exposes this server under a sub-path, applications under other paths
+  /// therefore do not receive the token.
   private static func setCookieValue(_ value: String, maxAge seconds: Int, _ exchange: HTTPExchange) -> String {
-    // A proxy that terminates TLS connects in plaintext, but `Origin` still shows whether the browser uses HTTPS.
+    // Behind a proxy that terminates TLS, this connection is plaintext. The `Origin` header still shows whether the
+    // browser uses HTTPS.
     let isSecure = exchange.isOverTLS || exchange.request.headers["Origin"]?.hasPrefix("https://") == true
     return "\(cookie)=\(value); Max-Age=\(seconds); HttpOnly; SameSite=Strict\(isSecure ? "; Secure" : "")"
   }
 
-  /// Returns whether `path` is local to this server, to prevent open redirects. Browsers resolve `//host` and `/\host`
-  /// to another host.
+  /// Returns whether `path` is local to this server, to prevent open redirects. A leading slash is not enough, because
+  /// browsers resolve `//host` and `/\host` to another host.
   private static func isLocalPath(_ path: String) -> Bool {
     // Only printable ASCII characters other than space and backslash (0x5c) are allowed.
     path.hasPrefix("/") && !path.hasPrefix("//") && path.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != 0x5c }
@@ -56,8 +59,8 @@ package enum LoginPage {
 
   /// Responds to an unauthenticated browser with the login form.
   static func reject(_ exchange: HTTPExchange, isTokenInvalid: Bool) {
-    // If the browser has sent a reverse proxy's basic auth password, a 401 would make it discard that password and
-    // prompt for it again, so 403 is sent instead.
+    // The browser may have sent a Basic auth password for a reverse proxy in front of this server. A 401 would make the
+    // browser discard that password and prompt for it again, so the status is 403 in that case.
     show(
       exchange, status: RequestAuthenticator.hasProxyCredentials(exchange.request.headers) ? 403 : 401,
       isTokenInvalid: isTokenInvalid)

@@ -6,11 +6,11 @@ import Loop
 ///
 /// The store is allocated lazily, because most jars never receive a cookie.
 ///
-/// Guarded by: the event loop of the client whose requests use the jar, or its owner's lock.
+/// Guarded by: the event loop of the client whose requests use the jar, or a lock held by the object that owns the jar.
 package final class CookieJar: CookieSource, @unchecked Sendable {
   /// The headers of the latest response that set cookies. They are parsed lazily, because most jars are never read.
   @exclusivity(unchecked) private var pending: PendingCookies?
-  /// The parsed cookies; nil until there is one.
+  /// The parsed cookies; nil until the first cookie is parsed or set.
   @exclusivity(unchecked) private var store: CookieStore?
 
   package init() {}
@@ -34,7 +34,7 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
     return store?.cookies(at: WallClock.now) ?? []
   }
 
-  /// The memory used by the stored cookies.
+  /// The memory used by the stored cookies, in bytes.
   package var byteCount: Int {
     parsePending()
     return store?.byteCount ?? 0
@@ -48,7 +48,8 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
     store?.storeCookies(pending.headers, from: pending.context, at: pending.time, suffixes: PublicSuffixFile.rules)
   }
 
-  /// Stores a cookie. An expired cookie deletes the stored one that it matches, and an invalid cookie is ignored.
+  /// Stores `cookie`, unless it is invalid. If `cookie` has already expired, deletes the stored cookie that it would
+  /// replace.
   package func set(_ cookie: StoredCookie) {
     guard cookie.validationError == nil else { return }
     parsePending()
@@ -75,11 +76,12 @@ private final class PendingCookies: Sendable {
   }
 }
 
-/// The system's copy of the Public Suffix List (publicsuffix.org), if one is installed, as by Debian's `publicsuffix`
-/// package or its equivalent in other distributions.
+/// The system's copy of the Public Suffix List (publicsuffix.org). Debian's `publicsuffix` package installs it, as do
+/// the equivalent packages of other distributions.
 private enum PublicSuffixFile {
-  /// The parsed list, loaded when the first cookie has a `Domain` attribute. Loading blocks an event loop for about a
-  /// millisecond, once per process.
+  /// The parsed list, or `PublicSuffixes.fallback` if the file is missing or unusable. It is loaded the first time that
+  /// a cookie with a `Domain` attribute is parsed. Loading blocks an event loop for about a millisecond, once per
+  /// process.
   static let rules = PublicSuffixes(list: bytes) ?? .fallback
 
   /// The maximum file size, about twenty times the actual size of the list.

@@ -77,10 +77,11 @@ package final class HTTPClient: @unchecked Sendable {
     return transfer
   }
 
-  /// Sends a request and returns the complete response, whatever its status. Call it from a task on the client's event
-  /// loop.
+  /// Sends a request and returns the complete response, whatever its status. Call this method from a task on the
+  /// client's event loop.
   ///
-  /// - Throws: `cancelled` when the task is canceled, which closes the connection.
+  /// - Throws: the error of a failed transfer. Canceling the task closes the connection and throws an error with the
+  ///   code `cancelled`.
   package func fetch(
     _ request: consuming HTTPClientRequest, isolation: isolated (any Actor)? = #isolation
   ) async throws(HTTPClientError) -> HTTPClientResponse {
@@ -89,9 +90,9 @@ package final class HTTPClient: @unchecked Sendable {
     return try transfer.takeResponse()
   }
 
-  /// Creates a transfer without starting it. Following this call with `run` and `HTTPTransfer.takeResponse` is
-  /// equivalent to calling `fetch`. The difference is that the suspended task holds only a reference to the transfer
-  /// instead of a request and a response, which makes its async frames three kilobytes smaller.
+  /// Creates a transfer without starting it. Calling this method, then `run`, then `HTTPTransfer.takeResponse` is
+  /// equivalent to calling `fetch`, but uses less memory. While suspended in `run`, a task holds only a reference to
+  /// the transfer instead of a request and a response, which makes its async frames three kilobytes smaller.
   package func transfer(
     for request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil
   ) -> HTTPTransfer {
@@ -101,12 +102,12 @@ package final class HTTPClient: @unchecked Sendable {
   /// Starts a transfer and awaits its end.
   package func run(_ transfer: HTTPTransfer, isolation: isolated (any Actor)? = #isolation) async {
     await withTaskCancellationHandler {
-      _ = isolation  // Captured so that the closure is isolated like its caller, which saves two enqueues.
+      _ = isolation  // Capturing `isolation` gives this closure the caller's isolation, which saves two executor hops.
       await withUnsafeContinuation { start(transfer, for: .awaiting($0)) }
     } onCancel: {
       // If the task is canceled on the event loop's thread, the transfer is stopped right here rather than in a later
-      // job. Otherwise, when many tasks are canceled together, it could start on a connection slot that another one has
-      // just freed.
+      // job. When many tasks are canceled together, a transfer that was not yet stopped could start on the connection
+      // slot that another canceled transfer has just freed.
       if loop.isCurrent { transfer.failSoon(.cancelled, "cancelled") } else { loop.execute { transfer.cancel() } }
     }
   }
@@ -148,9 +149,10 @@ package final class HTTPClient: @unchecked Sendable {
     last.index = transfer.index
   }
 
-  /// Returns the reason why a hop must not start, or nil if it may. The SSRF rules are applied to the resolved
-  /// addresses that the hop would connect to. A request to a cluster member needs `HTTP1Engine`, because only that
-  /// engine verifies the certificate against the member's name.
+  /// Returns the reason why a hop must not start, or nil if it may. There are two kinds of reason:
+  /// - The SSRF rules forbid the resolved addresses that the hop would connect to.
+  /// - The request goes to a cluster member, but `HTTP1Engine` cannot send it. Only that engine verifies the
+  ///   certificate against the member's name.
   func denial(of route: Route, for transfer: HTTPTransfer) -> String? {
     if transfer.request.memberName != nil, configuration.engines == .libcurl || route.dialed.addresses.all.isEmpty {
       return "the built-in HTTP client cannot connect to this member's address"
@@ -162,8 +164,9 @@ package final class HTTPClient: @unchecked Sendable {
     return transfer.request.isClusterInternal ? nil : configuration.targetGuard?.denial(of: route)
   }
 
-  /// Returns the reason why a transfer must not connect to one address of the host or proxy, or nil if it may. This
-  /// second check is needed because DNS may have returned other addresses since the hop started.
+  /// Returns the reason why a transfer must not connect to `address`, or nil if it may. `host` is the target or the
+  /// proxy that the address belongs to. The check in `denial(of:for:)` is not enough, because DNS may have returned
+  /// other addresses since the hop started.
   func denial(of host: String, at address: SocketAddress, for transfer: HTTPTransfer) -> String? {
     if transfer.request.forbidsPrivateAddresses, transfer.request.proxy == nil, PrivateAddresses.contain(address) {
       transfer.request.addressLog?.recordRefusal()

@@ -23,8 +23,8 @@ package struct HTTPClientRequest: Sendable {
       }
     }
 
-    /// The parts of the body that are in memory, or nil if there are none. They are searched for credentials before a
-    /// redirect to another origin is followed.
+    /// The bytes of the body that are held in memory, or nil if there are none. Before the client follows a redirect to
+    /// another origin, it searches these bytes for credentials.
     var inlineBytes: [UInt8]? {
       switch self {
       case .none: nil
@@ -38,8 +38,9 @@ package struct HTTPClientRequest: Sendable {
     /// HTTP/1.1, or HTTP/2 if the server supports nothing else.
     case automatic
     case http1
-    /// HTTP/2. Over TLS it is negotiated by ALPN, with a fallback to HTTP/1.1. Without TLS it uses prior knowledge
-    /// (h2c). libcurl 7.88 breaks an h2c connection that gets more concurrent requests than the server allows.
+    /// HTTP/2. Over TLS it is negotiated by ALPN, with a fallback to HTTP/1.1. Without TLS, the client assumes that the
+    /// server supports it (h2c with prior knowledge). Caveat: libcurl 7.88 breaks an h2c connection that gets more
+    /// concurrent requests than the server allows.
     case http2
   }
 
@@ -49,11 +50,12 @@ package struct HTTPClientRequest: Sendable {
     case kept
     /// The body is read to its end to measure its size, and discarded.
     case counted
-    /// The body is discarded, so the response may end right after its head.
+    /// The body is discarded. The client may stop reading the response right after its head.
     case dropped
     /// Only the first `ClientLimits.bodyPrefixBytes` bytes of the body are kept, and the rest is discarded.
     case prefixOnly
-    /// The body is kept up to `maxBodyBytes`, at which point the response ends instead of failing.
+    /// The first `maxBodyBytes` bytes of the body are kept. A larger body is cut off there, and does not fail the
+    /// request.
     case truncated
   }
 
@@ -69,8 +71,8 @@ package struct HTTPClientRequest: Sendable {
 
   package var method: String
   package var url: String
-  /// The headers, sent verbatim. `Content-Length` and `Transfer-Encoding` are omitted, because the client controls the
-  /// message framing.
+  /// The headers. Most are sent verbatim. Any `Content-Length` or `Transfer-Encoding` set here is ignored, because the
+  /// client controls the message framing.
   package var headers: HTTPHeaders
   package var body: Body
 
@@ -86,15 +88,16 @@ package struct HTTPClientRequest: Sendable {
   package var idleTimeout: Duration?
   /// Whether a successful response is accepted only once the server has received the whole request body. Requests
   /// between cluster members leave this off, because a member that does not need a request's body responds without
-  /// reading it.
+  /// reading that body.
   package var requiresCompleteUpload = false
   package var followsRedirects = true
-  /// A callback that runs on the event loop before a redirect changes the method to GET. If it returns a reason, the
-  /// transfer fails with that reason instead.
+  /// A callback that runs on the event loop before a redirect changes the method to GET. It returns nil to allow the
+  /// redirect, or an error message to fail the transfer. `source` is the URL that was redirected, and `target` is the
+  /// new URL.
   package var redirectToGetVeto: (@Sendable (_ status: Int, _ source: String, _ target: String) -> String?)?
   package var maxRedirects = 10
-  /// The maximum size of the body after decompression, which guards against decompression bombs. If nil, the limit is
-  /// `ClientLimits.defaultMaxBodyBytes` for `fetch`, and a streamed response has none.
+  /// The maximum size of the response body after decompression, which guards against decompression bombs. If nil, the
+  /// limit is `ClientLimits.defaultMaxBodyBytes` for `HTTPClient.fetch`, and a streamed response has no limit.
   package var maxBodyBytes: Int?
   package var bodyUse = BodyUse.kept
   /// A predicate that identifies error statuses. Only the start of a matching response's body is kept
@@ -113,10 +116,10 @@ package struct HTTPClientRequest: Sendable {
   /// The name of the cluster member that the server must be. Its certificate is verified against this name instead of
   /// the URL's host.
   package var memberName: String?
-  /// Whether this is one of the cluster's internal requests, which are exempt from `TargetRules`.
+  /// Whether this is one of the cluster's internal requests, which are exempt from the SSRF rules in `TargetRules`.
   package var isClusterInternal = false
   /// Whether the request and its redirects are forbidden to connect to `PrivateAddresses` (SSRF protection), even if
-  /// `TargetRules` allows them.
+  /// `TargetRules` allows those addresses.
   package var forbidsPrivateAddresses = false
   /// Whether to turn on `forbidsPrivateAddresses` as soon as the request or one of its redirects goes to a host whose
   /// addresses are all public. This keeps a public site from redirecting to a private address.
@@ -140,7 +143,7 @@ package struct HTTPClientRequest: Sendable {
   package var version = VersionPolicy.automatic
   package var cookies: (any CookieSource)?
   /// Whether the request may be resent if a keep-alive connection turns out to be dead after the request was sent on
-  /// it. If nil, the method decides (RFC 9110, section 9.2.2).
+  /// it. If nil, it may be resent if its method is idempotent (RFC 9110, section 9.2.2).
   package var isIdempotent: Bool?
   /// The admission control, such as a rate limiter, that decides when the request and each of its redirects may be
   /// sent.
@@ -162,23 +165,23 @@ package struct HTTPClientRequest: Sendable {
     Self.isRetryable(method, body, isIdempotent: isIdempotent)
   }
 
-  /// Returns whether a request may be resent. It takes individual fields, for callers that must not copy the whole
-  /// request.
+  /// Returns whether a request may be resent. This variant takes individual fields, so that a caller can avoid copying
+  /// the whole request.
   static func isRetryable(_ method: String, _ body: Body, isIdempotent: Bool?) -> Bool {
     body.isReplayable && (isIdempotent ?? HTTPMethod.isIdempotent(method))
   }
 
-  /// Returns whether the rest of the request body must still be sent after a response with this status and these
-  /// headers has arrived. That is so for a success, or a redirect to the request's result, if `requiresCompleteUpload`
-  /// is set. An error, or a redirect that moves the request to another URL, means that the client should stop sending
-  /// (RFC 9112, section 9.5).
+  /// Returns whether the rest of the request body must still be sent after an early response with this status and these
+  /// headers. The result is true only if `requiresCompleteUpload` is set and the response is a success or a redirect to
+  /// the request's result (such as 303). After an error, or a redirect that moves the request to another URL, the
+  /// client should stop sending (RFC 9112, section 9.5).
   @inline(__always) func mustFinishBody(after status: Int, _ headers: HTTPHeaders) -> Bool {
     requiresCompleteUpload && (status < 300 || status == 303 || status == 302 && redirectsToResult(headers))
   }
 
-  /// Returns whether a 302 response to a POST points to the result of the POST, since most frameworks send 302 where
-  /// they mean 303 (See Other). The exception is a redirect to the same path at another origin, which means that the
-  /// resource has moved.
+  /// Returns whether a 302 response to a POST points to the result of the POST. That is assumed, because most
+  /// frameworks send 302 where they mean 303 (See Other). The exception is a redirect to the same path at another
+  /// origin, which means that the resource has moved.
   private func redirectsToResult(_ headers: HTTPHeaders) -> Bool {
     guard method == "POST", let source = ParsedURL(url),
       let target = headers["location"].flatMap({ ParsedURL($0, base: source) })
@@ -186,7 +189,8 @@ package struct HTTPClientRequest: Sendable {
     return target.path != source.path || target.hasSameOrigin(as: source)
   }
 
-  /// The reason why the request cannot be sent, or nil if it is valid. Headers are validated when they are added.
+  /// The reason why the request cannot be sent, or nil if it is valid. The headers are not checked here, because they
+  /// are validated when they are added.
   var validationError: String? {
     if method == "GET" || method == "POST" { return nil }
     guard HTTPHeaders.isValidName(method) else { return "the method \"\(method)\" is not a valid HTTP token" }
@@ -194,7 +198,8 @@ package struct HTTPClientRequest: Sendable {
     return method == "HEAD" ? "HEAD has no body" : nil
   }
 
-  /// The method and URL, without credentials, query or fragment.
+  /// The method and at most 200 characters of the URL. The URL's query and fragment are omitted, and everything before
+  /// an `@` is replaced with "…" to hide credentials.
   var redactedSummary: String {
     let text = url.prefix { $0 != "?" && $0 != "#" }.prefix(200)
     return "\(method) \(text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text)"

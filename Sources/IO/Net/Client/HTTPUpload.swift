@@ -1,5 +1,5 @@
-/// A streamed request body, either written in chunks or pulled from an `UploadSource`, and sent as fast as the server
-/// reads it.
+/// A streamed request body, sent as fast as the server reads it. The caller either writes it in chunks or supplies an
+/// `UploadSource` to read it from.
 ///
 /// Guarded by: the event loop of the client that sends it; `HTTPTransfer.uploadDataAvailable` asserts this.
 package final class HTTPUpload: @unchecked Sendable {
@@ -26,15 +26,15 @@ package final class HTTPUpload: @unchecked Sendable {
 
   /// Creates an upload that the caller feeds with `write` and ends with `finish`.
   ///
-  /// - Parameter byteCount: the total number of bytes that will be written, if known. A shorter body aborts the
-  ///   request, and excess bytes are not sent.
+  /// - Parameter byteCount: the total number of bytes that will be written, if known. If fewer are written before
+  ///   `finish`, the request is aborted. If more are written, the excess is not sent.
   package init(byteCount: Int? = nil) {
     self.byteCount = byteCount
     source = nil
   }
 
-  /// Creates an upload that reads from `source`. It buffers at most one block, and none until the request has a
-  /// connection.
+  /// Creates an upload that reads from `source`. It buffers at most one block, and reads the first block only once the
+  /// request has a connection.
   package init(source: any UploadSource) {
     byteCount = source.byteCount
     self.source = source
@@ -57,8 +57,8 @@ package final class HTTPUpload: @unchecked Sendable {
 
   var queuedBytes: Int { queue.count - readIndex }
 
-  /// Restarts the body from its first byte. Returns false if there is no source, because bytes passed to `write` are
-  /// discarded once sent.
+  /// Restarts the body from its first byte. Returns false if the upload has no `source`: such a body cannot be
+  /// restarted, because bytes passed to `write` are discarded once sent.
   @discardableResult
   func rewind() -> Bool {
     guard source != nil else { return false }
@@ -118,8 +118,8 @@ package final class HTTPUpload: @unchecked Sendable {
     }
   }
 
-  /// Whether `onDrain` must be called now. The getter has a side effect: it returns true only once after each
-  /// congestion.
+  /// Whether `onDrain` must be called now. Reading this property has a side effect: after it returns true, it returns
+  /// false until the queue has been congested again.
   var shouldNotifyDrain: Bool {
     guard wasCongested, queuedBytes <= ClientLimits.uploadLowWatermark else { return false }
     wasCongested = false

@@ -19,7 +19,7 @@ struct LinkedList<Element: ListElement> {
     count += 1
   }
 
-  /// Removes an element, or does nothing if it is not in a list. The element must not be in a different list.
+  /// Removes `element` from this list. Does nothing if `element` is in no list. It must not be in a different list.
   mutating func remove(_ element: Element) {
     guard element.link.isLinked else { return }
     let previous = element.link.previous
@@ -37,7 +37,7 @@ struct LinkedList<Element: ListElement> {
   }
 }
 
-/// An object that can be in a `LinkedList`, in at most one at a time.
+/// An object that can be an element of a `LinkedList`. It can be in only one list at a time.
 protocol ListElement: AnyObject {
   var link: ListLink<Self> { get set }
 }

@@ -13,8 +13,8 @@ package struct DurationHistogram: Sendable, Equatable {
   private static let boundsInNanoseconds = bounds.map(\.inNanoseconds)
 
   private var counts = BucketCounts()
-  /// The sum of all durations. It is a `Duration`, not a 64-bit count of nanoseconds, which would overflow in ten days
-  /// if 10,000 tasks run concurrently and so add 10,000 seconds every second.
+  /// The sum of all durations. A 64-bit count of nanoseconds would be too small: 10,000 concurrent tasks add 10,000
+  /// seconds every second, which would overflow it in about ten days.
   private var sum = Duration.zero
 
   package init() {}
@@ -35,7 +35,8 @@ package struct DurationHistogram: Sendable, Equatable {
     return Double(seconds) + Double(attoseconds) / 1e18
   }
 
-  /// Each bucket's upper bound in seconds, ending with infinity, and its non-cumulative count.
+  /// The buckets in ascending order, each with its upper bound in seconds and its non-cumulative count. The last bound
+  /// is infinity.
   var buckets: [(bound: Double, count: Int)] {
     (Self.bounds.map(\.inSeconds) + [.infinity]).enumerated().map { ($1, Int(counts[$0])) }
   }

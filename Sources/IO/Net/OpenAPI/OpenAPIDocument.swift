@@ -4,12 +4,13 @@ import OpenAPIFiles
 /// The OpenAPI 3.1 document of a node's or a coordinator's HTTP API, merged from the JSON files in
 /// `Sources/IO/OpenAPIFiles`.
 ///
-/// A file may have `info`, `paths`, `defaultResponses`, and each kind of component as a top-level member:
+/// The top-level members of a file may be `info`, `paths`, `defaultResponses` and the names in `componentKinds`:
 ///
 ///     {"paths":{"/tasks":{"get":{…}}},"schemas":{"Task":{…}},"parameters":{…},"responses":{…}}
 ///
-/// This type adds the version and a `HEAD` operation for each `GET`, and adds the `defaultResponses` to every
-/// operation. The files are compiled into the program, so an invalid one is a programming error and traps.
+/// This type fills in `info.version`, adds the `defaultResponses` to every operation, and derives the `HEAD` operation
+/// of a route from its `GET`. The files are compiled into the program, so an invalid one is a programming error and
+/// traps.
 package struct OpenAPIDocument {
   package struct Route: Sendable {
     /// The path template, such as `/tasks/{id}`.
@@ -30,10 +31,11 @@ package struct OpenAPIDocument {
   private var paths: [String: JSONValue] = [:]
   /// The error responses that the server may return before it routes a request, keyed by status code.
   private var defaultResponses: [String: JSONValue] = [:]
-  /// The components, keyed by kind, in insertion order.
+  /// The components, keyed by kind. Each list is in insertion order.
   private var components: [String: [(name: String, value: JSONValue)]] = [:]
 
-  /// Merges the files in the `common` directory with those in the directory that `role` names: `node` or `coordinator`.
+  /// Merges the files of two subdirectories of `OpenAPIFiles`: `common`, and the one named `role` (`node` or
+  /// `coordinator`).
   package init(role: String, version: String) {
     self.version = version
     var index = 0
@@ -77,7 +79,8 @@ package struct OpenAPIDocument {
 
   // MARK: Writing
 
-  /// Returns the document as compact JSON. Traps unless it describes exactly the given routes and methods.
+  /// Returns the document as compact JSON. Traps unless the files describe exactly the paths and methods in `routes`,
+  /// apart from `HEAD`.
   package func json(routes: [Route]) -> [UInt8] {
     let unknown = Set(paths.keys).subtracting(routes.map(\.path))
     precondition(unknown.isEmpty, "\(unknown) are described and no routes")

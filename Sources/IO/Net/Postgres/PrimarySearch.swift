@@ -59,22 +59,25 @@ final class PrimarySearch {
 
   private func tryHost() {
     let now = MonotonicClock.now
-    // Unless the URL sets a connect timeout, the remaining time is divided equally among the untried hosts.
+    // The time for one host is the URL's connect timeout. If the URL has none, the time until `deadline` is divided
+    // equally among the untried hosts, subject to a minimum.
     let timePerHost = max((deadline - now) / (url.hosts.count - failedHostCount), PostgresLimits.minConnectTimeout)
     let hostDeadline = min(deadline, now + (url.connectTimeout ?? timePerHost))
     hostTimer = loop.schedule(at: hostDeadline) { [self] in
       let message = "timed out while connecting; check that the server is running and reachable"
       errors.append(PostgresError(message: message).at(url.hosts[hostIndex]))
-      // The overall deadline expired, and earlier hosts used up part of the time. This host is not counted as failed,
-      // so `hostIndex` stays on it and the next search tries it first. Otherwise it might never get enough time.
+      // If the overall deadline expired after earlier hosts used up part of the time, this host is not counted as
+      // failed. `hostIndex` then stays on it, so the next search tries it first. If it were skipped, it might never get
+      // enough time to connect.
       if hostDeadline == deadline, failedHostCount > 0 { return finish(.failure(PostgresError(combining: errors))) }
       skipHost()
     }
     connect(encryptionModes[...])
   }
 
-  /// Connects to the current host with the first of `encryptionModes`, and falls back to the next if that may help. The
-  /// TCP connect timeout is set beyond `deadline`, so that `hostTimer` always fires first.
+  /// Connects to the current host with the first of `encryptionModes`. If that fails with an error that may depend on
+  /// whether TLS is used, tries the next mode. The TCP connect timeout is set beyond `deadline`, so that `hostTimer`
+  /// always fires first.
   private func connect(_ encryptionModes: ArraySlice<PostgresSession.Encryption>) {
     let attempt = PostgresConnection(
       to: url.hosts[hostIndex], of: url, encryption: encryptionModes[encryptionModes.startIndex], context: context,

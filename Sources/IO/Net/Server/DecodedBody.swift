@@ -1,12 +1,12 @@
 package import HTTP
 import Loop
 
-/// A reader that decodes a request body's `Content-Encoding` and delivers it in chunks of bounded size.
+/// A reader that decodes a request body's `Content-Encoding` and delivers the result in chunks of bounded size.
 ///
 /// Gzip input can expand a thousandfold. Each iteration of the event loop therefore decodes only part of the received
-/// data, and reading from the client resumes only after all of it has been delivered.
+/// data. Reading from the client resumes only after all received data has been decoded and delivered.
 ///
-/// Guarded by: the event loop's thread, which the exchange asserts. The exchange's body callback keeps this object
+/// Guarded by: the event loop's thread, which `HTTPExchange` asserts. The exchange's body callback keeps this object
 /// alive.
 package final class DecodedBody: @unchecked Sendable {
   private enum State {
@@ -25,8 +25,8 @@ package final class DecodedBody: @unchecked Sendable {
   private let coding: ContentCoding
   private lazy var reader = GzipReader()
   private var state = State.waiting {
-    // The handler may retain this object, which makes a retain cycle that would leak the whole collected body. Dropping
-    // the handler at the end breaks the cycle.
+    // `handler` may capture this object. That retain cycle would leak the whole collected body, so `handler` is
+    // released when the body is finished.
     didSet { if case .finished = state { handler = { _ in } } }
   }
   private var isPaused = false
@@ -45,7 +45,7 @@ package final class DecodedBody: @unchecked Sendable {
     exchange.readBody { [self] in handleBodyEvent($0) }
   }
 
-  /// Stops delivering the body, which applies backpressure to the client, until `resume()`.
+  /// Stops delivering the body until `resume()` is called. This applies backpressure to the client.
   package func pause() {
     isPaused = true
     exchange.pauseBody()
@@ -80,9 +80,9 @@ package final class DecodedBody: @unchecked Sendable {
         do throws(HTTPError) { try exchange.setBufferedBytes(collected.count + bytes.count) } catch {
           return end(.failure(error))
         }
-        // Growing the buffer incrementally would copy it repeatedly, so the full `Content-Length` is reserved at once.
-        // That happens only after 1 MiB has arrived, so that a client cannot make the server allocate memory merely by
-        // declaring a large length.
+        // Growing the buffer incrementally would copy it repeatedly, so capacity for the full `Content-Length` is
+        // allocated at once. That happens only after 1 MiB has arrived, so that a client cannot make the server
+        // allocate memory merely by declaring a large length.
         if collected.count <= 1 << 20, collected.count + bytes.count > 1 << 20,
           case .length(let length) = exchange.request.framing, self.coding == .identity
         {

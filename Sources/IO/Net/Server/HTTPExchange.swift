@@ -37,8 +37,8 @@ package final class HTTPExchange: @unchecked Sendable {
   package let isOverTLS: Bool
   /// The authenticated client. Nil if the server or the route does not require authentication.
   package internal(set) var caller: Caller?
-  /// Whether credentials, such as passwords, must be masked in the task results sent to this client. That is the case
-  /// if it has only the `read` role.
+  /// Whether credentials, such as passwords, must be masked in the task results sent to this client. True if the client
+  /// has only the `read` role.
   package var needsRedaction: Bool { caller?.role == .read }
   /// The index of the matched route in `HTTPHandler.routes`, which labels the response in the metrics. Nil if no route
   /// matched.
@@ -75,7 +75,8 @@ package final class HTTPExchange: @unchecked Sendable {
   /// Whether the exchange is still attached to its connection, so that a response can reach the client.
   package var isOpen: Bool { connection != nil }
 
-  /// Calls `handler` once if the connection closes before the response is finished.
+  /// Calls `handler` once if the connection closes before `finish()` or `respond` is called. If the connection has
+  /// already closed in that way, calls `handler` immediately.
   package func onAbort(_ handler: @escaping () -> Void) {
     loop.assertCurrent()
     guard !isFinishedByHandler else { return }
@@ -84,9 +85,9 @@ package final class HTTPExchange: @unchecked Sendable {
 
   // MARK: Request body
 
-  /// Streams the request body to `handler` as it arrives. Call it at most once.
+  /// Streams the request body to `handler` as it arrives. Call this method at most once.
   ///
-  /// - Parameter mayIdle: whether the body is a long-lived stream that may stay idle indefinitely. Otherwise the body
+  /// - Parameter mayIdle: whether the body is a long-lived stream that may stay idle indefinitely. If false, the body
   ///   timeout applies.
   package func readBody(mayIdle: Bool = false, _ handler: @escaping (BodyEvent) -> Void) {
     loop.assertCurrent()
@@ -106,7 +107,7 @@ package final class HTTPExchange: @unchecked Sendable {
     }
   }
 
-  /// Stops delivering the body, which applies backpressure to the client, until `resumeBody()`.
+  /// Stops delivering the body until `resumeBody()` is called. This applies backpressure to the client.
   package func pauseBody() {
     guard case .reading(let handler) = body else { return }
     body = .paused(handler)
@@ -122,7 +123,7 @@ package final class HTTPExchange: @unchecked Sendable {
   /// Sets the number of bytes buffered for this request. They count toward the memory budget that all connections
   /// share, and are released when the response ends.
   ///
-  /// - Throws: 503 if the budget would be exceeded. The previous amount then stays charged.
+  /// - Throws: an error with status 503 if the budget would be exceeded. The previous amount then stays charged.
   package func setBufferedBytes(_ bytes: Int) throws(HTTPError) {
     guard let connection, bytes != reservedBytes else { return }
     try connection.reserveMemory(bytes - reservedBytes)
@@ -136,7 +137,8 @@ package final class HTTPExchange: @unchecked Sendable {
 
   // MARK: Response
 
-  /// Sends `Connection: close` with the response. Call it before responding.
+  /// Makes the response carry `Connection: close`, and the connection close after it. Call this method before
+  /// responding.
   package func closeAfterResponse() { mustClose = true }
 
   /// Sends a complete response, adding `Content-Length` and `Date`.
@@ -178,14 +180,15 @@ package final class HTTPExchange: @unchecked Sendable {
 
   package func respond(_ error: HTTPError) { respond(Problem(error)) }
 
-  /// Starts a response of unknown length. It is chunked, or delimited by closing the connection for HTTP/1.0.
+  /// Starts a response of unknown length. The body is chunked for HTTP/1.1. For HTTP/1.0, closing the connection marks
+  /// its end.
   package func startStream(status: Int, headers: HTTPHeaders = [:]) {
     guard canStartResponse() else { return }
     let framing = HTTPFraming.stream(for: request.version)
     if framing == .untilClose {
       mustClose = true
-      // A body that is delimited by the close looks complete even if it is cut off, and nginx, which proxies with
-      // HTTP/1.0 by default, would pass it on as complete. An aborted stream therefore ends with a TCP reset.
+      // A body that ends with the connection looks complete even if it is cut off. nginx, which proxies with HTTP/1.0
+      // by default, would pass it on as complete. An aborted stream therefore ends with a TCP reset.
       connection?.resetUnlessFlushed()
     }
     var headers = headers
@@ -258,8 +261,8 @@ package final class HTTPExchange: @unchecked Sendable {
   /// for `onDrain`.
   package var isCongested: Bool { connection.map { $0.isCongested || !backlog.isEmpty } ?? false }
 
-  /// Calls `handler` once, when the write queue drains. Calls it immediately if the connection is not congested or is
-  /// closed.
+  /// Calls `handler` once, when `isCongested` becomes false or the connection closes. Calls it immediately if
+  /// `isCongested` is already false.
   package func onDrain(_ handler: @escaping () -> Void) {
     loop.assertCurrent()
     if isCongested { drainHandlers.append(handler) } else { handler() }
@@ -284,7 +287,8 @@ package final class HTTPExchange: @unchecked Sendable {
     return connection
   }
 
-  /// Returns whether a response can be started: none has been started yet, and the client is still connected.
+  /// Returns whether a response can be started: none has been started yet, and the client is still connected. If the
+  /// client has disconnected, also marks the response as complete.
   private func canStartResponse() -> Bool {
     loop.assertCurrent()
     guard case .none = responseState else {
@@ -301,7 +305,8 @@ package final class HTTPExchange: @unchecked Sendable {
     // If the client is still waiting for 100 (Continue), it may or may not send the body after this response. The start
     // of its next request would be ambiguous, so the connection must close.
     if awaitsContinue || !connection.keepsAlive(request) { mustClose = true }
-    // Also close if the unread body may stay idle indefinitely or is too long to discard.
+    // The connection also closes if the rest of the request body cannot be discarded: it may stay idle indefinitely, or
+    // it is too long.
     if !bodyIsComplete, bodyMayIdle || connection.isTooLongToDiscard(request.framing) { mustClose = true }
     connection.write { output in
       HTTPWire.appendResponseHead(
@@ -333,15 +338,16 @@ package final class HTTPExchange: @unchecked Sendable {
     case .none, .complete: false
     }
   }
-  /// Whether the handler has finished the response, although part of it may still be in the backlog.
+  /// Whether the handler has finished the response, whether or not all of it has left `backlog`.
   var isFinishedByHandler: Bool { isResponseComplete || isEnding }
-  /// Whether the handler has finished the response, but part of it is still in the backlog.
+  /// Whether the handler has finished the response, but part of it is still in `backlog`.
   var isEnding: Bool { if case .ending = responseState { true } else { false } }
-  /// The number of bytes that have been written but are not yet in the connection's write queue.
+  /// The number of response bytes that the handler has written, but that wait in `backlog` for space in the
+  /// connection's write queue.
   package var backlogBytes: Int { backlog.bytes }
   var isResponseComplete: Bool { if case .complete = responseState { true } else { false } }
 
-  /// Whether the request body has ended, either completely received or failed.
+  /// Whether the request body has been completely received or has failed.
   var bodyIsComplete: Bool {
     switch body {
     case .complete, .failed: true

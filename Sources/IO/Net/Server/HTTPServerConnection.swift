@@ -3,12 +3,12 @@ import HTTP
 import Loop
 import TLS
 
-/// The server side of one HTTP/1.1 connection. It parses requests and passes them to the handler as exchanges, one at a
-/// time and in order.
+/// The server side of one HTTP/1.1 connection. It parses requests and passes each to the handler as an `HTTPExchange`,
+/// one at a time and in order.
 ///
-/// The parser runs only while its events have a consumer. A body that the handler does not read stays in the kernel's
-/// receive buffer, as does a pipelined request while the previous one is being handled. No other backpressure mechanism
-/// is needed.
+/// The parser runs only while its events have a consumer: it pauses while the handler is not reading the request body,
+/// and between the end of a request and the end of its response. Input is then buffered until it reaches
+/// `maxPipelinedBytes`. After that the socket is no longer read, so TCP flow control provides the backpressure.
 final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unchecked Sendable {
   // Guarded by: the event loop's thread.
   private let connection: TCPConnection
@@ -32,8 +32,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   private var discardedBodyBytes = 0
   /// The number of body bytes received since the body deadline was last set.
   private var bodyBytes = 0
-  /// Whether `deadline` is the request head timeout. That timeout starts at the head's first byte, and further bytes do
-  /// not extend it.
+  /// Whether the timeout for the request head has been started. It runs from the head's first byte, and further bytes
+  /// do not extend it.
   private var isHeadTimeoutSet = false
   /// The expiry time of whichever timeout currently applies: idle, request head, request body or write.
   private var deadline: Instant?
@@ -57,8 +57,9 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   var queuedBytes: Int { connection.queuedBytes + (exchange?.backlogBytes ?? 0) }
   var hasUnsentResponse: Bool { queuedBytes > 0 || exchange?.isStreaming == true }
 
-  /// The time at which this idle connection times out. Nil if it is not idle: a response is pending, a request is
-  /// partly received, or the client has just connected and is about to send its first request.
+  /// The time at which this connection times out, if it is idle. It is not idle while a response is pending or a
+  /// request is partly received. A new connection without a request becomes idle only after `acceptTimeout`, so that
+  /// the client has time to send one.
   var idleDeadline: Instant? {
     guard exchange == nil, parser.isIdle, unparsedInput.isEmpty, queuedBytes == 0 else { return nil }
     return hasReceivedRequest || loop.now - startedAt >= server.limits.acceptTimeout ? deadline : nil
@@ -91,7 +92,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     respondAndClose(problem)
   }
 
-  /// Closes the connection if no request is in progress, after flushing the rest of the last response.
+  /// Closes the connection if no request is in progress, after flushing the rest of the last response. Does nothing if
+  /// a request is in progress.
   func closeWhenIdle() {
     if exchange == nil, parser.isIdle { closeAfterFlush() }
   }
@@ -193,8 +195,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     discardedBodyBytes = 0
     let exchange = HTTPExchange(head, isComplete: isComplete, connection: self)
     self.exchange = exchange
-    // The `Host` and `Origin` headers are checked here so that no handler can omit the check. A cross-origin page must
-    // not be able to read or change anything.
+    // The headers are checked here so that no handler can omit the check: `Host` for every request, and `Origin` for
+    // unsafe methods such as POST. A web page from another origin must not be able to read or change anything.
     do throws(HTTPError) {
       try OriginPolicy.checkHost(head, allowedHosts: server.allowedHosts)
       if !head.isSafe { try OriginPolicy.check(head, allowedHosts: server.allowedHosts) }
@@ -207,8 +209,9 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     }
   }
 
-  /// Returns whether an unread request body is too long to read and discard. The connection then closes after the
-  /// response, so the response must not advertise keep-alive: a further request from the client would be lost.
+  /// Returns whether the declared length of a request body is too large to read and discard. If such a body is left
+  /// unread, the connection closes after the response. That response must not advertise keep-alive, because the
+  /// client's next request would be lost.
   func isTooLongToDiscard(_ framing: HTTPFraming) -> Bool {
     if case .length(let count) = framing { count > server.limits.maxDiscardedBytes } else { false }
   }
@@ -260,8 +263,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   /// Charges `count` bytes to the memory budget that all connections share, or releases them if `count` is negative.
   func reserveMemory(_ count: Int) throws(HTTPError) { try server.reserveMemory(count) }
 
-  /// Finishes the exchange if possible and resumes parsing. If the handler responded from within the parser loop,
-  /// parsing need not be resumed, because that loop is still running.
+  /// Called when the handler has completed its response. Finishes the exchange if possible, and resumes parsing unless
+  /// the parser loop is already running.
   func responseCompleted() {
     finishExchangeIfDone()
     if !isParsing { parseBufferedInput() }
@@ -271,15 +274,17 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     guard let exchange, exchange.isResponseComplete else { return }
     if exchange.mustClose { return closeAfterFlush() }
     guard exchange.bodyIsComplete else {
-      // The rest of the body is parsed and discarded, up to a limit, to reach the next request.
+      // To reach the next request, the rest of the body is parsed and discarded, up to `maxDiscardedBytes`. A client
+      // that is waiting for 100 (Continue) may never send the body, so its connection is closed instead.
       if exchange.awaitsContinue { closeAfterFlush() } else { setDeadline(server.limits.bodyTimeout) }
       return
     }
     self.exchange = nil
     if server.isDraining { return closeAfterFlush() }
     setDeadline(server.limits.idleTimeout)
-    // The connection is now idle, so the full server could evict it for a waiting client. It counts as idle only once
-    // the last bytes of the response have been sent, so the check is deferred to the next iteration of the event loop.
+    // A server at its connection limit can evict an idle connection to accept a waiting client. This connection counts
+    // as idle only once the last bytes of the response have been sent, so the server's check is deferred to the next
+    // iteration of the event loop.
     if server.isAtCapacity { connection.loop.execute { [server] in server.resumeAcceptingIfPossible() } }
   }
 
@@ -305,14 +310,16 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   func limitUnacknowledgedData(to timeout: Duration) { connection.setUserTimeout(to: timeout) }
 
-  /// Makes any close other than a completed flush send a TCP reset, so that the client can detect a truncated response.
+  /// Makes the connection send a TCP reset if it closes before its output has been flushed, so that the client can
+  /// detect a truncated response.
   func resetUnlessFlushed() { connection.resetsUnlessFlushed = true }
 
   func connectionDrained(_ connection: TCPConnection) { exchange?.drained() }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    // A client that half-closes the connection, as `nc -N` does, still gets a response that the handler has finished.
-    // If the handler has not finished it, the half-close is treated as a disconnect, as most servers do.
+    // `error` is nil if the client has half-closed the connection, as `nc -N` does. If the handler has already ended
+    // its response, the client still receives all of it. If the handler has not, the half-close is treated as a
+    // disconnect, as most servers do.
     guard error != nil || !(exchange?.isResponseComplete ?? true) else { return closeAfterFlush() }
     if error == nil, let exchange, exchange.isEnding {
       peerHalfClosed = true
@@ -367,7 +374,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     deadlineTimer = nil
   }
 
-  /// Clears the read deadline. Only the write timeout applies, and only if output is queued.
+  /// Cancels the idle, request head or request body timeout. If output is queued, starts the write timeout instead.
   private func clearReadDeadline() {
     deadline = nil
     if connection.queuedBytes > 0 { setDeadline(server.limits.writeTimeout) }

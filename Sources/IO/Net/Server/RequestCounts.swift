@@ -1,4 +1,5 @@
-/// Response counters by route and status class. They are preallocated, so that counting a request is only an increment.
+/// Counts of HTTP responses by route and status class. The counters are preallocated, so that counting a response is
+/// only an increment.
 struct RequestCounts {
   /// The status classes 1xx to 5xx.
   private static let statusClasses = 1...5

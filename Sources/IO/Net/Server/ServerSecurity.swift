@@ -4,7 +4,8 @@ package import TLS
 package struct ServerSecurity {
   /// The TLS context for new connections, or nil for plaintext.
   package var tls: TLSContext?
-  /// The host names in the server's certificate. Browsers are allowed to use them to reach the server.
+  /// The host names in the server's certificate. The server accepts them in a request's `Host` header, so that browsers
+  /// can reach it by those names.
   package var hosts: [String]
   /// The request authenticator. If nil, every request is allowed without credentials.
   package var authenticator: RequestAuthenticator?

@@ -4,10 +4,12 @@ package import Loop
 
 /// The server side of a WebSocket (RFC 6455) on an upgraded HTTP connection. It sends and delivers complete messages.
 ///
-/// While the write queue is congested, no incoming messages are delivered to the delegate, so its replies can overfill
-/// the queue by at most the reply to one message. Sending remains possible, so check `isCongested` first. This class
-/// sends and responds to pings itself, even during congestion, because a peer that is receiving a lot of data over a
-/// slow link would otherwise time out.
+/// While the write queue is congested, no incoming messages are delivered to the delegate. A delegate that only replies
+/// to messages can therefore overfill the queue by at most one reply. The `send` methods still accept messages during
+/// congestion, so any other sender should check `isCongested` first.
+///
+/// This class sends pings and responds to the peer's pings by itself. It does so even during congestion, because a peer
+/// that is receiving a lot of data over a slow link would otherwise time out.
 package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection, @unchecked Sendable {
   // Guarded by: the event loop's thread. Each entry point asserts it or is called by the TCP connection.
   private enum State {
@@ -48,7 +50,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   private var pausedMessageBytes = 0
   /// The deadline for the rest of a partly received message.
   private var messageDeadline: Instant?
-  /// The connection's `sentBytes` at the last check of the close timeout, which is extended while writes make progress.
+  /// The connection's `sentBytes` when the close timeout was last started. If more has been sent by the time it
+  /// expires, the timeout starts again.
   private var sentBytesAtLastCheck = 0
 
   init(
@@ -97,7 +100,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
   package func send(binary: some Collection<UInt8>) { send(binary, isText: false) }
 
   /// Queues one text message that is the concatenation of `parts`. If there are several parts, they are copied into the
-  /// write queue gradually, as the peer reads.
+  /// write queue gradually, as the peer reads. The message is dropped if the socket is closing or closed.
   package func send(textIn parts: [ArraySlice<UInt8>]) {
     guard parts.count > 1 else { return send(text: parts.first ?? []) }
     loop.assertCurrent()
@@ -125,8 +128,9 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     connection.write { machine.close(close, output: &$0) }
   }
 
-  /// Starts the closing handshake after the queued messages. The delegate is notified when the socket has closed, which
-  /// happens in bounded time. Must not be called while the delegate is being created.
+  /// Starts the closing handshake. The Close frame is sent after the queued messages. The delegate is notified when the
+  /// socket has closed; a peer that neither reads nor responds is disconnected after `closeTimeout`. Must not be called
+  /// while the delegate is being created.
   package func close(_ code: WebSocketCloseCode = .normal, reason: String = "") {
     loop.assertCurrent()
     switch state {
@@ -184,9 +188,12 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     }
   }
 
-  /// Whether to keep reading while message delivery is paused, in order to respond to pings. Reading stops once the
-  /// unparsed input is too long to be an incomplete ping, because it must then start with a frame that has to wait. It
-  /// also stops if the write queue is far over its limit, so that pongs do not pile up for a peer that does not read.
+  /// Whether to keep reading while message delivery is paused, in order to respond to pings. Reading stops in two
+  /// cases:
+  /// - The unparsed input is too long to be an incomplete ping. It must then start with another kind of frame, which is
+  ///   not parsed until delivery resumes.
+  /// - The write queue has reached twice its high watermark. This keeps pongs from piling up for a peer that does not
+  ///   read.
   private var shouldReadPings: Bool {
     input.range.count < Self.maxPingFrameBytes && connection.queuedBytes < 2 * LoopLimits.highWatermark
   }
@@ -203,8 +210,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     updateReservedMemory()
   }
 
-  /// Starts or clears the message timeout. It runs only while a partly received message is being read, so a message
-  /// that arrives all at once needs no timer.
+  /// Starts or clears the message timeout. The timeout runs only while a message is partly received and delivery is not
+  /// paused, so a message that arrives all at once needs no timer.
   private func updateMessageDeadline() {
     guard wantsInput, case .open = state, machine.partialMessageBytes != nil else { return messageDeadline = nil }
     guard messageDeadline == nil else { return }
@@ -212,8 +219,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     checkLiveness()
   }
 
-  /// Charges buffered input to the memory budget that all sockets and request bodies share. Closes with 1013 if the
-  /// budget is exceeded.
+  /// Charges buffered input to the memory budget that all sockets and request bodies share. If the budget is exceeded,
+  /// closes the socket with code 1013 (Try Again Later).
   private func updateReservedMemory() {
     if case .closed = state { return }
     let buffered = input.range.count + pausedMessageBytes + (machine.partialMessageBytes ?? 0)
@@ -247,7 +254,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     return offset
   }
 
-  /// Processes the pings and pongs at `offset` while message delivery is paused. Stops at any other frame.
+  /// Processes the pings and pongs at `offset` while message delivery is paused. Stops at any other frame, or when the
+  /// write queue has reached twice its high watermark.
   private func respondToPings(in bytes: Span<UInt8>, _ offset: inout Int) {
     if case .closed = state { return }
     while connection.queuedBytes < 2 * LoopLimits.highWatermark,
@@ -315,8 +323,8 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   // MARK: Deadlines
 
-  /// Checks the timeouts and schedules the next check. The connection's single timer is not rescheduled on activity.
-  /// The deadlines are evaluated when it fires.
+  /// Checks the timeouts and schedules the next check. Activity on the connection does not reschedule `timer`; the
+  /// current deadlines are evaluated when it fires.
   private func checkTimeouts() {
     switch state {
     case .opening, .closed: break

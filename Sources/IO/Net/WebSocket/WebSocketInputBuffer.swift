@@ -1,6 +1,6 @@
-/// A buffer of received bytes that have not been parsed yet. Consumed bytes are removed from its front only when they
-/// make up more than half of it. Removing them after every message would take quadratic time when many small messages
-/// arrive together.
+/// A buffer of received bytes that have not been parsed yet. Consumed bytes are removed from the front only when they
+/// make up more than half of the buffer. Removing them after every message would take quadratic time when many small
+/// messages arrive together.
 struct WebSocketInputBuffer {
   private(set) var bytes: [UInt8] = []
   private var readerIndex = 0
@@ -14,6 +14,7 @@ struct WebSocketInputBuffer {
     more.withUnsafeBufferPointer { bytes.append(contentsOf: $0) }  // Guarded by: copied within the call.
   }
 
+  /// Marks the next `count` bytes as consumed.
   mutating func drop(_ count: Int) {
     readerIndex += count
     if readerIndex == bytes.count {

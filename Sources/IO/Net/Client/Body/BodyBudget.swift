@@ -4,24 +4,25 @@ import Synchronization
 /// it. Without it, a thousand slow downloads of one megabyte each would use a gigabyte before the first one is
 /// complete.
 ///
-/// If everything waited while the budget is full, nothing would complete and free memory. The limit can therefore be
-/// exceeded in two ways: one `BodyReservation` at a time may ignore it, and `BodyThrottle` lets one download at a time
-/// continue. If that download stalls, the bytes that it received over the limit count as overdraft, and another one
-/// continues.
+/// If all downloads and reservations waited while the budget is full, none would complete and free memory. The limit
+/// can therefore be exceeded in two ways:
+/// - One `BodyReservation` at a time may ignore the limit.
+/// - `BodyThrottle` exempts one download at a time from being paused. If that download stalls, the exemption passes to
+///   another one. The bytes that stalled downloads received over the limit are called the overdraft.
 package final class BodyBudget: Sendable {
-  /// The overdraft is capped at `limit / overdraftDivisor`.
+  /// The cap of the overdraft is `limit / overdraftDivisor`. See `isOverdrawn`.
   private static let overdraftDivisor = 8
 
   private let limit: Int
   private let reserved = Atomic<Int>(0)
   /// The bytes that stalled downloads hold beyond the limit.
   private let overdraft = Atomic<Int>(0)
-  /// Whether one `BodyReservation` currently has the permission to exceed the limit.
+  /// Set by the one `BodyReservation` that may exceed the limit, and cleared when that reservation is deallocated.
   fileprivate let hasOverLimitReservation = Atomic<Bool>(false)
 
   package init(limit: Int) { self.limit = limit }
 
-  /// Creates a budget whose limit and overdraft together stay within `total`.
+  /// Creates a budget whose limit and overdraft cap add up to at most `total` bytes.
   package convenience init(total: Int) { self.init(limit: total / (Self.overdraftDivisor + 1) * Self.overdraftDivisor) }
 
   var reservedBytes: Int { reserved.load(ordering: .relaxed) }
@@ -31,7 +32,7 @@ package final class BodyBudget: Sendable {
   var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / Self.overdraftDivisor }
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
-  /// Whether a `BodyReservation` has already been allowed to exceed the limit.
+  /// Whether one `BodyReservation` currently has the permission to exceed the limit.
   var isExceeded: Bool { hasOverLimitReservation.load(ordering: .relaxed) }
 
   fileprivate func hasCapacity(for bytes: Int) -> Bool { reservedBytes + bytes <= limit }
@@ -54,16 +55,17 @@ package final class BodyReservation: Sendable {
     if mayExceedLimit.load(ordering: .relaxed) { budget.hasOverLimitReservation.store(false, ordering: .relaxed) }
   }
 
-  /// Sets the total number of reserved bytes, regardless of the limit.
+  /// Sets the size of this reservation to `bytes`, regardless of the limit.
   package func resize(_ bytes: Int) {
     let before = reserved.exchange(bytes, ordering: .relaxed)
     if bytes != before { budget.charge(bytes - before) }
   }
 
-  /// Sets the total number of reserved bytes, if they fit in the budget or this is the one reservation that may exceed
-  /// it.
+  /// Sets the size of this reservation to `bytes` if the budget has capacity for it. If the budget does not, the call
+  /// still succeeds, provided that no other reservation has the permission to exceed the limit. This reservation then
+  /// keeps that permission until it is deallocated.
   ///
-  /// - Returns: false if the caller has to wait.
+  /// - Returns: false if the size is unchanged and the caller has to try again later.
   package func tryResize(_ bytes: Int) -> Bool {
     let additional = bytes - reserved.load(ordering: .relaxed)
     if !budget.hasCapacity(for: additional), !mayExceedLimit.load(ordering: .relaxed) {

@@ -5,7 +5,8 @@ import Loop
 /// enforces the size limit, and collects, streams or discards the bytes.
 ///
 /// Guarded by: the event loop of its client. The methods that receive bytes run inside
-/// `ReentrancyGuard.withEngineOnStack`, so a transfer that fails during one of them is torn down only afterward.
+/// `ReentrancyGuard.withEngineOnStack`. If the transfer fails during such a method, it is torn down only after the
+/// method has returned.
 final class ResponseBody {
   /// The transfer, which owns this body and so outlives it. A checked `unowned` reference would force every transfer
   /// onto the runtime's slow deallocation path.
@@ -21,16 +22,20 @@ final class ResponseBody {
   /// The size of the body when `reservation` was last updated.
   private var chargedBytes = 0
   @exclusivity(unchecked) private var decoder: ContentDecoder?
-  /// Whether the decoder has undelivered output, because the consumer paused or the output was too much for one
-  /// iteration of the event loop.
+  /// Whether the decoder has undelivered output, because the consumer paused or there was too much output to deliver in
+  /// one iteration of the event loop.
   private var hasBacklog = false
   private var isPartialContent = false
   /// The number of bytes received, after decompression.
   @exclusivity(unchecked) private(set) var byteCount = 0
-  /// Whether the rest of the body is not worth reading. If so, the response ends here and its connection is closed.
+  /// Whether the rest of the body is not worth reading. If so, the engine stops reading the response and closes its
+  /// connection.
   @exclusivity(unchecked) private(set) var needsNoMoreBytes = false
 
-  /// - Parameter stream: the callback that receives the chunks of a kept body. If nil, they are collected in memory.
+  /// Creates an empty body for the response of `transfer`.
+  ///
+  /// - Parameter stream: the callback that receives the chunks if `destination.use` is `.kept`. If it is nil, the
+  ///   chunks are collected in memory.
   init(of transfer: HTTPTransfer, destination: consuming BodyDestination, stream: (([UInt8]) -> Void)?) {
     self.transfer = transfer
     self.stream = stream
@@ -40,8 +45,8 @@ final class ResponseBody {
   }
 
   var wantsMore: Bool { transfer.isActive && !needsNoMoreBytes }
-  /// Whether the caller needs at most the start of the body, so that nothing is lost if the connection breaks in the
-  /// middle of it.
+  /// Whether the caller wants none of the body or only its start. A connection that breaks in the middle of such a body
+  /// loses nothing that the caller needs.
   var isDropped: Bool { use == .dropped || use == .prefixOnly }
 
   private var maxBytes: Int {
@@ -50,11 +55,13 @@ final class ResponseBody {
 
   /// Prepares to receive the body once the response head has arrived.
   ///
-  /// - Parameter isDecoded: whether the engine decompresses the body itself.
+  /// - Parameters:
+  ///   - length: the declared `Content-Length`, if any.
+  ///   - isDecoded: whether the engine decompresses the body itself.
   func begin(_ head: borrowing HTTPClientResponse.Head, length: Int?, isDecoded: Bool) {
     guard use != .dropped else {
-      // An unwanted body is still read if it is short, because that keeps the connection reusable, which is cheaper
-      // than opening a new one.
+      // An unwanted body is still read if it is short. That keeps the connection reusable, and costs less than opening
+      // a new connection.
       needsNoMoreBytes = length ?? 0 > ClientLimits.maxDrainedBytes
       return
     }
@@ -74,9 +81,9 @@ final class ResponseBody {
     case .identity: break
     case .compressed(let layers): decoder = transfer.client.decoders.acquire(layers)
     case .unsupported:
-      // Only `CurlEngine` gets here, since `HTTP1Engine` hands such a response over to libcurl. libcurl decodes a body
-      // only if that was enabled before the request was sent, so this transfer fails. The origin is marked so that
-      // later requests to it enable libcurl's decoding.
+      // Only `CurlEngine` gets here, because `HTTP1Engine` hands such a response over to libcurl. libcurl decodes a
+      // body only if decoding was enabled before the request was sent. It was not, so this body cannot be decoded. The
+      // origin is marked so that later requests to it enable libcurl's decoding.
       transfer.hop?.route.target.recordCurlOnlyEncoding(at: transfer.client.loop.now)
       failToDecode("the server used a content encoding that was not requested; the next request accepts it")
     }
@@ -91,18 +98,21 @@ final class ResponseBody {
     return wantsMore
   }
 
-  /// Delivers more of the decoder's backlog. Returns whether none is left.
+  /// Delivers more of the decoder's undelivered output. Returns true if none is left.
   func drain() -> Bool {
     guard let decoder, hasBacklog else { return true }
     decode { output throws(ContentError) in try decoder.resume(output) }
     return !hasBacklog
   }
 
-  /// Handles the end of the response. Returns whether the whole body has been delivered; if not, call it again.
+  /// Handles the end of the response. Returns whether the whole body has been delivered. If it has not, the engine must
+  /// call this method again later.
   func finish() -> Bool { drain() && endDecoding(atConnectionEnd: false, ignoringPause: false) }
 
-  /// Handles the end of the response for a caller that cannot call `finish()` again later. The rest of the body is
+  /// Handles the end of the response for an engine that cannot call `finish()` again later. The rest of the body is
   /// delivered even if the consumer has paused.
+  ///
+  /// - Parameter atConnectionEnd: whether the body ended because the connection closed.
   func finishNow(atConnectionEnd: Bool = false) {
     while !endDecoding(atConnectionEnd: atConnectionEnd, ignoringPause: true) {}
   }
@@ -132,8 +142,10 @@ final class ResponseBody {
     return !hasBacklog
   }
 
-  /// Runs one `step` of the decoder. The step passes its output to a closure, which returns whether to continue, and
-  /// itself returns whether all output was delivered.
+  /// Runs one `step` of the decoder and updates `hasBacklog`.
+  ///
+  /// - Parameter step: a call to the decoder that returns whether all output was delivered. Its argument is the
+  ///   callback for the output, which returns false to suspend decoding.
   private func decode(
     ignoringPause: Bool = false, _ step: ((UnsafeRawBufferPointer) -> Bool) throws(ContentError) -> Bool
   ) {
@@ -145,8 +157,8 @@ final class ResponseBody {
     }
   }
 
-  /// Fails the transfer. The exception is a body of which only the start is kept (`prefixOnly`), as for an error
-  /// response: it just ends here, because the status of such a response matters more than its body.
+  /// Fails the transfer because the body cannot be decoded. If only the start of the body is kept (`prefixOnly`), the
+  /// body is cut short instead. That mode is for error responses, whose status matters more than their body.
   private func failToDecode(_ message: String) {
     if use == .prefixOnly { needsNoMoreBytes = true } else { transfer.fail(.protocolError, message) }
   }

@@ -4,18 +4,19 @@ import Loop
 
 /// A failed libcurl transfer, translated from its `CURLcode` to an `HTTPClientError` code and message.
 struct CurlFailure {
-  /// The reason why the client did not give libcurl a socket to connect with.
+  /// The reason why the client's open-socket callback did not give libcurl a socket.
   enum DialError {
     /// The SSRF rules forbid the address. The value is the error message.
     case denied(String)
-    /// Opening the socket failed with this `errno`. `isRelay` is true if the socket was not for the server, but for
-    /// reading a response that the built-in HTTP/1.1 engine hands over through a `CurlRelay`.
+    /// Opening the socket failed with this `errno`. `isRelay` is false for a socket to the server. It is true for the
+    /// local socket of a `CurlRelay`, through which the built-in HTTP/1.1 engine (`HTTP1Engine`) passes a response to
+    /// libcurl.
     case noSocket(Int32, isRelay: Bool)
   }
 
   let code: HTTPClientError.Code
   let message: String
-  /// Which side's certificate was rejected; nil for other failures.
+  /// `.server` if the server's certificate was rejected; nil for all other failures.
   private(set) var certificate: HTTPClientError.Certificate?
 
   /// Returns whether the result means that the connection or stream ended prematurely.
@@ -31,12 +32,14 @@ struct CurlFailure {
     self.message = message
   }
 
+  /// Translates `result`, the code with which libcurl ended a failed transfer.
+  ///
   /// - Parameters:
   ///   - bodyBytes: the number of body bytes received, or nil if no response head has arrived.
   ///   - hasStartedSending: whether libcurl had a connection, with all proxy and TLS handshakes done, and began to send
   ///     the request.
   ///   - mustNotResend: whether the request has been sent and is not safe to send again.
-  ///   - dialError: the reason why libcurl was refused a socket, if it was.
+  ///   - dialError: the reason why the client gave libcurl no socket; nil if that did not happen.
   init(
     _ result: CURLcode, _ handle: EasyHandle, _ request: HTTPClientRequest, bodyBytes: Int?, hasStartedSending: Bool,
     mustNotResend: Bool, dialError: DialError?
@@ -49,15 +52,15 @@ struct CurlFailure {
     let closedMessage =
       bodyBytes.map { TransferFailure.closedInBody(after: $0, reason) } ?? TransferFailure.closedBeforeResponse(reason)
     switch result {
-    // libcurl reports success for a truncated response head.
+    // A failed transfer can have `CURLE_OK`, because libcurl reports success for a truncated response head.
     case CURLE_OK: self.init(.closed, TransferFailure.closedInHead)
     // libcurl returns this code for a header that exceeds its buffer.
     case CURLE_OUT_OF_MEMORY where bodyBytes == nil: self.init(.headTooLarge, TransferFailure.headTooLarge)
     case CURLE_URL_MALFORMAT: self.init(.badURL, text)
     case CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_RESOLVE_PROXY: self.init(.dns, text)
     case CURLE_COULDNT_CONNECT, CURLE_PROXY, CURLE_INTERFACE_FAILED, CURLE_OPERATION_TIMEDOUT:
-      // If the request was already sent, this error comes from libcurl's attempt to reconnect after its keep-alive
-      // connection died. The lost connection is the failure to report.
+      // If the request was already sent, its keep-alive connection has died, and this error comes from libcurl's
+      // attempt to reconnect. The failure to report is the lost connection, not the failed reconnect.
       if mustNotResend {
         self.init(.closed, TransferFailure.notResent(request.method))
       } else if result == CURLE_OPERATION_TIMEDOUT {
@@ -79,13 +82,14 @@ struct CurlFailure {
       self.init(.connect, text)
     case CURLE_GOT_NOTHING: self.init(.closed, TransferFailure.closedBeforeResponse(nil))
     case CURLE_PARTIAL_FILE, CURLE_SEND_ERROR, CURLE_SEND_FAIL_REWIND, CURLE_HTTP2: self.init(.closed, closedMessage)
-    // libcurl 7.88 loses a response that arrives together with the reset of a stream on which it is still sending.
+    // If the server responds and resets the stream while libcurl 7.88 is still sending the request body, libcurl loses
+    // the response.
     case CURLE_HTTP2_STREAM where detail.isEmpty:
       self.init(
         .closed, "the server reset the stream during the upload, and its response is lost (HTTP/1.1 would report it)")
-    // libcurl returns `CURLE_RECV_ERROR` both for a broken connection and for invalid chunked encoding. It is a broken
-    // connection if there is an errno, or if the transfer used HTTP/2 (it has a stream ID), which has no chunked
-    // encoding.
+    // libcurl returns `CURLE_RECV_ERROR` both for a broken connection and for invalid chunked encoding. The connection
+    // is broken if `errno` is set. A stream ID also rules out invalid chunked encoding, because it means HTTP/2, which
+    // has no such encoding.
     case CURLE_RECV_ERROR where errno != 0 || handle.streamID > 0: self.init(.closed, closedMessage)
     default: self.init(.protocolError, text)
     }

@@ -9,12 +9,13 @@ import Loop
 /// Instead of following each change, this table keeps the epoll registration until an unwanted event arrives. That
 /// saves two system calls per request, a third of the total.
 ///
-/// Keeping a registration is safe only if the table learns when the socket is closed. It does for the sockets that it
-/// opens: libcurl either calls the close callback, or removes its interest right after closing them
-/// (`wasClosedWhileConnecting`). libcurl closes its own sockets (its resolver's socket pairs) without notice, so those
-/// are unregistered as soon as the interest is removed.
+/// Keeping a registration is safe only if the table learns when the socket is closed:
+/// - For a socket that this table opened, libcurl either calls `close(_:)`, or closes the socket itself and then
+///   removes its interest (see `wasClosedWhileConnecting`). The registration can be kept.
+/// - libcurl closes the sockets that it opened itself (its resolver's socket pairs) without notice. Those are
+///   unregistered as soon as libcurl removes its interest.
 ///
-/// Guarded by: the event loop's thread; libcurl is entered nowhere else.
+/// Guarded by: the event loop's thread; libcurl is called from no other thread.
 final class CurlSockets: @unchecked Sendable {
   private struct Socket {
     var watch: Watch?
@@ -40,8 +41,8 @@ final class CurlSockets: @unchecked Sendable {
   /// The sockets, indexed by file descriptor.
   private var sockets: [Socket] = []
   private var byEndpoints: [CurlConnection.Endpoints: CurlConnection] = [:]
-  /// The origins for which a keep-alive trial is in progress: one connection is left idle briefly, to find out whether
-  /// the server keeps idle connections open.
+  /// The origins for which a keep-alive trial is in progress. In a trial, one connection is left idle briefly, to find
+  /// out whether the server keeps idle connections open.
   private var originsOnTrial: Set<ObjectIdentifier> = []
   /// The file descriptors that are corked (`TCP_CORK`) until libcurl returns.
   private var corked: [Int32] = []
@@ -52,7 +53,8 @@ final class CurlSockets: @unchecked Sendable {
   /// The callback for a ready socket. It receives the file descriptor and the `CURL_CSELECT_*` bits; if no bit is set,
   /// libcurl polls the socket itself.
   var onReady: (Int32, Int32) -> Void = { _, _ in }
-  /// The callback for a socket that the kernel lacks the resources to watch. Its transfer would never get an event.
+  /// The callback for a socket that cannot be registered with epoll because the kernel lacks the resources. The
+  /// transfer on that socket would never get an event, so the callback must fail it.
   var onWatchFailure: (EasyHandle, LoopError) -> Void = { _, _ in }
   /// The callback for when the process is out of file descriptors. It returns whether it freed one.
   var reclaimDescriptors: () -> Bool = { false }
@@ -78,8 +80,11 @@ final class CurlSockets: @unchecked Sendable {
     return descriptor
   }
 
-  /// Returns the connection that libcurl has chosen for a transfer, or nil for a relay. A connection that has not been
-  /// used yet is searched for in `fresh`, the file descriptors opened for this transfer.
+  /// Returns the record of the connection that libcurl has chosen for a transfer, or nil if that is a `CurlRelay`
+  /// connection. On the connection's first use, the record is created for the socket in `fresh` that has the same local
+  /// port as `endpoints`.
+  ///
+  /// - Parameter fresh: the file descriptors that were opened for this transfer.
   func connection(_ endpoints: CurlConnection.Endpoints, among fresh: [Int32], to origin: Origin) -> CurlConnection? {
     if let existing = byEndpoints[endpoints] { return existing }
     for descriptor in fresh where sockets[Int(descriptor)].kind == .connection {
@@ -98,15 +103,16 @@ final class CurlSockets: @unchecked Sendable {
   func beginTrial(at origin: Origin) -> Bool { originsOnTrial.insert(ObjectIdentifier(origin)).inserted }
   func endTrial(at origin: Origin) { originsOnTrial.remove(ObjectIdentifier(origin)) }
   /// Returns whether a keep-alive trial is in progress and it is still unknown whether the origin keeps idle
-  /// connections open. Non-idempotent requests must avoid its idle connections until that is known.
+  /// connections open. Until that is known, non-idempotent requests must avoid the origin's idle connections.
   func isAwaitingKeepAliveTrial(_ origin: Origin) -> Bool {
     originsOnTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafeToReuse(after: .zero)
   }
 
   /// Corks the socket (`TCP_CORK`) until `uncorkAll`, so that a request's head is sent together with its body.
   ///
-  /// With HTTP/2, libcurl reads from the socket between sending the two. A server that does not need the body may have
-  /// responded and reset the stream by then, and libcurl 7.88 loses such a response.
+  /// With HTTP/2, libcurl reads from the socket between sending the head and sending the body. Without the cork, a
+  /// server that does not need the body could have responded and reset the stream by then, and libcurl 7.88 loses such
+  /// a response.
   func cork(_ descriptor: Int32) {
     guard corked.last != descriptor else { return }
     corked.append(descriptor)
@@ -184,8 +190,8 @@ final class CurlSockets: @unchecked Sendable {
     }
   }
 
-  /// Returns whether libcurl has closed a socket that was still connecting, which it does without calling the close
-  /// callback.
+  /// Returns whether libcurl has closed a socket that was still connecting. libcurl closes such a socket without
+  /// calling `close(_:)`.
   private func wasClosedWhileConnecting(_ descriptor: Int32) -> Bool {
     let socket = sockets[Int(descriptor)]
     return socket.kind == .connection && socket.interest & CURL_POLL_OUT != 0 && fcntl(descriptor, F_GETFD) < 0
@@ -206,26 +212,27 @@ final class CurlSockets: @unchecked Sendable {
     let index = Int(descriptor)
     let raw = readiness.rawValue
     guard sockets[index].interest != 0 else {
-      // libcurl has no interest in this socket. If it is merely writable, it stays registered for reading only, to
-      // detect a close by the peer.
+      // libcurl has no interest in this socket. If the only event is that it is writable, its registration is reduced
+      // to reading, which still detects a close by the peer.
       if raw == Readiness.write.rawValue {
         sockets[index].registered = CURL_POLL_IN
         sockets[index].watch?.update(.read)
         return
       }
-      // Nothing will read the pending input, so the socket is unregistered, or it would wake the event loop forever.
+      // Nothing will read the pending input, which would wake the event loop forever. The socket is therefore removed
+      // from epoll.
       sockets[index].watch?.cancel()
       sockets[index].watch = nil
       sockets[index].registered = 0
-      // The peer has closed an idle connection or sent unsolicited data. libcurl checks the connection before reusing
-      // it.
+      // Input on an idle connection means that the peer has closed it or has sent unsolicited data, so the connection
+      // is shut down. libcurl notices that when it checks the connection before reuse.
       if let connection = sockets[index].connection, connection.isIdle { connection.shutDownIdle() }
       return
     }
-    // On a connection that has no request yet, libcurl may send its first one during this event. No readiness bits are
-    // passed, so that libcurl polls the socket itself. Given bits, it would perform only those operations and postpone
-    // the request body. Another transfer on the same HTTP/2 connection could then read an early response to the
-    // request, which libcurl would lose (see `cork`).
+    // On a connection that has no request yet, libcurl may send the first request during this event. If it were given
+    // readiness bits, it would perform only the operations that they name and postpone the request body. Another
+    // transfer on the same HTTP/2 connection could then read an early response to the request, and libcurl would lose
+    // that response (see `cork`). No bits are passed, which makes libcurl poll the socket itself.
     guard sockets[index].connection != nil || sockets[index].kind != .connection else { return onReady(descriptor, 0) }
     sockets[index].connection?.recordActivity()
     var bits: Int32 = 0

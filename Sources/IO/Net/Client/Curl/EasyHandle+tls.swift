@@ -1,16 +1,18 @@
 import CCurl
 import TLS
 
-/// Translates libcurl's TLS errors into the messages that the built-in HTTP/1.1 engine uses.
+/// Translates libcurl's TLS errors into the messages of the built-in HTTP/1.1 engine (`HTTP1Engine`), so that an error
+/// reads the same whichever of the two sent the request.
 extension EasyHandle {
   /// Returns the error message for a failed TLS handshake. `text` is libcurl's own message.
   func tlsErrorMessage(_ result: CURLcode, _ text: String) -> String {
-    // The result is an OpenSSL `X509_V_ERR_*` code. 0 means no verification error, and 1 means that there was no
+    // `verifyResult` is an OpenSSL `X509_V_ERR_*` code. 0 means no verification error, and 1 means that there was no
     // certificate to verify.
     let verifyResult = shim_get_long(easy, CURLINFO_SSL_VERIFYRESULT)
     if verifyResult > 1 { return CertificateErrorMessage.text(verifyResult, or: text) }
-    // A host name mismatch has no such code, because libcurl checks the name itself after OpenSSL has accepted the
-    // chain. It is recognized by libcurl's message, and reported as `X509_V_ERR_HOSTNAME_MISMATCH` (62).
+    // A host name mismatch does not show in `verifyResult`, because libcurl checks the name itself after OpenSSL has
+    // accepted the chain. The mismatch is therefore recognized by libcurl's message, and reported as
+    // `X509_V_ERR_HOSTNAME_MISMATCH` (62).
     if result == CURLE_PEER_FAILED_VERIFICATION, text.contains(" match") {
       return CertificateErrorMessage.text(62, names: certificateNames, or: text)
     }
@@ -29,7 +31,8 @@ extension EasyHandle {
     return result == CURLE_SSL_CONNECT_ERROR && markers.contains { errorMessage.contains($0) }
   }
 
-  /// Returns the reason why the request's CA certificates or client certificate are not valid PEM, or nil if they are.
+  /// Parses the request's CA bundle and client certificate as PEM. Returns the message of the first error, or nil if
+  /// there is none.
   static func pemError(checking request: HTTPClientRequest) -> String? {
     do throws(TLSFailure) {
       if let text = request.caBundle { _ = try TLSTrustStore(pem: text) }
@@ -38,7 +41,8 @@ extension EasyHandle {
     } catch { return error.text }
   }
 
-  /// Returns the error message if libcurl's error `text` shows that the server rejected the client certificate.
+  /// Returns the message to report if the server rejected the client certificate, or nil for any other error. `text` is
+  /// libcurl's own message.
   func clientCertificateErrorMessage(_ text: String) -> String? {
     guard let failure = Self.failure(in: text), failure.isLocalCertificateRejected else { return nil }
     return failure.text
@@ -47,7 +51,8 @@ extension EasyHandle {
   /// Whether the server rejected every protocol that was offered by ALPN.
   var lacksCommonProtocol: Bool { Self.failure(in: errorMessage)?.isALPNMismatch == true }
 
-  /// Extracts the OpenSSL error code from a message such as `… error:0A00010B:SSL routines::…`.
+  /// Returns the failure for the OpenSSL error code in `text`, such as the 0A00010B in `… error:0A00010B:SSL
+  /// routines::…`. Returns nil if `text` has no such code.
   private static func failure(in text: String) -> TLSFailure? {
     let parts = text.split(separator: ":")
     guard let errorIndex = parts.firstIndex(where: { $0.hasSuffix("error") }), errorIndex + 1 < parts.count else {
@@ -71,7 +76,7 @@ extension EasyHandle {
   /// The `CURLINFO_CERTINFO` lines of the leaf certificate.
   private var certificateLines: [String] {
     var lines: [String] = []
-    // libcurl owns both lists, which stay valid until the next transfer.
+    // libcurl owns `chain` and its lists of lines. They stay valid until this handle's next transfer.
     let chain = shim_get_certificates(easy)
     guard let chain, chain.pointee.num_of_certs > 0 else { return lines }
     var line = chain.pointee.certinfo[0]

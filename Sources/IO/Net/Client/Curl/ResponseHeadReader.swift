@@ -12,14 +12,16 @@ struct ResponseHeadReader {
   }
 
   private var bytes: [UInt8] = []
-  /// The total size of all header blocks so far. Limiting it keeps a peer from sending interim responses forever.
+  /// The total size of all header blocks so far. The size limit applies to this total, so that a peer cannot send
+  /// interim responses forever.
   private var totalBytes = 0
   /// Whether the head of the final response has been parsed.
   private(set) var isComplete = false
 
   var isEmpty: Bool { totalBytes == 0 }
 
-  /// Appends a line, including its line terminator. Returns false if the head has become too large.
+  /// Appends a line, including its line terminator. A line after the final head (a trailer) is only counted. Returns
+  /// false if `totalBytes` now exceeds the limit.
   mutating func append(_ line: UnsafeRawBufferPointer) -> Bool {
     totalBytes += line.count
     if isComplete { return totalBytes <= ClientLimits.maxHeadBytes }
@@ -32,7 +34,7 @@ struct ResponseHeadReader {
     line.isEmpty || line[0] == UInt8(ascii: "\r") || line[0] == UInt8(ascii: "\n")
   }
 
-  /// Parses the buffered header block when the empty line that ends it arrives.
+  /// Parses the buffered header block. Call this method when the empty line that ends the block arrives.
   mutating func finishBlock() -> Event {
     guard !isComplete else { return .notFinalHead }
     defer { bytes = [] }
@@ -48,7 +50,8 @@ struct ResponseHeadReader {
     return .head(status: status, version: version, HTTPHeaders(bytes: bytes, fields: fields))
   }
 
-  /// Parses the lines after the status line into `fields`. Returns the range of the status line.
+  /// Parses the lines after the status line into `fields`, and replaces control characters in `text` with spaces.
+  /// Returns the range of the status line.
   private static func parseFields(
     _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) -> Range<Int> {
@@ -68,8 +71,9 @@ struct ResponseHeadReader {
         start = index + 1
         colon = -1
       } else if byte < 0x20, byte != UInt8(ascii: "\t") || index == start {
-        // Control characters are replaced with spaces, because one, especially a bare CR, would allow header injection
-        // if the headers are serialized again. A tab is kept, unless it starts a continuation line.
+        // Control characters are replaced with spaces. If the headers were serialized again, a control character such
+        // as a bare CR would allow header injection. A tab is kept, except at the start of a line: there it marks a
+        // continuation line, which `add` recognizes by a leading space.
         text[index] = UInt8(ascii: " ")
       }
       index += 1
@@ -77,13 +81,14 @@ struct ResponseHeadReader {
     return statusLineRange
   }
 
-  /// Adds one header line to `fields`. A line without a valid field name is skipped, as in the built-in HTTP/1.1
-  /// engine.
+  /// Adds one header line to `fields`. A line without a valid field name is skipped, as the built-in HTTP/1.1 engine
+  /// (`HTTP1Engine`) also does. `colon` is the offset of the line's first colon, or -1 if it has none.
   private static func add(
     _ line: Range<Int>, _ colon: Int, _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) {
     if !line.isEmpty, text[line.lowerBound] == UInt8(ascii: " "), let last = fields.last {
-      // An obs-fold line continues the previous value, and spaces replace the fold (RFC 9112, section 5.2).
+      // A line that starts with whitespace continues the previous field's value (obs-fold). The line break between them
+      // is replaced with spaces (RFC 9112, section 5.2).
       for index in last.value.upperBound..<line.lowerBound { text[index] = UInt8(ascii: " ") }
       fields[fields.count - 1] = HTTPHeaders.Field(name: last.name, value: last.value.lowerBound..<line.upperBound)
     } else if colon > line.lowerBound {

@@ -10,14 +10,16 @@ enum PoolKey: Hashable {
   }
 
   case plain
-  /// - Parameter member: the name of the cluster member that the server's certificate must identify.
+  /// A TLS connection, optionally through a proxy tunnel. For a request to a cluster member, `member` is the name that
+  /// the server's certificate must contain.
   case tls(TLSClientSettings, member: String?, Tunnel?)
 }
 
 /// A connection pool: the interchangeable HTTP/1.1 connections to one origin, and the transfers waiting for one.
 ///
 /// A transfer takes an idle connection if there is one. Otherwise it is queued, and gets whichever comes first: a
-/// connection that another request releases, or permission to dial.
+/// connection that another transfer releases, or permission to dial.
+///
 /// Guarded by: the client's event loop.
 final class HTTP1ConnectionPool {
   let key: PoolKey
@@ -30,7 +32,7 @@ final class HTTP1ConnectionPool {
   @exclusivity(unchecked) private var queue = LinkedList<HTTPTransfer>()
   /// The dials in progress that a specific transfer is waiting for.
   @exclusivity(unchecked) private var claimedDials = LinkedList<HTTP1Dial>()
-  /// The unclaimed dials: those still in progress after their transfer got an idle connection instead. Their
+  /// The dials that are still in progress although their transfer has taken an idle connection instead. Their
   /// connections go to the next queued transfers.
   @exclusivity(unchecked) private var unclaimedDials = LinkedList<HTTP1Dial>()
   /// The number of additional dials that may start now. Each dial uses one credit. As in TCP slow start, a dial that
@@ -38,7 +40,8 @@ final class HTTP1ConnectionPool {
   @exclusivity(unchecked) private var dialCredit: Int
   @exclusivity(unchecked) private var openCount = 0
   @exclusivity(unchecked) private var growth: PoolGrowth
-  /// The timer that reconsiders dialing while `growth` makes the queued transfers wait for busy connections.
+  /// The timer that calls `serve()` again while `growth` is delaying a dial, in the hope that a busy connection becomes
+  /// idle first.
   @exclusivity(unchecked) private var growthTimer: (due: Instant, handle: LoopTimer)?
   /// Whether the latest response left its connection open. If not, waiting for a busy connection is pointless.
   @exclusivity(unchecked) private var serverKeepsAlive = true
@@ -87,7 +90,8 @@ final class HTTP1ConnectionPool {
         dial(for: transfer, handshakes)
       }
     }
-    // Any remaining idle connections go to transfers that are still waiting for their own dial.
+    // If idle connections are left after the queue is empty, they go to transfers that are still waiting for their own
+    // dial.
     while let dial = claimedDials.first, let transfer = dial.transfer, transfer.isActive,
       hasIdleConnection(for: transfer)
     {
@@ -106,8 +110,9 @@ final class HTTP1ConnectionPool {
 
   // MARK: Connections
 
-  /// Adds `connection` to the idle list without serving the queue. The caller calls `serve()` later, once the rate
-  /// limiter (`RequestGate`) has the outcome of the previous request, because that outcome may delay the next request.
+  /// Adds `connection` to the idle list without serving the queue. The outcome of the request that just ended may make
+  /// the rate limiter (`RequestGate`) delay the next one. The caller must therefore report that outcome first, and then
+  /// call `serve()`.
   func connectionDidBecomeIdle(_ connection: HTTP1Connection) {
     idle.append(connection)
     engine.connectionDidBecomeIdle(connection)
@@ -127,15 +132,17 @@ final class HTTP1ConnectionPool {
     }
     openCount -= 1
     engine.connectionDidClose(connection)
-    // Serving is deferred until the rate limiter (`RequestGate`) has been notified of why the connection closed,
-    // because that outcome may delay the next request.
+    // The reason why the connection closed may make the rate limiter (`RequestGate`) delay the next request. The queue
+    // is therefore served later, after the rate limiter has been notified.
     if !queue.isEmpty { engine.loop.schedule(after: .zero) { self.serve() } }
     notifyOriginIfEmpty()
   }
 
-  /// Returns whether `transfer` can use the most recently used idle connection. Obsolete connections at the end of
-  /// `idle` are closed first. A request that must not be resent gets the connection only if the server is unlikely to
-  /// be closing it at that moment.
+  /// Returns whether `transfer` can use the most recently used idle connection. As a side effect, first closes obsolete
+  /// connections at the end of `idle`.
+  ///
+  /// A request that must not be resent would fail if the server closed the connection just as it was sent. Such a
+  /// request may use the connection only if the origin's keep-alive history makes that unlikely.
   private func hasIdleConnection(for transfer: HTTPTransfer) -> Bool {
     let now = engine.loop.now
     while let newest = idle.last, newest.isObsolete(at: now) { newest.close() }
@@ -153,8 +160,8 @@ final class HTTP1ConnectionPool {
 
   // MARK: Dials
 
-  /// Returns whether to dial a new connection for `transfer` now. If the transfer should first wait for a busy
-  /// connection, this also sets `growthTimer`.
+  /// Returns whether to dial a new connection for `transfer` now. If `growth` delays the dial, also sets `growthTimer`
+  /// to check again.
   private func mayDial(for transfer: HTTPTransfer) -> Bool {
     guard dialCredit > 0, queue.count > unclaimedDials.count else { return false }
     guard let maxWait = engine.maxReuseWait(of: transfer, isTLS: key != .plain) else { return true }
@@ -171,8 +178,8 @@ final class HTTP1ConnectionPool {
     let due = growth.nextDial(
       queued: queue.count, connections: connections, maxWait: maxWait, load: engine.load)
     guard due > engine.loop.now else { return true }
-    // `due` depends on `engine.load`, which changes without notice, so the timer may be set earlier than `due` to check
-    // again.
+    // `due` depends on `engine.load`, which changes without notice. The timer therefore fires after at most
+    // `slowDialThreshold`, even if `due` is later.
     let recheckAt = min(due, engine.loop.now + ClientLimits.slowDialThreshold)
     if recheckAt < growthTimer?.due ?? .distantFuture {
       growthTimer?.handle.cancel()
@@ -212,8 +219,9 @@ final class HTTP1ConnectionPool {
     notifyOriginIfEmpty()
   }
 
-  /// Handles a dial that is taking long by returning its credit early, doubled as on success. Otherwise only a few
-  /// requests to a dead host could fail per connect timeout, and the rest would wait in the queue.
+  /// Handles a slow dial by giving two credits back now, as if the dial had succeeded. Without this, dials to a dead
+  /// host would hold all credit until the connect timeout. Only a few requests would fail in each timeout period, and
+  /// the rest would wait in the queue.
   func dialIsSlow(_ dial: HTTP1Dial) { returnCredit(of: dial, doubled: true) }
 
   func dial(_ dial: HTTP1Dial, didConnect connection: HTTP1Connection) {
@@ -244,9 +252,9 @@ final class HTTP1ConnectionPool {
     return nil
   }
 
-  /// Returns the dial's credit and handshake slot, unless that has already happened, and serves the queue.
+  /// Gives back the dial's credit and TLS handshake slot, unless that has already happened. Then serves the queue.
   ///
-  /// - Parameter doubled: whether to return two credits instead of one.
+  /// - Parameter doubled: whether to give back two credits instead of one.
   private func returnCredit(of dial: HTTP1Dial, doubled: Bool) {
     if let permit = dial.takePermit() {
       dialCredit += doubled ? 2 : 1

@@ -25,8 +25,9 @@ enum HTTP1RequestHead {
     }
   }
 
-  /// Returns the bytes after the request target for a request without custom headers or a body. Most requests to a host
-  /// are like that, so the result is cached in the `Endpoint`.
+  /// Returns the part of the head that follows the request target. The request must have no custom headers, cookies,
+  /// proxy credentials or framing field. That part is then the same for all such requests to a host, so it is cached in
+  /// the `Endpoint`.
   private static func cachedSuffix(of transfer: HTTPTransfer, _ hop: Hop, _ userAgent: [UInt8]?) -> [UInt8] {
     let endpoint = hop.route.endpoint
     let cached =
@@ -44,6 +45,7 @@ enum HTTP1RequestHead {
     return suffix
   }
 
+  /// Appends the part of the head that follows the request target: the HTTP version, the fields and the empty line.
   private static func appendFields(
     of transfer: HTTPTransfer, _ hop: Hop, _ userAgent: [UInt8]?, to bytes: inout [UInt8]
   ) {
@@ -137,7 +139,7 @@ enum HTTP1RequestHead {
       // `Expect: 100-continue` is dropped, because this client never waits for 100 (Continue) before it sends the body.
       // The header would only let a server reject the request with 417 (Expectation Failed).
       case 6 where name.elementsEqual("expect".utf8, by: equalsIgnoringCase): return
-      // `appendFields` has already merged the request's cookies and the cookie jar's into one `Cookie` field.
+      // `appendFields` has already written `hop.cookies`, which includes the cookies of this header.
       case 6 where name.elementsEqual("cookie".utf8, by: equalsIgnoringCase): return
       // The client sets the framing fields itself.
       case 14 where name.elementsEqual("content-length".utf8, by: equalsIgnoringCase): return
@@ -155,8 +157,8 @@ enum HTTP1RequestHead {
     }
   }
 
-  /// Compares two ASCII bytes, ignoring case. `right` must be lowercase. Setting bit 0x20 converts a letter to
-  /// lowercase.
+  /// Compares two ASCII bytes, ignoring case. `right` must not be an uppercase letter. `left` is converted to lowercase
+  /// by setting bit 0x20.
   private static func equalsIgnoringCase(_ left: UInt8, _ right: UInt8) -> Bool {
     left == right || (left | 0x20 == right && right >= UInt8(ascii: "a") && right <= UInt8(ascii: "z"))
   }

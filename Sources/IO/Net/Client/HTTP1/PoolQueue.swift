@@ -1,9 +1,8 @@
 import Clockwork
 import Loop
 
-/// A round-robin queue of connection pools that are waiting for a shared resource. Each turn admits one request.
-///
-/// Guarded by: the client's event loop.
+/// A round-robin queue of connection pools that are waiting for a shared resource, such as a slot for a TLS handshake.
+/// The pools take turns, and in each turn a pool may use the resource for one request.
 final class PoolQueue {
   @exclusivity(unchecked) private var waiting = FIFO<HTTP1ConnectionPool>()
   /// The identities of the pools in `waiting`, so that no pool is queued twice.
@@ -13,7 +12,8 @@ final class PoolQueue {
 
   var isEmpty: Bool { waiting.isEmpty }
 
-  /// Returns whether `pool` may use the resource now. If not, the pool is queued.
+  /// Returns true if `pool` may use the resource now: the resource is available, and either it is this pool's turn or
+  /// no pool is waiting. This uses up the turn. In every other case, enqueues the pool and returns false.
   func admits(_ pool: HTTP1ConnectionPool, isAvailable: Bool) -> Bool {
     if isAvailable, waiting.isEmpty || current === pool {
       current = nil
@@ -23,8 +23,8 @@ final class PoolQueue {
     return false
   }
 
-  /// Dequeues the first pool and gives it a turn: while its `serve()` runs, `admits` lets it go ahead of the queue
-  /// once.
+  /// Dequeues the first pool and calls its `serve()`. During that call it is the pool's turn: `admits` lets it go ahead
+  /// of the waiting pools once.
   func serveNext() {
     guard let pool = waiting.popFirst() else { return }
     waitingIDs.remove(ObjectIdentifier(pool))

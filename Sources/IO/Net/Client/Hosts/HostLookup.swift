@@ -7,8 +7,8 @@ import Loop
 /// Guarded by: the client's event loop.
 final class HostLookup {
   private let origin: Origin
-  /// The fairness group of the lookup. The resolver serves groups round-robin, so that slow names in one group do not
-  /// delay another.
+  /// The fairness group of the lookup. The resolver serves groups round-robin, so that slow lookups in one group do not
+  /// delay the other groups.
   private let group: UInt64
   private let client: HTTPClient
   /// The time until which a lookup that fails for lack of file descriptors is retried.
@@ -17,8 +17,8 @@ final class HostLookup {
   private var lookup: Resolver.Lookup?
   private var retryTimer: LoopTimer?
 
-  /// Returns whether the origin's cached addresses can be used immediately. Starts a background refresh if they are
-  /// stale.
+  /// Returns whether the origin's cached addresses can be used immediately. As a side effect, starts a background
+  /// lookup if they are usable but due for a refresh.
   static func canUseCachedAddresses(for origin: Origin, group: Int, in client: HTTPClient) -> Bool {
     let status = origin.addresses.status(at: client.loop.now)
     if status == .needsRefresh {

@@ -3,10 +3,9 @@ import Glibc
 import HTTP
 import Loop
 
-/// A client's cache of origins (the state for one host and port) and endpoints (the state for one URL prefix, such as
-/// `https://host:port`). It maps each request to its `Route`, and evicts origins that are no longer used.
-///
-/// Guarded by: the client's event loop.
+/// A client's cache of origins and endpoints. An `Origin` holds the state for one host and port, and an `Endpoint`
+/// holds the state for one URL prefix, such as `https://host:port`. The table maps each request to its `Route`, and
+/// evicts unused origins when it is full.
 final class OriginTable {
   private var origins: [String: Origin] = [:]
   /// The origins in eviction order, oldest first. A recently used origin gets a second chance (the CLOCK algorithm).
@@ -22,11 +21,11 @@ final class OriginTable {
 
   var count: Int { origins.count }
 
-  /// Returns the route for `request`. Also normalizes the request's URL, which moves any credentials from the URL into
-  /// a header.
+  /// Returns the route for `request`. Also normalizes the request's URL, and moves any credentials from the URL into a
+  /// header.
   func route(for request: inout HTTPClientRequest) throws(URLParseError) -> Route {
-    // Eviction runs first. If it ran afterward, it could evict the origins of the new route before the caller has
-    // retained them.
+    // Eviction runs before the lookup. If it ran afterward, it could evict the origins of the new route before the
+    // caller has retained them.
     if origins.count >= ClientLimits.maxCachedOrigins { evict() }
     let endpoint = if let cached = cachedEndpoint(of: request.url) { cached } else { try parse(&request) }
     guard let text = request.proxy else { return Route(endpoint: endpoint, proxy: nil) }
@@ -79,8 +78,8 @@ final class OriginTable {
     return origin
   }
 
-  /// Evicts unused origins. Each call examines more origins than one request can add (two: the target and the proxy),
-  /// so the table shrinks again after a burst.
+  /// Evicts unused origins while the table is full, examining at most `maxOriginsPerSweep` of them. That is more than
+  /// the two origins that one request can add (its target and its proxy), so the table shrinks again after a burst.
   private func evict() {
     for _ in 0..<ClientLimits.maxOriginsPerSweep {
       guard origins.count >= ClientLimits.maxCachedOrigins, let origin = evictionQueue.popFirst() else { return }
@@ -112,7 +111,8 @@ final class OriginTable {
     }
   }
 
-  /// Returns the scheme and authority of `url`, or nil unless its path and query are already normalized.
+  /// Returns the scheme and authority of `url`, such as `https://host:port`. Returns nil if they cannot be found, or if
+  /// the path and query are not already normalized.
   private static func prefix(of url: String) -> String? {
     var url = url
     return url.withUTF8 { url in

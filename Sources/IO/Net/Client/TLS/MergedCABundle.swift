@@ -4,10 +4,10 @@ import Loop
 import TLS
 
 /// A single PEM bundle, kept in an anonymous in-memory file, that combines the system CA bundle with the certificates
-/// in `SSL_CERT_DIR`.
+/// in the directories that `SSL_CERT_DIR` lists.
 ///
-/// Passing the directory itself to the libraries would be slow: OpenSSL would search it on the event loop during
-/// handshakes, and libcurl would parse the whole system bundle again for each connection.
+/// Passing those directories directly to OpenSSL and libcurl would be slow: OpenSSL would search them on the event loop
+/// during handshakes, and libcurl would parse the whole system bundle again for each connection.
 final class MergedCABundle: Sendable {
   private static let maxFileBytes = 16 << 20
   private static let refreshSeconds: UInt32 = 60
@@ -23,7 +23,11 @@ final class MergedCABundle: Sendable {
 
   var path: String { "/proc/self/fd/\(descriptor)" }
 
-  /// Returns nil if `directories` is empty, if there are no certificates, or if the file cannot be created.
+  /// Creates the in-memory file. Returns nil if `directories` is empty, if the file cannot be created, or if there is
+  /// neither a system bundle nor a certificate in the directories.
+  ///
+  /// If there is a system bundle, the file stays empty until the first `refresh()`, so that commands that use no TLS do
+  /// not pay for the merge.
   ///
   /// - Parameter directories: a colon-separated list, as in OpenSSL.
   init?(systemBundlePath: String?, directories: String) {
@@ -39,9 +43,8 @@ final class MergedCABundle: Sendable {
     }
   }
 
-  /// Rereads the system bundle and the directories, and replaces the in-memory file if they have changed. This call
-  /// blocks. The initializer skips it if there is a system bundle, so that commands that use no TLS avoid the cost; the
-  /// file is then empty until the first call.
+  /// Rereads the system bundle and the directories, and replaces the in-memory file if the merged result has changed.
+  /// This call blocks on file I/O.
   func refresh() {
     contents.withLock { contents in
       let merged = merge()
@@ -55,8 +58,8 @@ final class MergedCABundle: Sendable {
     }
   }
 
-  /// Refreshes the bundle now, and then periodically on a background thread, because libcurl may reopen `path` at any
-  /// time.
+  /// Refreshes the bundle now, and then periodically on a background thread. Refreshing on demand would not be enough,
+  /// because libcurl may reopen `path` at any time.
   func startRefreshing() {
     refresh()
     try? BackgroundThread("ca-bundle").run { [self] in

@@ -21,7 +21,7 @@ final class TLSContextCache: @unchecked Sendable {
 
   private let loop: EventLoop
   private var entries: [TLSClientSettings: Entry] = [:]
-  /// The result of the latest lookup, which the next lookup is likely to repeat.
+  /// The latest result of `cached(_:)`, kept because the next call is likely to have the same settings.
   private var latest: (settings: TLSClientSettings, context: TLSContext)?
 
   init(loop: EventLoop) { self.loop = loop }
@@ -39,8 +39,9 @@ final class TLSContextCache: @unchecked Sendable {
     "this machine has no CA certificates to verify it with: install Debian's ca-certificates, or set "
       + "SSL_CERT_FILE or SSL_CERT_DIR")
 
-  /// Gets the context for a new connection, creating it or rechecking its CA file as needed. Calls `completion` once;
-  /// the call is synchronous if the context is cached.
+  /// Gets the context for a new connection and calls `completion` once. A cached context is passed synchronously; if it
+  /// is older than `caFileTTL`, its CA file is also rechecked in the background. A missing context is created
+  /// asynchronously.
   func get(_ settings: TLSClientSettings, _ completion: @escaping Completion) {
     if entries[settings] == nil, entries.count >= ClientLimits.maxTLSContexts { evictLeastRecentlyUsed() }
     var entry = entries[settings] ?? Entry()
@@ -58,8 +59,8 @@ final class TLSContextCache: @unchecked Sendable {
     switch settings.trustRoots {
     case .noVerification: make(settings, trusting: nil)
     case .unavailable:
-      // The failure is reported asynchronously, because the caller (`HTTP1Dial.start`) must not fail before it has
-      // returned.
+      // The failure is reported asynchronously, because `HTTP1Dial.start`, which calls `get`, must return before its
+      // dial fails.
       loop.execute { [self] in finish(settings, .failure(Self.noCACertificates), nil) }
     case .file(let path):
       CAFileCache.read(path, on: loop) { [self] result in
@@ -76,7 +77,8 @@ final class TLSContextCache: @unchecked Sendable {
     }
   }
 
-  /// Creates the context for `settings`, unless the cached one already uses the same trust store.
+  /// Creates the context for `settings` and completes the load. If the cached context already uses `trustStore`,
+  /// completes the load with that context instead.
   private func make(_ settings: TLSClientSettings, trusting trustStore: TLSTrustStore?) {
     if let entry = entries[settings], entry.context != nil, entry.trustStore === trustStore {
       return finish(settings, .success(entry.context!), trustStore)

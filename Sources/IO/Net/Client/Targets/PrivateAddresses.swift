@@ -1,7 +1,7 @@
 import Loop
 
 /// The addresses that are not routed on the public internet. A public site must not be able to direct the client to
-/// them (SSRF).
+/// them, for example with a redirect (SSRF).
 enum PrivateAddresses {
   enum AddressScope { case `public`, mixed, `private` }
 
@@ -9,7 +9,7 @@ enum PrivateAddresses {
   static let denialMessage = "a public site may not send requests to a private address"
 
   /// The private ranges of RFC 1918, RFC 6598 and RFC 4193. Loopback, link-local and cloud metadata addresses count as
-  /// private too, but are listed in `TargetRules`.
+  /// private too; `TargetRules.isLocal` recognizes those.
   private static let networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     .compactMap(AddressRange.init)
 
@@ -52,8 +52,8 @@ package final class AddressLog: @unchecked Sendable {
 }
 
 extension HTTPClientRequest {
-  /// Records a hop's addresses in `addressLog`. If they are all public and `staysPublic` is set, it also forbids
-  /// private addresses for the following hops. Call it for each hop that has passed the SSRF checks.
+  /// Records a hop's addresses in `addressLog`. If `staysPublic` is set and the addresses are all public, also forbids
+  /// private addresses for the following hops. Call this method for each hop that has passed the SSRF checks.
   mutating func recordAddresses(of route: Route) {
     addressLog?.record(route)
     if staysPublic, PrivateAddresses.scope(of: route) == .public { forbidsPrivateAddresses = true }

@@ -1,13 +1,13 @@
 import Clockwork
 import Loop
 
-/// Delays arming the timeout timers of transfers whose deadline is far away. Most transfers end within the delay, and
-/// so never need a timer.
+/// A list of transfers whose timeout timers are armed late, after at most `delay`. Only transfers with a distant
+/// deadline are deferred. Most of them end before their timer would be armed, and so never need one.
 ///
 /// Guarded by: the client's event loop.
 final class DeferredTimers {
   private static let delay = Duration.milliseconds(500)
-  /// The maximum number of deferred transfers, which bounds the timers armed in one iteration of the event loop.
+  /// The maximum number of deferred transfers. It bounds the number of timers armed in one iteration of the event loop.
   private static let capacity = 4_096
 
   private let loop: EventLoop
@@ -16,8 +16,8 @@ final class DeferredTimers {
 
   init(on loop: EventLoop) { self.loop = loop }
 
-  /// Defers the timer of `transfer`. Returns false, and leaves the timer to the transfer, if `deadline` is nil or
-  /// within two seconds of the transfer's start, or if `capacity` is reached.
+  /// Defers the timer of `transfer` and returns true. Returns false if `deadline` is nil, if it is within two seconds
+  /// of the transfer's start, or if the list is full. The transfer must then arm any timer that it needs by itself.
   func add(_ transfer: HTTPTransfer, deadline: Instant?) -> Bool {
     guard let deadline, deadline > transfer.startedAt + .seconds(2), transfers.count < Self.capacity else {
       return false
@@ -28,7 +28,7 @@ final class DeferredTimers {
     return true
   }
 
-  /// Removes `transfer`, if it is deferred, in constant time by moving the last element to its index.
+  /// Removes `transfer` if it is in the list. The last element takes its index, so removal takes constant time.
   func remove(_ transfer: HTTPTransfer) {
     let index = exchange(&transfer.deferredIndex, with: -1)
     guard index >= 0, case let last = transfers.removeLast(), last !== transfer else { return }

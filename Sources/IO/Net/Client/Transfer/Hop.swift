@@ -7,8 +7,8 @@ import Loop
 ///
 /// Guarded by: the client's event loop.
 final class Hop {
-  /// The stage that the hop is in, with the object that it must be detached from if it ends there: a DNS lookup, a
-  /// queue, a dial, a connection or a libcurl request.
+  /// The stage that the hop is in. The associated value is the object that holds the hop during that stage. `detach`
+  /// removes the hop from that object.
   enum Stage {
     case none
     case lookup(HostLookup)
@@ -54,7 +54,8 @@ final class Hop {
   /// Whether the response is complete, but the server has not yet received the whole request body.
   var awaitsDelivery: Bool { if case .connection(let connection) = stage { connection.awaitsDelivery } else { false } }
 
-  /// Builds the `Cookie` header. Called after all queueing, so that the cookie jar is read as late as possible.
+  /// Builds the value of the `Cookie` header and stores it in `cookies`. Call this method after the hop has left all
+  /// queues, so that the cookie jar is read as late as possible.
   func loadCookies(from jar: (any CookieSource)?, for url: String, adding headers: HTTPHeaders) {
     let stored = jar?.cookieHeader(for: route.cookieOrigin(url))
     cookies = stored == nil && headers.isEmpty ? nil : CookieField.value(headers, jar: stored)
@@ -62,7 +63,7 @@ final class Hop {
 
   // MARK: The request gate
 
-  /// Whether a `RequestGate`, which is an admission control hook such as a rate limiter, limits or observes this hop.
+  /// Whether a `RequestGate` limits or observes this hop. A gate is an admission control hook, such as a rate limiter.
   var isGated: Bool { permit != nil }
 
   /// Gets the hop's permit from `gate`.
@@ -84,8 +85,8 @@ final class Hop {
   }
 
   /// Records that the server closed the connection during the TLS handshake, which is typical of a killed server or of
-  /// a TCP load balancer without a backend. The gate is given this as a connection failure. Other TLS failures say
-  /// nothing about the host's health.
+  /// a TCP load balancer without a backend. It is reported to the gate as a connection failure. Other TLS failures are
+  /// not, because they say nothing about the host's health.
   func didCloseDuringHandshake() { outcome = .connectionFailed }
 
   // MARK: Ending
@@ -103,8 +104,8 @@ final class Hop {
     }
   }
 
-  /// Releases the hop's gate permit, route and connection slot. The gate gets the outcome before the slot is freed, so
-  /// that a `Retry-After` applies to the next request.
+  /// Releases the hop's gate permit, route and connection slot. The outcome is reported to the gate before the slot is
+  /// freed, so that a `Retry-After` in the response already delays the request that takes the slot next.
   func release(in client: HTTPClient, failure: HTTPClientError.Code? = nil) {
     startTimer.take()?.cancel()
     if let permit = permit.take() {

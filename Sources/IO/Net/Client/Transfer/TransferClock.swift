@@ -12,8 +12,8 @@ struct TransferClock {
   private let idleTimeout: Duration?
   /// The start of the total timeout, shifted forward by the time that the clock has been stopped.
   private var startedAt: Instant
-  /// The start of the idle timeout; nil while the caller has paused the response body, because the server is not the
-  /// cause of that inactivity.
+  /// The start of the idle timeout. Nil while that timeout is paused: when the caller stops reading the response body,
+  /// the server is not to blame for the inactivity.
   private var lastActivity: Instant?
   private var stoppedAt: Instant?
 
@@ -41,6 +41,7 @@ struct TransferClock {
 
   mutating func stop(at now: Instant) { stoppedAt = stoppedAt ?? now }
 
+  /// Undoes `stop`. The total timeout continues where it left off. The idle timeout starts over, unless it is paused.
   mutating func resume(at now: Instant) {
     guard let stoppedAt = stoppedAt.take() else { return }
     startedAt += now - stoppedAt

@@ -1,6 +1,6 @@
 import HTTP
 
-/// The caller that a transfer delivers its response to.
+/// The recipient of an `HTTPTransfer`'s response: either a set of callbacks or a suspended task.
 enum TransferOwner {
   typealias Outcome = Result<HTTPClientTiming, HTTPClientError>
 
@@ -16,7 +16,7 @@ enum TransferOwner {
   case streaming(Callbacks)
   /// The owner is a suspended task, which is resumed once the whole response has been collected.
   case awaiting(UnsafeContinuation<Void, Never>)
-  /// The owner has been notified of the outcome, and is no longer retained.
+  /// The owner has been notified of the outcome. Its callbacks or continuation have been released.
   case notified(Outcome)
 
   func notify(_ outcome: Outcome) {

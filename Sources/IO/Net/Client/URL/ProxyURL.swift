@@ -2,8 +2,8 @@ package import HTTP
 
 /// A validated proxy URL. Its scheme is `http` (the default), `https`, `socks5h` or `socks4a`.
 package struct ProxyURL: Sendable, Equatable {
-  /// The normalized URL, without a path. The port is always explicit, so that the built-in HTTP/1.1 engine and libcurl
-  /// connect to the same one.
+  /// The normalized URL, without a path. The port is always explicit, so that the built-in HTTP/1.1 engine
+  /// (`HTTP1Engine`) and libcurl cannot assume different default ports.
   package let text: String
   let parts: URLParts
   /// The URL's credentials as a `Proxy-Authorization` value.
@@ -13,7 +13,7 @@ package struct ProxyURL: Sendable, Equatable {
     let absolute = text.contains("://") ? text : "http://\(text)"
     let url = try ParsedURL(request: Array(absolute.utf8), schemes: URLParts.Kind.proxy.allowedSchemes)
     // An `@` after the authority means that an unescaped `/`, `?` or `#` in the password ended the authority early.
-    // Such a URL is rejected, or part of the credentials would be looked up as the host name.
+    // Such a URL is rejected, because part of the credentials would be looked up in DNS as the host name.
     guard !url.pathQueryAndFragment.contains(UInt8(ascii: "@")) else {
       throw URLParseError(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
     }

@@ -1,7 +1,7 @@
 package import HTTP
 
 /// A validated and normalized http or https URL. The SSRF checks, the `RequestGate` and libcurl all get the host from
-/// this type, so they agree on it.
+/// this type, so the host that is checked is the host that is contacted.
 package struct WebURL: Sendable, Equatable {
   /// The normalized URL. Equivalent spellings of a URL have the same text.
   package let text: String
@@ -13,7 +13,7 @@ package struct WebURL: Sendable, Equatable {
 
   package init(_ text: String) throws(URLParseError) { try self.init(ParsedURL(request: Array(text.utf8))) }
 
-  /// Resolves the `Location` header of a redirect against `base`.
+  /// Resolves the `Location` header of a redirect against `base`, the URL of the redirected request.
   init(_ location: [UInt8], from base: String) throws(URLParseError) {
     try self.init(ParsedURL(request: Array(base.utf8)).resolvingRedirect(location))
   }
