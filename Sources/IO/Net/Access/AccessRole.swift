@@ -1,9 +1,9 @@
-/// A client's authorization level for the HTTP API of a cluster member. Each role includes the permissions of the roles
-/// before it.
+/// A client's authorization level for the HTTP API of a cluster member. Each role includes the permissions of the lower
+/// ones: `read` < `submit` < `operate`.
 package enum AccessRole: String, CaseIterable, Comparable, Sendable {
   /// Allows reading status, batches and results.
   case read
-  /// Allows submitting batches and tasks, and changing those that the same client submitted.
+  /// Allows submitting batches and tasks, and changing the client's own batches and tasks.
   case submit
   /// Allows everything, including draining members, managing gossip keys and changing other clients' batches.
   case operate

@@ -37,7 +37,8 @@ extension Log {
     audit(action, target, detail: detail, by: exchange.caller, at: exchange.peer)
   }
 
-  /// Writes an audit log entry for a client that is given by its identity and address.
+  /// Writes an audit log entry like the overload above, but takes the client's identity and address instead of an
+  /// `HTTPExchange`.
   ///
   /// - Parameter caller: the authenticated client, or nil if this server does not require authentication.
   package func audit(

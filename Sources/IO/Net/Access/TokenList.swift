@@ -6,12 +6,13 @@ import COpenSSL
 ///     submit ci 2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae
 package struct TokenList: Sendable {
   static let digestBytes = 32
-  /// The maximum number of tokens. It is limited because each request's token is compared with all of them.
+  /// The maximum number of tokens in a file. The limit bounds the cost of a lookup, which compares a request's token
+  /// with every entry.
   private static let maxTokens = 1_000
   private static let maxNameBytes = 64
 
   package struct TokenFileError: Error, Equatable {
-    /// The error message. It does not name the file, so the caller should.
+    /// The error message. It does not include the file's path, so the code that reports the error should add the path.
     package let text: String
   }
 
@@ -62,8 +63,8 @@ package struct TokenList: Sendable {
     1...maxNameBytes ~= name.utf8.count && !name.hasPrefix("#") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f }
   }
 
-  /// Returns the caller that `token` identifies, or nil if it is unknown. The lookup takes constant time, regardless of
-  /// which entry matches or whether any does.
+  /// Returns the entry for `token`, or nil if the token is unknown. To prevent timing attacks, the lookup always
+  /// compares every digest, each in constant time.
   func caller(with token: AccessToken) -> Caller? {
     let digest = token.digest
     var found: Caller?

@@ -14,8 +14,8 @@ package enum ClientLimits {
     limits.maxHeaderFields = 1024
     return limits
   }()
-  /// The maximum number of Digest authentication challenges that one request replies to if the server keeps reporting a
-  /// stale nonce.
+  /// The maximum total number of Digest authentication challenges that one request replies to. A challenge after the
+  /// first gets a reply only if it reports a stale nonce.
   static let maxDigestChallenges = 3
   /// How long requests to a host go through libcurl after that host sent a content coding that only libcurl decodes.
   static let unsupportedEncodingTTL: Duration = .seconds(60)
@@ -30,19 +30,20 @@ package enum ClientLimits {
   static let compressionRatio = 6
   /// The maximum number of bytes of an unwanted body that are read and discarded to keep the connection reusable.
   static let maxDrainedBytes = 64 << 10
-  /// The step size in which a growing body is counted against the memory budget (`BodyBudget`).
+  /// The number of bytes by which a body must grow before the growth is charged to the memory budget (`BodyBudget`).
   package static let budgetStepBytes = 64 << 10
   /// The interval at which a full memory budget is checked again while downloads are paused.
   static let budgetPollInterval: Duration = .milliseconds(20)
   /// The maximum number of paused downloads that are resumed in one iteration of the event loop.
   static let maxResumesPerIteration = 32
-  /// While the memory budget is full, `BodyThrottle` pauses all downloads but one. If that one has not grown by
-  /// `budgetStepBytes` for this long, it counts as stalled, and another download is resumed.
+  /// How long a download may go without growing by `budgetStepBytes` before it counts as stalled. While the memory
+  /// budget is full, `BodyThrottle` lets only one download run, and resumes another if that one stalls.
   static let bodyStallTimeout: Duration = .milliseconds(100)
 
   // MARK: Request bodies
 
-  /// The largest body that is copied into libcurl and sent with the head. libcurl reads larger bodies in chunks.
+  /// The size of the largest request body that is copied into libcurl and sent with the head. libcurl reads larger
+  /// bodies in chunks.
   static let maxCopiedBodyBytes = 64 << 10
   /// The high watermark of an upload's queue, above which the writer should wait.
   static let uploadHighWatermark = 256 << 10
@@ -52,8 +53,8 @@ package enum ClientLimits {
   /// The size of TCP's initial congestion window (RFC 6928). A request up to this size is transmitted without waiting
   /// for an acknowledgment, so it counts as delivered as soon as it is written.
   static let initialWindowBytes = 14_600
-  /// The range of intervals for polling whether the peer has acknowledged a request body. The kernel has no event for
-  /// TCP acknowledgments, so they are polled with backoff.
+  /// The minimum and maximum interval for polling whether the peer has acknowledged a request body. Polling is needed
+  /// because the kernel has no event for TCP acknowledgments. The interval doubles after each poll.
   static let deliveryPollIntervals = Duration.milliseconds(1)...Duration.milliseconds(50)
 
   // MARK: Hosts
@@ -62,7 +63,7 @@ package enum ClientLimits {
   static let maxCachedOrigins = 4096
   /// The maximum number of cached origins that are examined in each eviction pass.
   static let maxOriginsPerSweep = 6
-  /// How long addresses stay in use after their TTL while they cannot be refreshed (RFC 8767).
+  /// How long cached addresses stay in use after their TTL has expired, if DNS refreshes keep failing (RFC 8767).
   static let staleAddressLifetime: Duration = .seconds(600)
   /// The delay before retrying a failed DNS refresh.
   static let refreshRetryDelay: Duration = .seconds(2)
@@ -71,21 +72,21 @@ package enum ClientLimits {
 
   // MARK: Connections
 
-  /// The maximum number of concurrent dials (connection attempts) to a host that has accepted no connection yet. Each
-  /// dial that completes raises the limit by one.
+  /// The initial limit on a connection pool's concurrent dials (connection attempts). Each successful dial raises the
+  /// limit by one.
   static let initialDials = (plain: 8, tls: 2)
   /// The maximum number of concurrent TLS handshakes.
   static let maxConcurrentHandshakes = 256
   /// The number of concurrent TLS handshakes at which the CPU is presumed saturated. Measured latencies then reflect
   /// the local load rather than the speed of the hosts.
   static let busyHandshakeThreshold = 8
-  /// The factor that sets how long a request may wait for a busy connection instead of dialing a new one. It is
-  /// multiplied by the event loop's peak number of concurrent requests.
+  /// How long a request may wait for a busy connection instead of dialing a new one, per request in flight. For
+  /// example, with a recent peak of 100 concurrent requests on the event loop, a plain HTTP request may wait 30 ms.
   static let reuseWaitPerRequest = (plain: Duration.microseconds(300), tls: Duration.milliseconds(3))
   /// The upper bound on the wait that is computed from `reuseWaitPerRequest`.
   static let maxReuseWait: Duration = .seconds(5)
-  /// Once a connection pool has received this many responses per connection, it may dial another connection even if a
-  /// busy one would soon become free.
+  /// Once a connection pool has received this many responses per connection on average, it may dial another connection
+  /// without waiting for a busy one to become free.
   static let responsesPerDial = (plain: 16, tls: 64)
   /// A dial that takes longer than this stops counting toward the limits on concurrent dials and handshakes, so that
   /// dead hosts do not block others.
@@ -94,7 +95,8 @@ package enum ClientLimits {
   static let socketRetryDelay: Duration = .milliseconds(50)
   /// How long an idle keep-alive connection stays open.
   static let idleTimeout: Duration = .seconds(90)
-  /// The maximum number of idle connections closed in one iteration of the event loop, because each sends a TLS alert.
+  /// The maximum number of idle connections closed in one iteration of the event loop. Closing a TLS connection sends
+  /// an alert, so closing many at once would stall the loop.
   static let maxClosesPerIteration = 256
   /// A connection younger than this is reused even if DNS no longer lists its address, because many hosts rotate their
   /// records.
@@ -102,16 +104,17 @@ package enum ClientLimits {
   /// The interval at which `HTTPClientConfiguration.isCongested` is polled while requests are held back because the
   /// consumer of the responses has fallen behind.
   static let congestionPollInterval: Duration = .milliseconds(5)
-  /// How long connection pools grow cautiously after the consumer was congested, because congestion tends to recur.
+  /// How long connection pools stay slower to dial after requests were last held back by
+  /// `HTTPClientConfiguration.isCongested`, because congestion tends to recur.
   static let congestionCooldown: Duration = .seconds(1)
   /// The maximum number of held-back requests that start per `congestionPollInterval`. Once congestion ends, each poll
-  /// starts one more than the previous poll, up to this number. If all started at once, their responses would arrive at
-  /// once too.
+  /// starts one more request than the previous poll did, up to this number. If all requests started at once, their
+  /// responses would arrive at once too, and cause congestion again.
   static let maxStartsPerPoll = 256
 
   // MARK: TLS and libcurl
 
-  /// How long a CA file is assumed to be unchanged.
+  /// How long a cached TLS context is used before its CA file is checked for changes.
   static let caFileTTL: Duration = .seconds(60)
   /// The maximum number of cached TLS contexts. Each combination of CAs and client certificate needs its own.
   static let maxTLSContexts = 64
@@ -119,10 +122,10 @@ package enum ClientLimits {
   static let maxSessionTickets = 16
   /// The maximum number of libcurl easy handles pooled for later requests. Each holds a few kilobytes.
   static let maxPooledHandles = 1024
-  /// libcurl's idle connections are limited to `maxConnections` divided by this number, because libcurl has no call to
-  /// close an idle connection on demand.
+  /// The limit on libcurl's idle connections is `HTTPClientConfiguration.maxConnections` divided by this number. The
+  /// limit is kept low because libcurl has no call to close an idle connection when its file descriptor is needed.
   static let curlIdleDivisor = 8
-  /// The age beyond which libcurl does not reuse a connection, so that it picks up a changed DNS record.
+  /// The age beyond which libcurl does not reuse a connection, so that requests eventually follow a changed DNS record.
   static let curlMaxConnectionAgeSeconds = 120
   /// The number of leading bytes kept from the body of an error response.
   package static let bodyPrefixBytes = 4 << 10

@@ -16,7 +16,7 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
     case tls
     /// The total timeout or the idle timeout expired.
     case timeout
-    /// The body is larger than the request allows.
+    /// The response body is larger than the limit that the request sets.
     case tooLarge = "too_large"
     case headTooLarge = "head_too_large"
     case tooManyRedirects = "too_many_redirects"
@@ -26,17 +26,18 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
     case protocolError = "protocol_error"
     /// The client's SSRF rules (`TargetRules`) deny the target.
     case forbidden
-    /// The transfer or the task that awaited it was canceled, or the client was closed.
+    /// The transfer was canceled, the Swift task that awaited it was canceled, or the client was closed.
     case cancelled
   }
 
   package let code: Code
-  /// The `host:port` of the server, or of the proxy if the proxy failed. Empty if the URL is invalid.
+  /// The `host:port` of the server. With a proxy, the text is `host:port through the proxy host:port`. Empty if the
+  /// request failed before its URL was parsed, or if the URL is invalid.
   package let host: String
   /// A one-line, human-readable message with the host and the cause.
   package let message: String
-  /// Whether the server certainly has not processed the request, because none of it was sent or the server rejected it
-  /// unprocessed. Such a request is safe to retry even if it is not idempotent.
+  /// Whether the server certainly has not processed the request, either because no part of the request was sent, or
+  /// because the server refused it without processing it. Such a request is safe to retry even if it is not idempotent.
   package let isKnownUnprocessed: Bool
   /// Which certificate was rejected, the server's or the client's own; nil for other failures.
   package let certificate: Certificate?
@@ -69,7 +70,8 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
 
   package var description: String { message }
 
-  /// Whether a name server reported that the host has no address, as opposed to not responding.
+  /// Whether the DNS lookup found that the host has no address. False if the lookup failed because no name server
+  /// responded.
   package var isUnknownHost: Bool { code == .dns && Resolver.indicatesNoAddress(message) }
 
   /// Whether the server's certificate does not chain to a trusted CA. The cause may be just a missing intermediate

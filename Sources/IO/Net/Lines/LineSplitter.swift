@@ -3,7 +3,7 @@ import Glibc
 /// An incremental line splitter for NDJSON and plain text, which accepts input in chunks of any size. It skips blank
 /// lines and strips a carriage return before the newline.
 package struct LineSplitter {
-  /// The error for a line that exceeds the limit. The splitter cannot continue after it.
+  /// The error for a line that is longer than `limit`. The splitter must not be used after it has thrown this error.
   package struct TooLong: Error {
     /// The 1-based line number.
     package let line: Int
@@ -22,14 +22,16 @@ package struct LineSplitter {
 
   /// Creates a splitter.
   ///
-  /// - Parameter limit: the maximum line length in bytes, excluding the line ending. The buffer never exceeds it by
-  ///   more than one chunk. The default is effectively unlimited, so no method throws.
+  /// - Parameter limit: the maximum line length in bytes, excluding the line ending. The limit is checked after a chunk
+  ///   is buffered, so the buffer can exceed it by about one chunk. With the default, lines are effectively unlimited
+  ///   and no method throws.
   package init(limit: Int = .max - 1) { self.limit = limit }
 
   /// The number of bytes buffered for an incomplete line.
   package var bufferedBytes: Int { partialLine.count }
 
-  /// Calls `body` with each line that ends in `bytes`, and with its line number.
+  /// Calls `body` with each non-blank line that `bytes` completes, and with its line number. An incomplete last line is
+  /// buffered for the next call.
   package mutating func feed(
     _ bytes: [UInt8], _ body: (ArraySlice<UInt8>, Int) -> Void
   ) throws(TooLong) {
@@ -39,9 +41,11 @@ package struct LineSplitter {
     }
   }
 
-  /// Calls `body` with each line that ends in `bytes`, and with its line number, until `body` returns false.
+  /// Calls `body` with each non-blank line that `bytes` completes, and with its line number, until `body` returns
+  /// false.
   ///
-  /// - Returns: the unconsumed rest of `bytes`.
+  /// - Returns: the bytes after the line for which `body` returned false. If it never returned false, the result is
+  ///   empty, and an incomplete last line is buffered for the next call.
   package mutating func feed(
     _ bytes: ArraySlice<UInt8>, while body: (ArraySlice<UInt8>, Int) -> Bool
   ) throws(TooLong) -> ArraySlice<UInt8> {
@@ -93,7 +97,8 @@ package struct LineSplitter {
     }
   }
 
-  /// Returns the index of the first newline at or after `start`, or nil. Uses `memchr`, which scans 32 bytes at a time.
+  /// Returns the index of the first newline at or after `start`, or nil if there is none. Uses `memchr`, which is
+  /// vectorized and so faster than a loop over the bytes.
   package static func lineBreak(in bytes: ArraySlice<UInt8>, from start: Int) -> Int? {
     bytes.withUnsafeBytes { buffer in
       let offset = start - bytes.startIndex
@@ -112,8 +117,8 @@ package struct LineSplitter {
     try emit(line[...], body)
   }
 
-  /// Calls `body` with `line`, without a trailing carriage return, unless it has only spaces, tabs and carriage
-  /// returns.
+  /// Strips a trailing carriage return from `line`, checks its length against `limit`, and passes it to `body`. A blank
+  /// line, which has only spaces, tabs and carriage returns, is skipped.
   private func emit(_ line: ArraySlice<UInt8>, _ body: (ArraySlice<UInt8>, Int) -> Void) throws(TooLong) {
     var line = line.last == 0x0d ? line.dropLast() : line
     // Strip the UTF-8 byte order mark that Windows editors put at the start of a file. This precedes the check for a

@@ -1,7 +1,8 @@
 import HTTP
 
 extension HTTPExchange {
-  /// Responds with metrics in the format that the `Accept` header prefers. The default is the Prometheus text format.
+  /// Responds with the metrics that `write` produces. The format is OpenMetrics if the `Accept` header prefers it, and
+  /// the Prometheus text format in every other case.
   package func respondMetrics(_ write: (inout MetricsWriter) -> Void) {
     let isOpenMetrics = request.headers.accept.best(of: [.prometheusText, .openMetricsText]) == .openMetricsText
     var metrics = MetricsWriter(isOpenMetrics ? .openMetrics : .prometheus)

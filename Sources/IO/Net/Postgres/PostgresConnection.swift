@@ -10,8 +10,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   enum Event {
     case ready
     case completed(Result<PostgresResult, PostgresError>)
-    /// The connection has failed, and no more events follow. `mayDependOnTLS` is true if the server might accept a
-    /// retry with plaintext instead of TLS, or the reverse.
+    /// The connection has failed, and no more events follow. `mayDependOnTLS` is true if a retry with the opposite
+    /// encryption might succeed: in plaintext if this attempt used TLS, or with TLS if it was in plaintext.
     case failed(PostgresError, mayDependOnTLS: Bool)
   }
 
@@ -61,7 +61,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   func execute(_ statements: [PostgresStatement]) { handle(.execute(statements)) }
 
   /// Closes the connection with a TCP reset, which discards unsent data. After a normal close, the kernel would keep
-  /// retransmitting an abandoned request, and the server could still execute it when a network partition heals.
+  /// retransmitting an abandoned request. If a network partition had delayed that request, the server could then
+  /// execute it once the partition heals.
   func abort() {
     socket?.reset()
     close()
@@ -115,8 +116,8 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
         thread.run(on: loop, { derivation.run() }, then: { [self] in handle(.keyDerived($0)) })
       case .ready: onEvent?(.ready)
       case .completed(let result): onEvent?(.completed(result.mapError { $0.at(host) }))
-      // SQLSTATE 28000 (`invalid_authorization_specification`) is what the server returns when `pg_hba.conf` rejects a
-      // connection. Its rules can depend on whether TLS is used.
+      // The server returns SQLSTATE 28000 (`invalid_authorization_specification`) when `pg_hba.conf` rejects a
+      // connection. The rules in that file can depend on whether TLS is used.
       case .failed(let error): fail(error, mayDependOnTLS: error.sqlState == "28000")
       }
     }

@@ -11,8 +11,9 @@ package final class HTTPServer: @unchecked Sendable {
   private static let maxIdleScan = 1_024
   /// The maximum number of idle connections evicted at once.
   private static let maxEvictions = 16
-  /// The duration of a rejection phase. When the server has been full for `limits.acceptTimeout`, it accepts the
-  /// connections waiting in the listen backlog only to reject them. After this period it pauses the listener again.
+  /// The duration of a rejection phase, which starts when the server has been full for `limits.acceptTimeout`. During
+  /// the phase, the server accepts the connections in the listen backlog, and rejects those for which it has no slot.
+  /// Afterward, it pauses the listener again if it is still full.
   private static let rejectionPeriod: Duration = .milliseconds(50)
 
   package let loop: EventLoop
@@ -23,11 +24,11 @@ package final class HTTPServer: @unchecked Sendable {
   private(set) var allowedHosts: Set<String>
   /// The allowed host names that do not come from the TLS certificate: this machine's name and those passed to `init`.
   private let configuredHosts: Set<String>
-  /// The TLS and authentication settings. After a change, existing connections keep their original TLS settings.
+  /// The TLS and authentication settings. A change of the TLS settings applies only to new connections.
   package var security: ServerSecurity {
     didSet {
       allowedHosts = configuredHosts.union(security.hosts.map { $0.lowercased() })
-      // Close the connections that are using a token that has been revoked.
+      // A connection that authenticated with a token that is no longer valid is closed.
       for connection in Array(connections.values) {
         if let caller = connection.caller, security.authenticator?.isStillValid(caller) == false { connection.abort() }
       }
@@ -41,7 +42,7 @@ package final class HTTPServer: @unchecked Sendable {
   private(set) var isDraining = false
   /// The number of closing connections that are still flushing their write queues.
   private var closingCount = 0
-  /// Whether queued connections are being rejected because their wait for a free slot timed out.
+  /// Whether a rejection phase is in progress (see `rejectionPeriod`).
   private var isRejecting = false
   private let lingerSlots: LingerSlots
   /// The number of bytes currently charged to the memory budget (see `reserveMemory`).
@@ -79,13 +80,14 @@ package final class HTTPServer: @unchecked Sendable {
   package var localAddress: SocketAddress { listener.localAddress }
   /// The number of open connections, including closing ones that are still sending their last response.
   package var connectionCount: Int { connections.count + closingCount }
-  /// The number of connections in lingering close, which wait for the client to read the last response.
+  /// The number of connections in lingering close: they have sent their last response, and stay open so that the client
+  /// can read it.
   package var lingeringCount: Int { lingerSlots.inUse }
   /// The number of response bytes that are queued but not yet sent, across all connections.
   package var queuedBytes: Int { connections.values.reduce(0) { $0 + $1.queuedBytes } }
 
-  /// Prioritizes this server's sockets, so that requests do not wait while the event loop works through a backlog of
-  /// other events.
+  /// Prioritizes the listener and the connections that it accepts from now on, so that requests do not wait while the
+  /// event loop works through a backlog of other events.
   package func makeUrgent() { listener.makeUrgent() }
 
   /// Starts a graceful shutdown. Closes the listener and idle connections immediately, and other connections after the
@@ -129,13 +131,13 @@ package final class HTTPServer: @unchecked Sendable {
     }
     rejectedCount += 1
     // With TLS, the connection is closed without a response. A 503 cannot be sent before the handshake completes, and
-    // waiting for that would occupy a slot.
+    // the connection would occupy a slot during the handshake.
     if security.tls == nil { served.reject(exceedsAddressLimit: exceedsAddressLimit) } else { served.abort() }
   }
 
   /// Pauses the listener if the server is full, so that new connections wait in the listen backlog for a free slot
-  /// instead of being rejected at once. This matters with a low file descriptor limit, where a few dozen concurrent
-  /// requests fill every slot.
+  /// instead of being rejected at once. This matters with a low file descriptor limit: `limits.maxConnections` may then
+  /// be so small that a few dozen concurrent requests reach it.
   private func pauseAcceptingIfFull() {
     guard limits.acceptTimeout > .zero, !isRejecting, !isDraining, !hasCapacity else { return }
     listener.pauseAccepts(for: limits.acceptTimeout) { [weak self] in self?.startRejecting() }
@@ -154,7 +156,8 @@ package final class HTTPServer: @unchecked Sendable {
       || connections.values.prefix(Self.maxIdleScan).contains(where: \.isEvictable)
   }
 
-  /// Whether the listener is paused because the server is full. Keep-alive is disabled meanwhile, to free slots.
+  /// Whether the listener is paused because the server is full. While it is paused, responses close their connections
+  /// instead of keeping them alive, to free slots.
   var isAtCapacity: Bool { listener.isPaused }
 
   /// Resumes a paused listener if a slot is available. Called when a connection closes or becomes idle.
@@ -162,8 +165,8 @@ package final class HTTPServer: @unchecked Sendable {
     if listener.isPaused, hasCapacity { listener.resume() }
   }
 
-  /// Evicts idle keep-alive connections to free slots for new clients. Those idle longest go first, because a client
-  /// that has just connected is about to send a request.
+  /// Closes up to `maxEvictions` idle connections to free slots for new clients. Among the connections scanned, those
+  /// closest to their idle timeout go first, because a recently active client is more likely to send a request.
   private func evictIdleConnections() {
     let idle = connections.values.prefix(Self.maxIdleScan).compactMap { served in
       (served as? HTTPServerConnection).flatMap { candidate in candidate.idleDeadline.map { (candidate, until: $0) } }
@@ -181,7 +184,7 @@ package final class HTTPServer: @unchecked Sendable {
   }
 
   /// Charges `count` bytes to the memory budget for buffered request bodies and WebSocket messages. A negative `count`
-  /// releases bytes. Throws 503 if the budget would be exceeded.
+  /// releases bytes. Throws an error with status 503 if the budget would be exceeded.
   func reserveMemory(_ count: Int) throws(HTTPError) {
     guard bufferedBytes + count <= limits.maxBufferedBytes else {
       throw HTTPError(status: 503, reason: "\(bufferedBytes) bytes of other requests are being read; try again soon.")

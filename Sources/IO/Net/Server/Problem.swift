@@ -7,7 +7,8 @@ package struct Problem: Error, Sendable {
   package struct ErrorDetail: Sendable {
     /// The 1-based line number in an NDJSON body.
     package var line: Int?
-    /// A JSON Pointer (RFC 6901) into the line or the document.
+    /// A JSON Pointer (RFC 6901) to the invalid value. It is relative to the line in an NDJSON body, and to the whole
+    /// document in a JSON body.
     package var pointer: String?
     package var detail: String
 
@@ -80,7 +81,7 @@ package struct Problem: Error, Sendable {
   }
 
   package static func unsupportedMediaType(_ given: String?, expected: String) -> Problem {
-    // `curl -d` sends this content type by default.
+    // `curl -d` sends the form content type by default, so a client that sent it gets a hint for curl.
     let isForm = given?.lowercased().hasPrefix("application/x-www-form-urlencoded") == true
     let remedy = isForm ? " With curl: -H 'Content-Type: application/json'." : ""
     return Problem(

@@ -3,8 +3,8 @@ import Loop
 /// The interface between `HTTPServer` and each of its connections, whether HTTP or WebSocket.
 protocol ServedConnection: AnyObject {
   var peer: SocketAddress { get }
-  /// The authenticated client of the current request or WebSocket. Nil if there is none or no authentication was
-  /// required.
+  /// The authenticated client of the current request or WebSocket. Nil if no request is in progress, or if no
+  /// authentication was required.
   var caller: Caller? { get }
   /// The number of bytes that are queued but not yet sent.
   var queuedBytes: Int { get }

@@ -2,12 +2,13 @@ import Clockwork
 import HTTP
 import Loop
 
-/// A queue of outgoing WebSocket messages that do not yet fit in the connection's write queue. Each is sent in
-/// fragments as fast as the peer reads, so a large message, such as 60 MiB, is not copied into the write queue in one
-/// step, and pongs can be sent between fragments.
+/// A queue of outgoing WebSocket messages that wait to be copied into the connection's write queue.
+///
+/// Each message is copied one fragment at a time, as fast as the peer reads. This keeps the write queue short even
+/// during a very large message, so that pongs can be sent between fragments.
 struct MessageBacklog {
-  /// The maximum size of a fragment. While the backlog is empty, `WebSocketConnection` writes a message of at most this
-  /// size straight to the connection.
+  /// The maximum payload size of a fragment. `WebSocketConnection` bypasses the backlog if the backlog is empty and the
+  /// message fits in one fragment.
   static let maxFragmentBytes = 128 << 10
 
   private struct Message {
@@ -27,14 +28,15 @@ struct MessageBacklog {
 
   var isEmpty: Bool { current == nil && messages.isEmpty }
 
-  /// - Parameter parts: the payload. At least one part must be non-empty.
+  /// Adds a message to the end of the queue. Its payload is the concatenation of `parts`, and must not be empty.
   mutating func append(_ parts: [ArraySlice<UInt8>], isText: Bool) {
     let parts = parts.filter { !$0.isEmpty }
     bytes += parts.reduce(0) { $0 + $1.count }
     messages.append(Message(isText: isText, parts: parts))
   }
 
-  /// Appends the frame for the next fragment to `output`.
+  /// Removes the next fragment from the backlog and appends it to `output` as a frame. Does nothing if the backlog is
+  /// empty.
   mutating func writeNext(to output: inout [UInt8]) {
     guard var message = current.take() ?? messages.popFirst() else { return }
     let fragment = message.parts[message.partIndex].prefix(Self.maxFragmentBytes)

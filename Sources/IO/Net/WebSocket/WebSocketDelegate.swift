@@ -17,14 +17,15 @@ package enum WebSocketMessage: Equatable, Sendable {
 /// has closed.
 package protocol WebSocketDelegate: AnyObject {
   func socket(_ socket: WebSocketConnection, received message: WebSocketMessage)
-  /// Called when the write queue has drained after `isCongested` was true.
+  /// Called when the socket's write queue has drained, if `socket.isCongested` was true before.
   func socketDrained(_ socket: WebSocketConnection)
   /// Called when the server is shutting down. The delegate should close the socket with code 1001 (going away) as soon
   /// as it has nothing more to send, which may be immediately.
   func socketShouldClose(_ socket: WebSocketConnection)
   /// Called once, when the socket has closed. Nothing can be sent afterward.
   ///
-  /// - Parameter code: the peer's close code, or the server's if the server closed the socket because of an error. It
-  ///   is 1005 for a Close frame without a code, and 1006 if the connection ended without a Close frame.
+  /// - Parameter code: the close code that the peer sent. If this side closed the socket because of an error, it is
+  ///   this side's code instead. It is 1005 for a Close frame without a code, and 1006 if the connection ended without
+  ///   a Close frame.
   func socket(_ socket: WebSocketConnection, endedWith code: WebSocketCloseCode, reason: String)
 }

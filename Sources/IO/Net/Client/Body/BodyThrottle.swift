@@ -1,12 +1,14 @@
 import Clockwork
 import Loop
 
-/// Backpressure for response bodies: pauses a client's downloads while the shared memory budget is full.
+/// Backpressure for response bodies: pauses a client's downloads while the shared memory budget (`BodyBudget`) is full.
 ///
 /// One download at a time is exempt and keeps running, so that some body always completes and frees memory. If that
-/// download stalls, the exemption passes to the next paused one. The bytes that the stalled download received over the
-/// limit count toward the budget's overdraft. Once the overdraft reaches its cap, a stalled download keeps the
-/// exemption.
+/// download stalls, the exemption passes to the next paused one.
+///
+/// A stalled download still holds the bytes that it received while exempt, so each such handover takes memory use
+/// further above the limit. The budget tracks the total of those bytes as its overdraft. Once the overdraft reaches its
+/// cap (`isOverdrawn`), the exemption is no longer passed on from a stalled download.
 final class BodyThrottle {
   let budget: BodyBudget
   private let loop: EventLoop
@@ -15,7 +17,8 @@ final class BodyThrottle {
   private var exempt: (transfer: HTTPTransfer, lastGrowthTime: Instant, bytes: Int)?
   /// The bytes that each stalled transfer received while it was exempt. They count toward the budget's overdraft.
   private var overdrafts: [ObjectIdentifier: Int] = [:]
-  /// The timer that polls the budget while bodies are paused, because other threads free memory too.
+  /// The timer that polls the budget while bodies are paused. Polling is needed because other threads share the budget,
+  /// and do not notify this one when they free memory.
   private var timer: LoopTimer?
 
   init(_ budget: BodyBudget, on loop: EventLoop) {
@@ -23,11 +26,14 @@ final class BodyThrottle {
     self.loop = loop
   }
 
-  /// Pauses the transfer if the budget is full, unless the transfer is exempt or can become so.
+  /// Records that the transfer's body grew by `bytes`, and pauses the transfer if the budget is full. The transfer is
+  /// not paused if it is exempt. It becomes exempt if no other transfer is exempt or paused.
   func bodyDidGrow(in transfer: HTTPTransfer, by bytes: Int) {
-    // A transfer that is linked into a list is already in `paused`.
+    // A transfer that is receiving a body can be in no list other than `paused`, so `isLinked` means that it is already
+    // paused.
     guard budget.isFull, !transfer.link.isLinked else { return }
-    // No download is exempt while a `BodyReservation` is allowed to exceed the limit (`isExceeded`).
+    // `isExceeded` means that a `BodyReservation` has been allowed to exceed the limit. No download may exceed it at
+    // the same time, so even the exempt one is paused.
     if !budget.isExceeded, exempt?.transfer === transfer || exempt == nil && paused.isEmpty {
       exempt = (transfer, loop.now, (exempt?.bytes ?? 0) + bytes)
       return
@@ -58,7 +64,8 @@ final class BodyThrottle {
     for _ in 0..<ClientLimits.maxResumesPerIteration { paused.popFirst()?.unblockBody() }
   }
 
-  /// Makes the first paused transfer exempt and resumes it, if no transfer is exempt or the exempt one has stalled.
+  /// Makes the first paused transfer exempt and resumes it, if no transfer is exempt or the exempt one has stalled. A
+  /// stalled transfer keeps the exemption while the budget `isOverdrawn`. Does nothing while the budget `isExceeded`.
   private func passExemption() {
     let canReassign =
       exempt.map { loop.now - $0.lastGrowthTime >= ClientLimits.bodyStallTimeout && !budget.isOverdrawn } ?? true

@@ -5,10 +5,8 @@ import Loop
 /// The client's record of one libcurl connection to a server or proxy, inferred from libcurl's callbacks.
 ///
 /// libcurl exposes transfers but not connections. The client needs the state of a connection to decide whether a
-/// request may be resent, and to detect unsolicited data. A connection is identified by its peer address and its two
-/// ports.
-///
-/// Guarded by: the event loop of its client.
+/// request may be resent, and to detect unsolicited data. A connection is identified by its peer address, peer port and
+/// local port.
 final class CurlConnection {
   struct Endpoints: Hashable {
     let peer: String
@@ -16,9 +14,9 @@ final class CurlConnection {
     let localPort: Int32
   }
 
-  /// The duration of a keep-alive trial, in which a connection is left idle and then checked, to find out whether the
-  /// server keeps idle connections open. A server that closes the connection after each response will have done so
-  /// within this time.
+  /// The duration of a keep-alive trial. A trial finds out whether the server keeps idle connections open: it leaves a
+  /// connection idle for this long, and then checks that it is still open. A server without keep-alive is expected to
+  /// close the connection within this time.
   private static let trial: Duration = .milliseconds(60)
 
   let endpoints: Endpoints
@@ -34,14 +32,16 @@ final class CurlConnection {
   /// The number of transfers that libcurl has assigned to this connection.
   private var activeTransferCount = 0
   private var idleSince = Instant.distantFuture
-  /// The time of the last socket event, or the time at which the idle connection got a request, whichever is later.
+  /// The time of the last socket event. It is also reset when a transfer starts on a connection that has no other
+  /// transfers, so that idle time does not count as silence from the server.
   private var lastActivity = Instant.distantFuture
-  /// How long the server may send nothing before the connection is presumed dead. It is the request's connect timeout,
-  /// since a new connection could have been established in that time.
+  /// How long the server may send nothing before the connection is presumed dead. It is the connect timeout of the most
+  /// recently started request, since a new connection could have been established in that time.
   private var silenceTimeout = Duration.zero
   /// The timer that ends this connection's keep-alive trial; nil if none is in progress.
   private var trial: LoopTimer?
-  /// The last stream ID that the server will process, according to its GOAWAY frame.
+  /// The highest stream ID that the server may have processed, according to its GOAWAY frame. `Int.max` until such a
+  /// frame arrives.
   private var lastStreamID = Int.max
 
   init(_ endpoints: Endpoints, _ descriptor: Int32, to origin: Origin, of sockets: CurlSockets) {
@@ -52,7 +52,8 @@ final class CurlConnection {
     loop = sockets.loop
   }
 
-  /// Returns whether the connection is safe to use for a request that has not been sent yet.
+  /// Returns whether the connection is safe to use for `request`, which has not been sent yet. For an idle connection,
+  /// this peeks at the socket and updates the origin's keep-alive history (see `checkAlive`).
   func isUsable(_ request: HTTPClientRequest) -> Bool {
     guard isIdle else { return !isUnresponsive }
     guard checkAlive() else { return false }
@@ -69,8 +70,9 @@ final class CurlConnection {
 
   func recordActivity() { lastActivity = loop.now }
 
-  /// Whether responses are outstanding and the server has been silent for so long that it may be gone. With HTTP/2, a
-  /// transfer that times out leaves the connection open for others, so a dead one must be detected here.
+  /// Whether responses are outstanding and the server has been silent for at least `silenceTimeout`. This check is
+  /// needed for HTTP/2: a transfer that times out leaves the connection open, so later transfers would keep using a
+  /// dead connection.
   private var isUnresponsive: Bool { activeTransferCount > 0 && loop.now - lastActivity >= silenceTimeout }
 
   /// Records that a response head has arrived.
@@ -85,8 +87,9 @@ final class CurlConnection {
     if isUnresponsive, activeTransferCount == 1, isOpen { shutdown(descriptor, Int32(SHUT_RDWR)) }
     activeTransferCount -= 1
     idleSince = loop.now
-    // Non-idempotent requests reuse a connection only once the origin is known to keep idle connections open. If all
-    // requests to the origin are non-idempotent, no reuse would ever show that, so a keep-alive trial tests it.
+    // A request that must not be resent reuses a connection only once the origin is known to keep idle connections
+    // open. That is normally learned when other requests reuse connections. An origin may get no such requests, so a
+    // keep-alive trial tests it directly.
     guard isIdle, !origin.keepAlive.isSafeToReuse(after: .zero), sockets.beginTrial(at: origin) else { return }
     trial = loop.schedule(after: Self.trial) { [unowned self] in
       endTrial()
@@ -114,8 +117,8 @@ final class CurlConnection {
   /// Whether this is an idle HTTP/1.x connection, on which any input is either unsolicited data or EOF.
   var isIdle: Bool { isOpen && activeTransferCount == 0 && speaksHTTP1 }
 
-  /// Returns whether the idle connection is still open and has no pending input, which libcurl would mistake for the
-  /// next response. If so, records the idle time in the origin's keep-alive history.
+  /// Returns whether the idle connection is still open and has no pending input. libcurl would mistake such input for
+  /// the next response. When the check passes, the idle time is recorded in the origin's keep-alive history.
   private func checkAlive() -> Bool {
     var byte: UInt8 = 0
     let count = recv(descriptor, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT))
@@ -124,8 +127,8 @@ final class CurlConnection {
     return true
   }
 
-  /// Handles EOF or unsolicited data on the idle connection. It shuts the socket down, so that both the server and
-  /// libcurl see it as closed.
+  /// Handles EOF or unsolicited data on the idle connection. Records a close by the server in the origin's keep-alive
+  /// history, and shuts the socket down, so that both the server and libcurl see it as closed.
   func shutDownIdle() {
     endTrial()
     origin.keepAlive.recordServerClose(after: loop.now - idleSince)

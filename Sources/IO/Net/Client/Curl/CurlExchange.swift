@@ -24,12 +24,13 @@ final class CurlExchange {
   private var hasStartedSending = false
   /// The number of request body bytes that libcurl has read.
   private var requestBodyOffset = 0
-  /// Whether the response counts only if the whole request body was sent. See
-  /// `HTTPClientRequest.requiresCompleteUpload`.
+  /// Whether the transfer must fail, despite its response, if the request body was not completely sent. See
+  /// `HTTPClientRequest.mustFinishBody`.
   private var mustFinishRequestBody = false
   private var isReceivingPaused = false
   private var isSendingPaused = false
-  /// The final timing, held while the response has ended but the decoder still has output to deliver.
+  /// The final timing, held from the time libcurl finishes the response until the rest of the body has been delivered
+  /// (see `finishResponseBody`).
   private var endTiming: HTTPClientTiming?
   private var dialError: CurlFailure.DialError?
 
@@ -48,8 +49,9 @@ final class CurlExchange {
 
   var options: EasyOptions {
     let request = transfer.request
-    // A direct request uses HTTP/1.1 unless the server requires HTTP/2. Some proxies need libcurl, which would
-    // negotiate HTTP/2 by default, so it is restricted to HTTP/1.1 to give the same version with and without a proxy.
+    // With the `.automatic` version policy, a direct request uses HTTP/1.1 unless the server requires HTTP/2. A request
+    // through a proxy should use the same version. It may be run by libcurl only because of the proxy's type, and
+    // libcurl would negotiate HTTP/2 by default, so it is restricted to HTTP/1.1.
     let keepsHTTP1 = request.version == .automatic && route.proxy != nil && !route.target.requiresHTTP2
     return EasyOptions(
       request, proxy: relay == nil ? route.proxy?.url.text : nil, policy: keepsHTTP1 ? .http1 : request.version,
@@ -82,18 +84,18 @@ final class CurlExchange {
   private func updatePause() {
     guard let handle else { return }
     let paused = (isReceivingPaused ? CURLPAUSE_RECV : 0) | (isSendingPaused ? CURLPAUSE_SEND : 0)
-    // libcurl delivers what it has buffered within this call, which may end the transfer.
+    // During this call, libcurl delivers the response data that it buffered while paused. That may end the transfer.
     let result = engine.multi.unpause(handle, keeping: paused)
     if result != CURLE_OK { didEnd(result) }
   }
 
   // MARK: Connecting
 
-  /// Returns whether the SSRF rules allow the address for which libcurl is about to open a socket. After a denial,
-  /// libcurl tries the next address.
+  /// Returns whether the SSRF rules allow the address for which libcurl is about to open a socket. A denial is saved in
+  /// `dialError` for the error message, and libcurl then tries the next address.
   func mayDial(_ address: UnsafePointer<curl_sockaddr>) -> Bool {
-    // Guarded by: libcurl, which keeps the address valid until its callback returns. An IPv6 address extends beyond the
-    // declared `sockaddr`.
+    // Guarded by: libcurl, which keeps the address valid until its callback returns. The `addr` field is declared as a
+    // `sockaddr`, which is too short for IPv6, so `addrlen` bytes are read through a raw pointer.
     let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
     let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))
     guard let dialed = SocketAddress(sockaddrBytes: bytes),
@@ -105,8 +107,9 @@ final class CurlExchange {
 
   func couldNotOpenSocket(_ errno: Int32) { dialError = dialError ?? .noSocket(errno, isRelay: relay != nil) }
 
-  /// Returns whether to restart the request with HTTP/2, and if so records that the origin requires it. That is the
-  /// case if `options` restricted ALPN to HTTP/1.1 and the server rejected that protocol.
+  /// Returns true if the TLS handshake failed because `options` restricted ALPN to HTTP/1.1 and the server rejected
+  /// that protocol. In that case, this also records that the origin requires HTTP/2, and the caller should restart the
+  /// request.
   func switchesToHTTP2(after result: CURLcode) -> Bool {
     guard result == CURLE_SSL_CONNECT_ERROR, transfer.request.version == .automatic, handle?.options?.version == .http1,
       handle?.lacksCommonProtocol == true
@@ -117,12 +120,14 @@ final class CurlExchange {
 
   // MARK: Sending
 
-  /// Returns whether libcurl may send the request on the connection that it has chosen. This may be a resend.
+  /// Returns whether libcurl may send the request on the connection that it has chosen. Called before every
+  /// transmission, including a resend by libcurl. When this returns false, the transfer has either failed or is set up
+  /// to restart on a new connection.
   func maySendNow(on connection: CurlConnection?) -> Bool {
     guard transfer.isActive, let handle else { return false }
     transfer.recordActivity()
-    // libcurl is about to resend the request after a 417 (Expectation Failed). This attempt is aborted, so that the
-    // request is restarted on a new connection without its `Expect` header.
+    // A withheld head means that libcurl is about to resend the request after a 417 (Expectation Failed). This attempt
+    // is aborted, so that the request is restarted on a new connection without its `Expect` header.
     if handle.withheldHead != nil {
       handle.resetSentBytes()
       handle.withheldHead = nil
@@ -141,16 +146,19 @@ final class CurlExchange {
     return true
   }
 
-  /// Whether the request has been sent and must not be sent again. When a keep-alive connection dies, libcurl may
-  /// reconnect in order to resend. That can fail before `maySendNow` is called, so the handling of connect errors
-  /// checks this too.
+  /// Whether the request has been sent and must not be sent again.
+  ///
+  /// When a keep-alive connection dies, libcurl may reconnect in order to resend. If the reconnect fails, `maySendNow`
+  /// is never called to refuse the resend. This value is therefore also passed to `CurlFailure`, which interprets the
+  /// connect error.
   private var mustNotResend: Bool { hasSent && !transfer.request.isRetryable }
 
   /// Records that the server refused the request without processing it, so the next transmission counts as the first.
   func requestWasRefused() { hasStartedSending = false }
 
   /// Removes the `Expect` header after a 417 response (RFC 9110, section 15.5.18), because libcurl would otherwise
-  /// resend the request with that header forever. Returns whether the request can be sent again.
+  /// resend the request with that header forever. Also rewinds the request body; if that is impossible, fails the
+  /// transfer and returns false.
   func removeExpectHeader() -> Bool {
     guard rewindBody(to: 0) else {
       return transfer.fail(.protocolError, "the server refuses `Expect`, and the uploaded body cannot be sent again")
@@ -167,7 +175,8 @@ final class CurlExchange {
     isSendingPaused = false
   }
 
-  /// Fills `buffer` with the next bytes of the request body; returns 0 at its end.
+  /// Fills `buffer` with the next bytes of the request body, for libcurl's read callback. Returns the number of bytes,
+  /// 0 at the end of the body, `CURL_READFUNC_PAUSE` or `CURL_READFUNC_ABORT`.
   func readRequestBody(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
     guard transfer.isActive else { return Int(CURL_READFUNC_ABORT) }
     transfer.recordActivity()
@@ -200,8 +209,8 @@ final class CurlExchange {
     }
   }
 
-  /// Seeks to `offset` in the request body. Returns false if that is impossible, as for an upload without a source,
-  /// whose bytes are discarded once sent.
+  /// Seeks to `offset` in the request body. Returns false if that is impossible. An upload can only go back to its
+  /// start, and only if it has an `UploadSource` from which to read its bytes again.
   func rewindBody(to offset: Int) -> Bool {
     guard offset != requestBodyOffset else { return true }
     switch transfer.request.body {
@@ -226,8 +235,8 @@ final class CurlExchange {
       if let reason = framingError(headers, status, version) { return transfer.fail(.protocolError, reason) }
       mustFinishRequestBody = transfer.request.mustFinishBody(after: status, headers)
       if status >= 300 {
-        // After an error or a redirect, libcurl sends no more of the request body, but it would not finish while the
-        // upload is paused. This call unpauses the upload.
+        // After an error or a redirect, libcurl sends no more of the request body. But it does not finish the transfer
+        // while the upload is paused, so this call unpauses the upload.
         transfer.uploadDataAvailable()
         // With HTTP/2, libcurl also waits for the server to accept the end of the request body, which may never happen.
         // Setting `remainingBodyBytes` ends the transfer at the last byte of the response instead.
@@ -255,11 +264,11 @@ final class CurlExchange {
     return body.append(bytes) ? .consumed : .aborted
   }
 
-  /// Validates the framing of an HTTP/1.x response, and returns the reason if it is invalid. Ambiguous framing disables
-  /// reuse of the connection.
+  /// Validates the framing of an HTTP/1.x response. Returns an error message if it is invalid, and nil if it is
+  /// acceptable. If the framing is acceptable but ambiguous, the connection is marked to close after this transfer.
   ///
-  /// libcurl accepts the last of several `Content-Length` values and reuses a connection after ambiguous framing, which
-  /// would allow response smuggling.
+  /// libcurl's own checks would allow response smuggling: it accepts the last of several `Content-Length` values, and
+  /// reuses a connection after ambiguous framing.
   private func framingError(_ headers: HTTPHeaders, _ status: Int, _ version: String) -> String? {
     guard version.hasPrefix("1") else { return nil }
     do throws(HTTPError) {
@@ -277,8 +286,8 @@ final class CurlExchange {
     } catch { return error.reason }
   }
 
-  /// Returns the length of the body as libcurl delivers it, or nil if `Content-Length` is missing, invalid or does not
-  /// apply.
+  /// Returns the number of body bytes that libcurl will deliver, according to `Content-Length`. Returns nil if that
+  /// header is missing or invalid, if the request is a `HEAD`, or if libcurl decompresses the body.
   private func deliveredLength(_ headers: HTTPHeaders) -> Int? {
     if handle?.options?.decompresses == true, headers.contains("content-encoding") { return nil }
     // Up to 18 digits always fit in an `Int`.
@@ -312,8 +321,9 @@ final class CurlExchange {
     return shim_get_offset(handle.easy, CURLINFO_SIZE_UPLOAD_T) < transfer.request.body.byteCount ?? 0
   }
 
-  /// Delivers the rest of the response body and ends the response. If the consumer has paused, or the decompressed
-  /// output is too much for one iteration of the event loop, `resumeReceiving` continues later.
+  /// Delivers the rest of the response body and ends the response. Delivery stops early if the transfer is paused, or
+  /// if the decompressed output is too much for one iteration of the event loop. `resumeReceiving` then calls this
+  /// again.
   private func finishResponseBody(_ timing: HTTPClientTiming) {
     guard handle != nil, transfer.isActive, let body = transfer.body else { return }
     if transfer.client.reentrancy.withEngineOnStack({ body.finish() }) { return transfer.responseDidEnd(timing) }
@@ -342,7 +352,8 @@ final class CurlExchange {
       timing.total = total
       return timing
     }
-    // libcurl measures from the start of this attempt, so the time that the transfer spent before it is added.
+    // libcurl's times are relative to the start of this attempt. Adding this offset makes them relative to the start of
+    // the transfer.
     let attemptOffset = startedAt - transfer.startedAt
     func elapsedTime(_ info: CURLINFO) -> Duration {
       let microseconds = shim_get_offset(handle.easy, info)

@@ -18,7 +18,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     /// The response is an unsolicited 101 (Switching Protocols).
     case switchingProtocols
 
-    /// Returns nil for a response that needs no relay.
+    /// Returns nil for a response that needs no relay. Never returns `.malformed`, since `head` was parsed
+    /// successfully.
     init?(_ head: HTTPResponseHead, for transfer: HTTPTransfer) {
       if head.status == 101 {
         self = .switchingProtocols
@@ -53,7 +54,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     state = .waiting(listener, bytes: [], closesAfterFlush: false)
   }
 
-  /// The local socket address that libcurl must connect to.
+  /// The local socket address that libcurl must connect to. Read it only before libcurl has connected; it traps
+  /// afterward.
   var address: [UInt8] {
     guard case .waiting(let listener, _, _) = state else { preconditionFailure("a relay is dialled twice") }
     return listener.address
@@ -79,7 +81,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   private func didAccept(_ result: Result<TCPConnection, LoopError>) {
     guard case .waiting(_, let buffered, let closesAfterFlush) = state else { return }
     guard case .success(let connection) = result else {
-      // The kernel closes libcurl's side of the connection, and libcurl reports the failure.
+      // Accepting failed. No error is reported here: the kernel closes libcurl's side of the connection, and libcurl
+      // then reports the failure.
       state = .closed
       return
     }
@@ -92,8 +95,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   /// Handles the end of the server's response.
   ///
-  /// - Parameter byClosingConnection: whether the response ended because the server closed the connection. If so,
-  ///   libcurl's connection is closed too, after the buffered bytes.
+  /// - Parameter byClosingConnection: whether the response ended because the server closed the connection. If so, the
+  ///   connection to libcurl is closed too, once the buffered bytes have been written to it.
   func responseDidEnd(byClosingConnection: Bool) {
     upstream = nil
     guard byClosingConnection else { return }
@@ -104,7 +107,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  /// Tears the relay down once the transfer has ended and libcurl's socket is closed.
+  /// Tears the relay down. If the response is incomplete, this also closes the connection to the server. Call it after
+  /// the transfer has ended and libcurl's socket is closed.
   func end() {
     switch state {
     case .waiting(let listener, _, _): listener.close()
@@ -122,6 +126,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   func connectionDrained(_ connection: TCPConnection) { upstream?.resumeForRelay() }
 
-  /// Closes this side after libcurl has closed its socket. libcurl reports the transfer's result itself.
+  /// Closes the relay's end of the local connection after libcurl has closed the other end. libcurl reports the
+  /// transfer's result itself.
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) { connection.close() }
 }

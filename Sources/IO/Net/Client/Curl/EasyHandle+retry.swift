@@ -1,14 +1,14 @@
 import CCurl
 
-/// The logic that restarts a request whose connection closed before any response arrived.
+/// The logic that restarts a libcurl request, mainly when its connection closed before any response arrived.
 ///
 /// By default, libcurl resends such a request if it considers the connection stale, without checking whether the
-/// request is idempotent and without reporting why. That behavior is disabled, and this file decides instead whether to
-/// restart a failed transfer.
+/// request is idempotent and without reporting why. That behavior is disabled where possible (see
+/// `retriesOnlyRefusedStreams`), and `shouldRestart` decides instead.
 ///
-/// libcurl still resends a request that an HTTP/2 server refused without processing it (RFC 9113, section 8.7). It
-/// reports that only in its debug log, so the log is parsed here. The log also provides each request's stream ID, and
-/// the last stream ID in a GOAWAY frame.
+/// libcurl still resends a request that an HTTP/2 server refused without processing it (RFC 9113, section 8.7). libcurl
+/// reports such a resend only in its debug log, so the log is parsed here. The log also provides each request's stream
+/// ID, and the last stream ID in a GOAWAY frame.
 extension EasyHandle {
   /// The maximum number of restarts, so that a request fails eventually if the server refuses every attempt.
   private static let maxRestarts = 5
@@ -22,11 +22,14 @@ extension EasyHandle {
   }()
 
   /// Returns whether to restart a transfer that libcurl has finished with `result`.
+  ///
+  /// Before returning true, this prepares the request, for example by rewinding its body; the caller must then call
+  /// `restart()`. Before returning false, it may fail the transfer with a more specific error than `result`.
   func shouldRestart(after result: CURLcode) -> Bool {
     guard let exchange, exchange.transfer.isActive, case .none = relayAddress else { return false }
     let transfer = exchange.transfer
-    // After a 417 (Expectation Failed), the request is resent without its `Expect` header. libcurl does not do that
-    // itself if the 417 arrives after the whole request body was sent.
+    // After a 417 (Expectation Failed), the request must be resent without its `Expect` header. libcurl does not resend
+    // it if the 417 arrives after the whole request body was sent, so it is restarted here.
     if withheldHead?.status == 417 {
       resetSentBytes()
       return exchange.removeExpectHeader()
@@ -42,37 +45,39 @@ extension EasyHandle {
     return wasRefused ? mayRestart(refused: exchange) : mayRestart(lost: exchange)
   }
 
-  /// Whether the server did not process the request: either its GOAWAY frame excludes the stream, or libcurl gave up
-  /// after the stream was refused repeatedly.
+  /// Whether the server is known not to have processed the request. Either the server's GOAWAY frame excludes the
+  /// stream, or libcurl gave up after the stream was refused repeatedly, which it reports as "Connection died".
   private var wasRefused: Bool {
     connection?.hasRefused(streamID) == true
       || Self.retriesOnlyRefusedStreams && errorMessage.hasPrefix("Connection died")
   }
 
-  /// Returns whether to restart a request that the server refused without processing it. If not, fails the transfer.
+  /// Decides whether to restart a request that the server refused without processing it. Either rewinds the request
+  /// body and returns true, or fails the transfer and returns false.
   private func mayRestart(refused exchange: CurlExchange) -> Bool {
     resetSentBytes()
     guard restartCount < Self.maxRestarts, exchange.rewindBody(to: 0) else {
       return exchange.transfer.fail(
         .closed, "the server refused the request \(restartCount + 1) times without processing it")
     }
-    // From the second restart on, the request gets a new connection, where it is the first stream and so within the
-    // server's limit on concurrent streams. On a shared connection, many simultaneous retries could exceed that limit
-    // again.
+    // A server refuses streams beyond its limit on concurrent streams, and many simultaneous retries on a shared
+    // connection could exceed that limit again. From the second restart on, the request therefore gets a new
+    // connection, where it is the first stream.
     wantsFreshConnection = restartCount > 0
     return true
   }
 
-  /// Returns whether to restart a request whose connection was lost, so that the server may have processed it.
+  /// Decides whether to restart a request whose connection was lost, and if so rewinds its body. The server may have
+  /// processed the request, so this fails the transfer if the request was sent and is not safe to resend.
   private func mayRestart(lost exchange: CurlExchange) -> Bool {
-    // Only a request on a reused connection is restarted, since that may have gone stale while idle. If the connection
-    // never delivered a response, the server or the request caused the failure.
+    // Only a request on a reused connection is restarted, since such a connection may have gone stale while idle. If
+    // the connection never delivered a response, the server or the request caused the failure.
     guard let connection, connection.responseCount > 0 else { return false }
     guard sentBytes == 0 || exchange.transfer.request.isRetryable else {
       return exchange.transfer.fail(.closed, TransferFailure.notResent(exchange.transfer.request.method))
     }
-    // With HTTP/1.1, the restart uses a new connection, because the other idle ones may be dead too. With HTTP/2 it
-    // does not, because every request that was in flight on the lost connection would then open its own.
+    // With HTTP/1.1, the restart uses a new connection, because the other idle connections may be dead too. With
+    // HTTP/2, it may share a connection: many requests can be lost together, and each would open its own.
     wantsFreshConnection = connection.speaksHTTP1
     return restartCount < Self.maxRestarts && exchange.rewindBody(to: 0)
   }
@@ -92,8 +97,8 @@ extension EasyHandle {
 
   // MARK: Parsing libcurl's debug log
 
-  /// Parses one line of the log. An unrecognized message is harmless: it only leaves unknown whether the server
-  /// processed the request.
+  /// Parses one line of the log, and ignores it if it is not recognized. Missing a message is safe: a refused request
+  /// is then treated as one that the server may have processed.
   func read(log line: UnsafeRawBufferPointer) {
     // The wording differs between libcurl versions, and "recveived" is libcurl's own typo.
     if let number = Self.number(after: "Using Stream ID: ", in: line) ?? Self.number(after: "[HTTP/2] [", in: line) {
@@ -104,7 +109,8 @@ extension EasyHandle {
     } else if line.starts(with: "Connection died".utf8) && Self.retriesOnlyRefusedStreams
       || line.starts(with: "Downgrades to HTTP/1.1".utf8)
     {
-      // The server did not process the request, so the next transmission counts as the first.
+      // libcurl logs these messages when it is about to resend a request that the server did not process. The next
+      // transmission therefore counts as the first.
       resetSentBytes()
       leaveConnection()
       exchange?.requestWasRefused()

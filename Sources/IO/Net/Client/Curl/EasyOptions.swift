@@ -6,7 +6,7 @@ import Clockwork
 struct EasyOptions: Equatable {
   enum Method: Equatable {
     case get, head, post
-    /// Any other method, sent with or without a body.
+    /// Any other method, or a `GET` that has a body.
     case other(String, hasBody: Bool)
   }
 
@@ -15,16 +15,15 @@ struct EasyOptions: Equatable {
   var version: HTTPClientRequest.VersionPolicy
   var connectTimeoutMilliseconds: Int
   var verifiesTLS: Bool
-  /// Whether libcurl decompresses response bodies. Otherwise the client does.
+  /// Whether libcurl decompresses response bodies. If false, any decompression is left to `HTTPClient`'s own decoder.
   var decompresses: Bool
   var caBundle: String?
   var clientCertificate: String?
-  /// Whether to wait for a connection that another request is opening, in case it supports multiplexing, instead of
-  /// opening a new one (`CURLOPT_PIPEWAIT`). This is set only if ALPN can negotiate HTTP/2; otherwise the wait is
-  /// useless.
+  /// Whether to wait for a connection that another request is opening, in the hope of sharing it over HTTP/2
+  /// (`CURLOPT_PIPEWAIT`). True only if ALPN may negotiate HTTP/2 for this request.
   var mayMultiplex: Bool
-  /// Whether every request needs its own connection. When libcurl 7.88 reuses an HTTP/2 connection made with prior
-  /// knowledge, it layers a second HTTP/2 session on top of the first.
+  /// Whether every request needs its own connection. This works around a bug in libcurl 7.88: when it reuses a
+  /// cleartext HTTP/2 connection (prior knowledge), it starts a second HTTP/2 session on top of the first.
   let wantsFreshConnections: Bool
 
   /// - Parameter policy: the HTTP version policy to use in place of `request.version`.
@@ -36,8 +35,8 @@ struct EasyOptions: Equatable {
       case "GET" where !hasBody: .get
       case "HEAD": .head
       case "POST": .post
-      // These methods are always sent with a body, if only an empty one with `Content-Length: 0`, because a server may
-      // otherwise wait for a body (RFC 9110, section 8.6).
+      // These methods are always sent with a body, which may be empty (`Content-Length: 0`). Without that header, a
+      // server may wait for a body that never comes (RFC 9110, section 8.6).
       case "PUT", "PATCH": .other(request.method, hasBody: true)
       default: .other(request.method, hasBody: hasBody)
       }
@@ -70,14 +69,15 @@ struct EasyOptions: Equatable {
     shim_set_string(easy, CURLOPT_PROTOCOLS_STR, "http,https")
     shim_set_list(easy, CURLOPT_HTTP200ALIASES, Curl.icyStatusAliases)
     shim_set_long(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
-    // -1 keeps libcurl's DNS cache entries forever, since the client resolves names and expires the entries itself.
+    // -1 keeps libcurl's DNS cache entries forever, since `HTTPClient` resolves names and expires the entries itself.
     // With any other value, libcurl scans its whole DNS cache after every transfer.
     shim_set_long(easy, CURLOPT_DNS_CACHE_TIMEOUT, -1)
     // TCP keepalive detects a dead peer during a long-lived response.
     shim_set_long(easy, CURLOPT_TCP_KEEPALIVE, 1)
     shim_set_long(easy, CURLOPT_MAXLIFETIME_CONN, ClientLimits.curlMaxConnectionAgeSeconds)
     shim_set_long(easy, CURLOPT_CONNECTTIMEOUT_MS, connectTimeoutMilliseconds)
-    // Setting both options keeps libcurl from reading the proxy and `no_proxy` environment variables.
+    // The next two options are set even without a proxy, so that libcurl ignores environment variables such as
+    // `http_proxy` and `no_proxy`.
     shim_set_string(easy, CURLOPT_NOPROXY, proxy == nil ? "*" : "")
     shim_set_string(easy, CURLOPT_PROXY, proxy)
     if let userAgent = configuration.userAgent { shim_set_string(easy, CURLOPT_USERAGENT, userAgent) }
@@ -86,16 +86,16 @@ struct EasyOptions: Equatable {
     if decompresses { shim_set_string(easy, CURLOPT_ACCEPT_ENCODING, "") }
     shim_set_long(easy, CURLOPT_HTTP_VERSION, Int(versionOption))
     if mayMultiplex { shim_set_long(easy, CURLOPT_PIPEWAIT, 1) }
-    // As a side effect, this RTSP option keeps libcurl from resending HTTP requests on its own, except for refused
-    // HTTP/2 streams.
+    // `CURLOPT_RTSP_REQUEST` is meant for RTSP, but this value has a side effect on HTTP: libcurl no longer resends
+    // requests on its own, except for refused HTTP/2 streams. `EasyHandle.shouldRestart` decides instead.
     if EasyHandle.retriesOnlyRefusedStreams { shim_set_long(easy, CURLOPT_RTSP_REQUEST, CURL_RTSPREQ_RECEIVE) }
     applyMethod(to: easy)
     handle.options = self
   }
 
   private func applyTLS(to easy: UnsafeMutableRawPointer, _ configuration: HTTPClientConfiguration) {
-    // The default CA directory is cleared, because libcurl caches the parsed CAs only if no directory is set. Otherwise
-    // it reloads them for each connection.
+    // The default CA directory is cleared, because while a directory is set, libcurl does not cache the parsed CAs and
+    // reloads them for each connection.
     if caBundle != nil || configuration.caFile != nil {
       shim_set_string(easy, CURLOPT_CAPATH, nil)
       shim_set_long(easy, CURLOPT_CA_CACHE_TIMEOUT, Self.caCacheSeconds)
@@ -107,8 +107,8 @@ struct EasyOptions: Equatable {
     }
     if let caBundle {
       Self.setBlob(caBundle, CURLOPT_CAINFO_BLOB, easy)
-      // The custom CAs are also used to verify an HTTPS proxy, whose certificate may be signed by one of them or by one
-      // of the system's CAs.
+      // The request's CA bundle is also used to verify an HTTPS proxy, because one of its CAs may have signed the
+      // proxy's certificate.
       Self.setBlob(caBundle, CURLOPT_PROXY_CAINFO_BLOB, easy)
     }
     if let clientCertificate {
@@ -125,7 +125,7 @@ struct EasyOptions: Equatable {
     }
   }
 
-  /// How long libcurl caches the CA bundle, in seconds. Changes to the file may go unnoticed for that long.
+  /// How long libcurl caches the parsed CA file, in seconds. Changes to the file may go unnoticed for that long.
   private static let caCacheSeconds = 600
 
   private static func setBlob(_ text: String, _ option: CURLoption, _ easy: UnsafeMutableRawPointer) {

@@ -9,19 +9,20 @@ import TLS
 final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Sendable {
   private enum State {
     case idle
-    /// The connection is assigned to a transfer that may not send yet, for example because of its rate limiter
+    /// The connection is assigned to a transfer that is not yet permitted to send, for example by its rate limiter
     /// (`RequestGate`).
     case reserved(HTTPTransfer)
     case busy(HTTPTransfer)
     /// The response needs a feature that only libcurl has, such as Brotli decoding, so its bytes are being forwarded to
-    /// libcurl. If `isFramed`, `parser` understood the head and keeps parsing to find the end of the response.
+    /// libcurl. If `isFramed` is true, `parser` still parses the bytes to find the end of the response. If it is false,
+    /// parsing has failed and the end is unknown.
     case relaying(CurlRelay, isFramed: Bool)
     case closed
   }
 
   private enum ResponseState {
     case awaitingHead, inHead, inBody, complete
-    /// The response is complete, but the request body is still being sent.
+    /// The response is complete, but the server has not yet received the whole request body.
     case awaitingRequestDelivery
   }
 
@@ -30,7 +31,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     case needsMore, paused, ended, failed
     /// The rest of the body is not needed.
     case restOfBodyUnneeded
-    // The response must be handed over to libcurl, starting with the bytes of `head`.
+    // The response must be handed over to libcurl. `head` holds the bytes that the parser has already consumed.
     case relayed(CurlRelay.Reason, head: [UInt8])
   }
 
@@ -52,14 +53,14 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// The total header size of the interim (1xx) responses to the current request.
   private var interimBytes = 0
   private var keepsAlive = false
-  /// Whether the response head arrived before the whole request body was delivered, and the rest must still be sent
-  /// (see `HTTPClientRequest.mustFinishBody`).
+  /// Whether the response head arrived before the whole request body was delivered, and the rest of that body must
+  /// still be sent (see `HTTPClientRequest.mustFinishBody`).
   @exclusivity(unchecked) private var isEarlyResponse = false
   @exclusivity(unchecked) private var upload: UploadSender?
   /// The value of `tcp.sentBytes` at the start of the current request; nil until that request is written.
   @exclusivity(unchecked) private var sentBytesAtRequestStart: Int?
-  /// The times at which the TCP and TLS handshakes completed; nil once the connection has been idle, which marks it as
-  /// reused.
+  /// The times at which the TCP and TLS handshakes completed. Set to nil when the connection first becomes idle, so nil
+  /// also means that the current request is on a reused connection.
   @exclusivity(unchecked) private var handshakeTimes: (tcp: Instant, tls: Instant?)?
   private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
@@ -85,19 +86,21 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// Whether the response is complete, but the server has not yet received the whole request body.
   var awaitsDelivery: Bool { responseState == .awaitingRequestDelivery }
 
-  /// Whether the server is considered to have the whole request. A request that fits in TCP's initial window counts as
-  /// delivered once it is written; a larger one must have been acknowledged.
+  /// Whether the server is considered to have the whole request. A request normally counts as delivered once TCP has
+  /// acknowledged all of it. A request that fits in TCP's initial window only has to be written, unless the connection
+  /// is already waiting for the acknowledgment (`awaitsDelivery`).
   private var isRequestDelivered: Bool {
     guard tcp.isOpen, tcp.queuedBytes == 0, upload?.isFinished ?? true else { return false }
     let isSmall = tcp.sentBytes - (sentBytesAtRequestStart ?? 0) <= ClientLimits.initialWindowBytes
     return isSmall && !awaitsDelivery || tcp.isAcknowledged
   }
 
-  /// Returns whether the connection must not be reused, because the trusted CAs have changed or the host name no longer
-  /// resolves to the peer's address.
+  /// Returns whether the connection must not be reused. That is the case if the trusted CAs have changed, or if the
+  /// host name no longer resolves to the peer's address and the connection is at least
+  /// `ClientLimits.addressGracePeriod` old.
   func isObsolete(at now: Instant) -> Bool {
-    // The pool's ticket cache records the TLS context of the latest dial. That context is replaced when the CA file
-    // changes.
+    // `pool.tickets.context` is the TLS context of the pool's latest dial. A change to the CA file creates a new
+    // context, so a connection with a different context was verified against outdated CAs.
     if context !== pool.tickets.context { return true }
     // Generation 1 is the first DNS result, so a higher one means that the addresses have changed.
     return peerOrigin.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGracePeriod
@@ -129,8 +132,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     var head: [UInt8] = []
     HTTP1RequestHead.append(transfer, hop, userAgent: pool.engine.userAgent, into: &head)
     upload = UploadSender(source, head: head)
-    // Sending is deferred to a later event loop job, because an upload that ends early fails the transfer, and the code
-    // that started the transfer may still be on the stack.
+    // Sending is deferred to a later event loop job. `sendUpload` fails the transfer if the upload is too short, and
+    // the resulting callbacks must not run while the code that started the transfer is still on the stack.
     tcp.loop.execute { [self] in sendUpload(of: transfer) }
   }
 
@@ -144,8 +147,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
-  /// Closes the connection if it is still assigned to `transfer`, which is detaching from it. This aborts an unfinished
-  /// response.
+  /// Detaches `transfer` from the connection. If the connection is still assigned to that transfer, it is closed, which
+  /// aborts any unfinished response.
   func release(_ transfer: HTTPTransfer) {
     switch state {
     case .reserved(let current), .busy(let current): if current === transfer { close() }
@@ -188,7 +191,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     switch state {
     case .idle: close()
-    // Unsolicited bytes, such as a 408, must not be mistaken for the response to a request that has not been sent yet.
+    // The request has not been sent yet, so these bytes (such as a 408) cannot be its response. They are handled as if
+    // the server had closed the connection.
     case .reserved(let transfer): handleCloseBeforeResponse(transfer, nil)
     case .busy(let transfer) where upload?.hasBegun == false: handleCloseBeforeResponse(transfer, nil)
     case .busy where awaitsDelivery: keepsAlive = false
@@ -220,8 +224,9 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       backlog = []
       appendToBacklog(bytes, from: offset)
       tcp.stopReading()
-      // If the transfer is not paused, the decompressor stopped only so that a highly compressed body does not
-      // monopolize the event loop. Reading then resumes in a later job.
+      // `.paused` has two causes: the transfer is paused, or the decompressor yielded so that a highly compressed body
+      // does not monopolize the event loop. In the second case, nothing else would resume reading, so it is scheduled
+      // here.
       if !transfer.isPaused { tcp.loop.execute { [self] in resume(transfer) } }
     case .ended: finish(transfer, isReusable: offset == bytes.count)
     case .restOfBodyUnneeded: finish(transfer, isReusable: false)
@@ -272,9 +277,11 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         status: head.status, url: transfer.request.url, httpVersion: version, headers: head.headers), length: length)
   }
 
-  /// Handles a parse error by failing the transfer or, for a partly parsed head, by relaying the response to libcurl,
-  /// whose head parser is more lenient. A complete head with ambiguous framing is not relayed, because libcurl would
-  /// reject it too.
+  /// Handles a parse error. If the error is in an incomplete head, the response is relayed to libcurl, whose head
+  /// parser is more lenient. The exception is an HTTP/2 frame in place of a head, which fails the transfer.
+  ///
+  /// Any other error fails the transfer. That includes a complete head with ambiguous framing, which libcurl would
+  /// reject too.
   private func recover(from error: HTTPError, _ transfer: HTTPTransfer) -> Progress {
     let head = responseState == .inHead ? parser.unfinishedHead : []
     // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4): a 3-byte length, whose first byte is 0,
@@ -289,14 +296,18 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     return .failed
   }
 
-  /// Completes the request. The connection returns to the pool before the transfer ends, because ending the transfer
-  /// lets the next request to this host start, and that request should find the connection idle.
+  /// Handles the end of the response: releases the connection and ends the hop. If `isEarlyResponse` is set, both wait
+  /// until the request body has been delivered.
+  ///
+  /// The connection returns to the pool first. Ending the hop lets the next request to this host start, and that
+  /// request should find the connection idle.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
     guard !isEarlyResponse else {
       responseState = .awaitingRequestDelivery
       keepsAlive = keepsAlive && isReusable
       isEarlyResponse = false
-      // Reading may have been paused, and a server that is blocked on writing may stop reading the request body.
+      // Reading may have been paused. It must resume, because a server that is blocked on writing to this client may
+      // stop reading the request body.
       tcp.startReading()
       return awaitDelivery(of: transfer, pollingAfter: ClientLimits.deliveryPollIntervals.lowerBound)
     }
@@ -307,8 +318,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     pool.serve()
   }
 
-  /// Polls, with exponential backoff, until the server has acknowledged the whole request. The transfer's timeouts
-  /// bound the wait.
+  /// Polls, with exponential backoff, until the server has acknowledged the whole request, and then calls `finish`.
+  /// Fails the transfer if the connection closes first. The transfer's timeouts bound the wait.
   private func awaitDelivery(of transfer: HTTPTransfer, pollingAfter delay: Duration) {
     guard isRunning(transfer) else { return }
     if isRequestDelivered { return finish(transfer, isReusable: true) }
@@ -320,8 +331,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   /// Returns the connection to the pool if it can be reused, and closes it otherwise.
   private func recycle() {
-    // If the response came before the request was fully sent, the server would misread the rest of that request and the
-    // next one, so the connection cannot be reused.
+    // The response may have ended before the request was fully sent. The server would then read the next request as the
+    // rest of this one's body, so the connection cannot be reused.
     let isClean = tcp.queuedBytes == 0 && upload?.isFinished ?? true
     if isClean, tcp.isOpen, tcp.tls?.receivedCloseNotify != true { becomeIdle() } else { close() }
   }
@@ -361,7 +372,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         if case .end = event { hasEnded = true }
       }
     } catch {
-      // libcurl may tolerate the error, but the end of the response is no longer known.
+      // libcurl may tolerate the error, so forwarding continues. The parser can no longer find the end of the response.
       state = .relaying(relay, isFramed: false)
       offset = bytes.count
     }
@@ -372,7 +383,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     pool.serve()
   }
 
-  /// Closes the connection if it is still forwarding to `relay`, whose transfer has detached.
+  /// Detaches `relay` from the connection. If the connection is still forwarding to that relay, it is closed.
   func release(_ relay: CurlRelay) {
     if case .relaying(let current, _) = state, current === relay { close() }
   }
@@ -425,7 +436,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       return
     }
     let endsWithConnection = if case .end? = try? parser.endOfInput() { true } else { false }
-    // Without close_notify, an attacker may have truncated a body that has no length (RFC 9112, section 9.8).
+    // A body without a declared length ends when the connection closes. Over TLS, the close must come with a
+    // close_notify alert, since an attacker could otherwise truncate the body unnoticed (RFC 9112, section 9.8).
     guard body.isDropped || endsWithConnection && error == nil && tcp.isCleanEOF else {
       let reason = error.map(Self.reason) ?? (endsWithConnection ? "no TLS close_notify" : "the body is incomplete")
       transfer.fail(.closed, TransferFailure.closedInBody(after: body.byteCount, reason))

@@ -9,7 +9,7 @@ import Loop
 final class HTTP1Engine {
   let loop: EventLoop
   let tlsContexts: TLSContextCache
-  /// The serialized `User-Agent` header line.
+  /// The serialized `User-Agent` header line, or nil if no user agent is configured.
   let userAgent: [UInt8]?
   let handshakes = HandshakeQueue(limit: ClientLimits.maxConcurrentHandshakes)
   let backpressure: Backpressure?
@@ -20,7 +20,8 @@ final class HTTP1Engine {
   /// The idle connections of all pools, least recently used first.
   @exclusivity(unchecked) private var idle = LinkedList<HTTP1Connection>()
   private var idleTimer: LoopTimer?
-  /// The highest recent number of requests in flight, and the time at which it was seen.
+  /// The highest recent number of requests in flight, and the time at which it was seen. It expires after
+  /// `ClientLimits.maxReuseWait`.
   private var peakLoad = (requests: 0, at: Instant.zero)
 
   init(_ configuration: HTTPClientConfiguration, slots: ConnectionSlots, on loop: EventLoop) {
@@ -32,8 +33,11 @@ final class HTTP1Engine {
     backpressure = configuration.isCongested.map { Backpressure(on: loop, isCongested: $0) }
   }
 
-  /// Returns whether this engine can run `transfer`. libcurl is needed for HTTP/2, `CONNECT` requests, SOCKS and HTTPS
-  /// proxies, content codings other than `gzip` and `deflate`, and IPv6 zone IDs.
+  /// Returns whether this engine can run `transfer`. These cases need libcurl instead:
+  /// - HTTP/2 and `CONNECT` requests.
+  /// - SOCKS and HTTPS proxies.
+  /// - A response that may have a content coding other than `gzip` or `deflate`.
+  /// - An IPv6 literal with a zone ID, whose address list is empty.
   static func canHandle(_ transfer: HTTPTransfer, on route: Route) -> Bool {
     guard route.proxy?.isPlainHTTP ?? true, !route.dialed.addresses.all.isEmpty else { return false }
     guard transfer.request.version != .http2, !route.target.requiresHTTP2, transfer.request.method != "CONNECT" else {
@@ -43,7 +47,8 @@ final class HTTP1Engine {
   }
 
   /// Returns the connection pool for `transfer`. Plain HTTP requests through a proxy share the proxy's pool, whatever
-  /// their target. A tunnel leads to a single target, so it belongs to a pool of that target.
+  /// their target. HTTPS requests through a proxy use a `CONNECT` tunnel. A tunnel leads to a single target, so it
+  /// belongs to a pool of that target.
   func pool(for transfer: HTTPTransfer, on route: Route) -> HTTP1ConnectionPool {
     guard route.endpoint.isTLS else { return route.dialed.pool(for: .plain, in: self) }
     let tunnel = route.proxy.map {
@@ -54,10 +59,10 @@ final class HTTP1Engine {
     return route.target.pool(for: key, in: self)
   }
 
-  /// Returns how long `transfer` may wait for a busy connection instead of dialing a new one, or nil if it should not
-  /// wait.
+  /// Returns how long `transfer` may wait for a busy connection to become free before dialing a new one. Returns nil if
+  /// the transfer should not wait.
   ///
-  /// The limit grows with the number of requests in flight. With many requests, the event loop has other work to do
+  /// The wait grows with the number of requests in flight. With many requests, the event loop has other work to do
   /// during the wait, so the wait costs little throughput.
   func maxReuseWait(of transfer: HTTPTransfer, isTLS: Bool) -> Duration? {
     // A request that is rate limited (`isGated`) or scheduled (`notBefore`) is already paced. Making it wait for a
@@ -66,8 +71,8 @@ final class HTTP1Engine {
       return nil
     }
     if backpressure?.isThrottling == true { return ClientLimits.maxReuseWait }
-    // The recent peak load is used instead of the current load, because connections that are dialed near the end of a
-    // burst would serve only one request each.
+    // The wait is based on the recent peak load. The current load falls near the end of a burst, which would shorten
+    // the wait and cause new connections that serve only one request each.
     if slots.inUse >= peakLoad.requests || loop.now - peakLoad.at > ClientLimits.maxReuseWait {
       peakLoad = (slots.inUse, loop.now)
     }
@@ -111,16 +116,18 @@ final class HTTP1Engine {
 
   func connectionDidBecomeBusy(_ connection: HTTP1Connection) { idle.remove(connection) }
 
-  /// Closes the oldest idle connections, so that the idle connections and the requests in flight together do not exceed
-  /// `maxConnections`. Each request in flight holds one of `slots` and may need a file descriptor. Called before this
-  /// engine or libcurl dials.
+  /// Closes the oldest idle connections if the idle connections and the requests in flight together exceed
+  /// `maxConnections`. Requests count because each may need a file descriptor. Called before this engine or libcurl
+  /// dials.
+  ///
+  /// One call closes at most `ClientLimits.maxClosesPerIteration` connections, so a surplus may remain.
   func closeSurplusIdleConnections() {
     let surplus = idle.count + slots.inUse - configuration.maxConnections
     for _ in 0..<min(max(0, surplus), ClientLimits.maxClosesPerIteration) { idle.first?.close() }
   }
 
-  /// Resets some idle connections when the process has run out of file descriptors or local ports. Returns false if
-  /// there were none.
+  /// Closes the oldest quarter of the idle connections with a TCP reset, up to `ClientLimits.maxClosesPerIteration`.
+  /// Call it when the process has run out of file descriptors or local ports. Returns false if no connection was idle.
   @discardableResult
   func reclaimSockets() -> Bool {
     guard !idle.isEmpty else { return false }

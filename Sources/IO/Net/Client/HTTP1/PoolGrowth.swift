@@ -1,10 +1,10 @@
 import Clockwork
 
-/// The policy that decides whether a connection pool whose connections are all busy dials another one, or lets its
+/// The policy that decides what a connection pool does when all its connections are busy: dial another one, or let the
 /// queued transfers wait.
 ///
-/// A new connection costs as much CPU time as several requests, or dozens with TLS. That pays off if the pool's
-/// connections are reused often, or if queued transfers would otherwise wait too long.
+/// A new connection costs as much CPU time as several requests, or as dozens of requests with TLS. Dialing is worth
+/// that cost if the pool's connections are reused often, or if the queued transfers would wait too long without it.
 struct PoolGrowth {
   /// The kind of load on the client itself. When the client is overloaded, responses seem slow although the host is
   /// not, and more connections would not help.
@@ -17,14 +17,15 @@ struct PoolGrowth {
     case handshaking
   }
 
-  /// The number of responses per connection after which another dial is considered worth its cost.
+  /// The reuse threshold. Once the pool has received this many responses per connection on average, it dials without
+  /// waiting.
   private let responsesPerDial: Int
   private var responseCount = 0
-  /// The host's estimated latency, which is the minimum sample. Larger samples may only reflect a busy event loop, and
+  /// The host's estimated latency: the smallest sample so far. Larger samples may only reflect a busy event loop, and
   /// dialing because of them would make the loop busier still. For a forwarding proxy, whose responses come from both
   /// fast and slow hosts, the estimate is a moving average instead.
   private var latency: Duration?
-  /// The time at which the latest response ended, or at which a request started while no other was in flight.
+  /// The time of the most recent progress: a response ended, or a request started while no other was in flight.
   private var lastProgress = Instant.zero
 
   init(isTLS: Bool = false) {
@@ -52,7 +53,7 @@ struct PoolGrowth {
   ///   - maxWait: the maximum time that a transfer should wait for a busy connection.
   func nextDial(queued: Int, connections: Int, maxWait: Duration, load: Load = .light) -> Instant {
     guard responseCount < connections * responsesPerDial else { return .zero }
-    // At this latency, the last transfer in the queue would wait for exactly `maxWait`.
+    // `maxLatency` is the highest latency at which every queued transfer gets a connection within `maxWait`.
     let maxLatency = queued > connections ? maxWait * connections / queued : maxWait
     if load != .handshaking, latency ?? .zero > maxLatency { return .zero }
     return lastProgress + (load == .light ? maxLatency : maxWait)

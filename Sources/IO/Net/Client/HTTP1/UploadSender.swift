@@ -4,7 +4,8 @@ import Loop
 /// with the chunked transfer coding (RFC 9112, section 7.1) if it has none.
 struct UploadSender {
   enum Progress {
-    /// Sending continues when the upload has more data or the connection's write buffer has drained.
+    /// The body is not completely written. Call `send` again when the upload has more data or the connection's write
+    /// buffer has drained.
     case inProgress
     case finished
     /// The upload ended before its declared length, so the request cannot be completed.
@@ -12,8 +13,9 @@ struct UploadSender {
   }
 
   private let upload: HTTPUpload
-  /// The request head; nil once written. If the upload reads its data from an `UploadSource`, the head is held back and
-  /// sent with the first block of the body, so that a fast server cannot respond between the two.
+  /// The request head; nil once written. If the upload reads its data on demand from an `UploadSource`, the head is
+  /// held back until the first block of the body is available. Both are then sent together, so that a fast server
+  /// cannot respond before the body has started.
   private var head: [UInt8]?
   private var sent = 0
   private(set) var isFinished = false

@@ -12,8 +12,9 @@ final class ConnectionSlots: @unchecked Sendable {
   final class Host: @unchecked Sendable {
     fileprivate let name: String
     @exclusivity(unchecked) fileprivate var inUse = 0
-    /// The number of slots borrowed from `SharedSlots`. The per-host limit is divided evenly among the event loops, and
-    /// `SharedSlots` lends out the remainder.
+    /// The number of slots borrowed from `SharedSlots`, in addition to this loop's own `maxPerHost`. The process's
+    /// per-host limit is divided evenly among the event loops, and `SharedSlots` lends out the remainder of that
+    /// division.
     fileprivate var borrowed = 0
     /// Whether a request for a shared slot is pending.
     fileprivate var isBorrowing = false
@@ -30,7 +31,7 @@ final class ConnectionSlots: @unchecked Sendable {
   private let maxPerHost: Int
   private let maxTotal: Int
   private let shared: SharedSlots?
-  /// The hosts that are below their per-host limit, but are blocked by the total limit.
+  /// The hosts that have queued transfers and are below their per-host limit, but are blocked by the total limit.
   @exclusivity(unchecked) private var starved = FIFO<Host>()
   @exclusivity(unchecked) private(set) var inUse = 0
 
@@ -41,8 +42,8 @@ final class ConnectionSlots: @unchecked Sendable {
     self.loop = loop
   }
 
-  /// Acquires a slot for `transfer`. If this returns false, the transfer is queued, and its `slotWasGranted()` is
-  /// called later.
+  /// Acquires a slot for `transfer` and returns true if one is available now. If none is, queues the transfer and
+  /// returns false; the transfer's `slotWasGranted()` is called once it has a slot.
   func acquire(_ host: Host, for transfer: HTTPTransfer) -> Bool {
     if host.queue.isEmpty, hasFreeSlot(host), inUse < maxTotal {
       occupy(host)
@@ -74,7 +75,8 @@ final class ConnectionSlots: @unchecked Sendable {
     inUse += 1
   }
 
-  /// Grants slots to the host's queued transfers, as far as the limits allow.
+  /// Grants slots to at most `limit` of the host's queued transfers, as far as the per-host and total limits allow. If
+  /// transfers remain queued, arranges for them to be served later.
   private func serve(_ host: Host, atMost limit: Int = .max) {
     var served = 0
     while served < limit, hasFreeSlot(host), inUse < maxTotal, let transfer = host.queue.popFirst() {
@@ -85,8 +87,8 @@ final class ConnectionSlots: @unchecked Sendable {
     enqueue(host)
   }
 
-  /// Arranges for a host with queued transfers to be served later. If the per-host limit blocks it, it requests a
-  /// shared slot. If the total limit blocks it, it joins `starved`.
+  /// Arranges for a host with queued transfers to be served later. A host at its per-host limit requests a shared slot,
+  /// if the client has `SharedSlots`. A host below that limit is added to `starved`.
   private func enqueue(_ host: Host) {
     guard !host.queue.isEmpty else { return }
     guard hasFreeSlot(host) else { return borrow(for: host) }
@@ -100,13 +102,14 @@ final class ConnectionSlots: @unchecked Sendable {
       host.borrowed += 1
       serve(host)
       returnBorrowed(host)
-      // A host that is blocked by the total limit could not use another borrowed slot either.
+      // If transfers are still queued, another slot is borrowed. A starved host is skipped, because the total limit
+      // would keep it from using that slot.
       if !host.isStarved { enqueue(host) }
     }
   }
 
-  /// Returns the host's unused borrowed slots. A host that still has queued transfers must borrow again, which puts it
-  /// in line after the other event loops.
+  /// Gives the host's unused borrowed slots back to `SharedSlots`, even if the host has queued transfers. The host must
+  /// then borrow again, so that event loops that are already waiting get their turn first.
   private func returnBorrowed(_ host: Host) {
     while host.borrowed > 0, hasFreeSlot(host) {
       host.borrowed -= 1

@@ -13,16 +13,19 @@ final class Origin {
   let slots: ConnectionSlots.Host
   @exclusivity(unchecked) var addresses: AddressCache
   @exclusivity(unchecked) var keepAlive = KeepAliveHistory()
-  /// Whether the server has refused HTTP/1.1 in a TLS handshake, so that its requests must go through libcurl.
+  /// Whether the server has refused HTTP/1.1 in a TLS handshake. If so, requests to it must go through libcurl, since
+  /// the built-in engine does not support HTTP/2.
   @exclusivity(unchecked) var requiresHTTP2 = false
-  /// The URL prefixes under which the `OriginTable` stores this origin's endpoints.
+  /// The keys of this origin's entries in the `OriginTable`'s cache of endpoints by URL prefix. The table removes those
+  /// entries when it evicts the origin.
   var prefixes: [String] = []
-  /// The generation of `addresses` that was last loaded into libcurl's DNS cache.
+  /// The value of `addresses.generation` when the addresses were last loaded into libcurl's DNS cache.
   var curlGeneration = 0
 
-  /// The first connection pool. Nearly every origin has only this one, which saves a dictionary lookup.
+  /// The primary connection pool. Nearly every origin has only one pool, so storing it outside `otherPools` saves a
+  /// dictionary lookup. While it is empty, a pool with a different key may replace it.
   @exclusivity(unchecked) private var mainPool: HTTP1ConnectionPool?
-  /// The pools for requests with other TLS settings or proxies than those of `mainPool`.
+  /// The pools whose TLS settings or proxy differ from those of `mainPool`.
   private var otherPools: [PoolKey: HTTP1ConnectionPool] = [:]
   private var curlOnlyEncodingUntil = Instant.zero
   /// The number of requests in progress (`Hop`s) that use this origin.
@@ -56,14 +59,14 @@ final class Origin {
   /// Removes a pool that has become empty. The main pool is kept, to preserve its TLS session tickets.
   func poolDidEmpty(_ pool: HTTP1ConnectionPool) {
     guard pool !== mainPool else { return }
-    // Removal is deferred, because the pool may be about to dial.
+    // Removal is deferred, because the pool may be about to dial a connection, in which case it must stay.
     pool.engine.loop.schedule(after: .zero) { [self] in
       if pool.isEmpty, otherPools[pool.key] === pool { otherPools[pool.key] = nil }
     }
   }
 
-  /// Closes the origin's idle connections, and cancels the dials that no request is waiting for. No request may be
-  /// using the origin.
+  /// Closes the origin's idle connections, and cancels the dials that no request is waiting for. Call it only when no
+  /// request is using the origin.
   func close() {
     mainPool.take()?.close()
     for pool in exchange(&otherPools, with: [:]).values { pool.close() }

@@ -1,11 +1,13 @@
 import Clockwork
 package import Loop
 
-/// The connection slots that remain after a per-host limit on concurrent requests is divided evenly among several event
-/// loops. Each slot is lent for one request at a time, in FIFO order. For example, a limit of three on two loops gives
-/// each loop one slot, and leaves one to share.
+/// Connection slots that several event loops share. A slot permits one concurrent request to a host.
 ///
-/// Guarded by: `loop`; other event loops submit their calls to it.
+/// The per-host limit is divided evenly among the loops, and this class holds the remainder. For example, a limit of
+/// three on two loops gives each loop one slot, and leaves one to share. A shared slot is lent for one request at a
+/// time, in FIFO order.
+///
+/// Guarded by: `loop`; calls from other event loops are forwarded to it.
 package final class SharedSlots: @unchecked Sendable {
   private struct Host {
     var lent = 0
@@ -38,8 +40,8 @@ package final class SharedSlots: @unchecked Sendable {
     self.loop = loop
   }
 
-  /// Requests a slot for `host`. Calls `granted` once on the `borrower` loop, with no timeout. The borrower must return
-  /// the slot with `release`.
+  /// Requests a slot for `host`, and calls `granted` on the `borrower` loop once a slot is available. The wait has no
+  /// timeout. The borrower must return the slot with `release`.
   func acquire(for host: String, by borrower: EventLoop, granted: @escaping @Sendable () -> Void) {
     loop.execute { [self] in
       if hosts[host, default: Host()].lent < slotsPerHost {

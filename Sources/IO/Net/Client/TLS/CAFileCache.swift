@@ -59,24 +59,26 @@ enum CAFileCache {
 
   // MARK: The system CA bundle
 
-  /// The path of the PEM bundle that is trusted by default, which includes the certificates in `SSL_CERT_DIR`; nil if
-  /// there is none.
+  /// The path of the PEM bundle that is trusted by default; nil if there is none. If `SSL_CERT_DIR` is set, this is the
+  /// path of `merged`, which adds the certificates in that variable's directories.
   static let systemBundlePath: String? = merged?.path ?? baseBundlePath
 
-  /// Writes the contents of `merged`, if it exists; its file may be empty until then. Call this before opening the path
-  /// `systemBundlePath` by any means other than `read`. The first call may block for a few milliseconds.
+  /// Makes sure that the file at `systemBundlePath` has its contents. If that file is `merged`, it may be empty until
+  /// the first call, which may block for a few milliseconds.
+  ///
+  /// Call this before opening the path directly or passing it to libcurl. `read` does not need it.
   static func prepareSystemBundle() { _ = firstMerge }
 
   /// A lazy static, whose initializer fills `merged` and starts its periodic refresh exactly once.
   private static let firstMerge: Void? = merged?.startRefreshing()
-  /// The in-memory file that combines `systemBundlePath` with the certificates in `SSL_CERT_DIR`; nil if that variable
-  /// is not set or the file cannot be created.
+  /// The in-memory file that combines the bundle at `baseBundlePath` with the certificates in `SSL_CERT_DIR`; nil if
+  /// that variable is not set or the file cannot be created.
   private static let merged = getenv("SSL_CERT_DIR").flatMap {
     MergedCABundle(systemBundlePath: baseBundlePath, directories: String(cString: $0))
   }
 
-  /// The path of the system CA bundle: `SSL_CERT_FILE`, as in OpenSSL, or else the first readable default location; nil
-  /// if there is none.
+  /// The path of the system CA bundle. It is the first readable file among `SSL_CERT_FILE` (as in OpenSSL), libcurl's
+  /// default and the usual locations; nil if none is readable.
   private static let baseBundlePath: String? = {
     // This is the default CA bundle path that the system's libcurl was built with.
     let curlDefault = curl_version_info(CURLVERSION_SEVENTH)?.pointee.cainfo.map { String(cString: $0) }

@@ -2,7 +2,7 @@ package import Loop
 
 /// An IP address range in CIDR notation, such as `10.0.0.0/8`, or a single address.
 package struct AddressRange: Sendable, Equatable, CustomStringConvertible {
-  /// The network address: 4 bytes for IPv4, or 16 for IPv6.
+  /// The address as it was written, with any host bits still set: 4 bytes for IPv4, or 16 for IPv6.
   private let bytes: [UInt8]
   private let prefixLength: Int
 

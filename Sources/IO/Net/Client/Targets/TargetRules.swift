@@ -1,12 +1,13 @@
 import Loop
 
-/// The allowlist and denylist for the outgoing requests of tasks (SSRF protection).
+/// The allowlist and denylist for the HTTP requests that tasks make (SSRF protection).
 ///
-/// An allow rule for an address overrides every denial. An allow rule for a host name overrides the `denied` list, but
-/// not `deniesLocalTargets` for the addresses that the name resolves to.
+/// An allow rule for an address overrides every denial. An allow rule for a host name overrides only the `denied` list:
+/// if the name resolves to a local address, `deniesLocalTargets` still denies it. The exception is a name that a proxy
+/// resolves. Its addresses are unknown, so an allow rule for the name is sufficient.
 package struct TargetRules: Sendable, Equatable {
-  /// The loopback, unspecified, link-local and cloud metadata ranges, each with its description for error messages.
-  /// With `deniesLocalTargets`, which a secured cluster turns on, they are denied unless an address rule allows them.
+  /// The loopback, unspecified, link-local and cloud metadata ranges, each with its description for error messages. If
+  /// `deniesLocalTargets` is set, these ranges are denied unless an address rule allows them.
   private static let localRanges: [(range: AddressRange, description: String)] = [
     ("127.0.0.0/8", "a loopback address"), ("::1/128", "a loopback address"),
     ("0.0.0.0/8", "an address of this machine"), ("::/128", "an address of this machine"),
@@ -16,8 +17,8 @@ package struct TargetRules: Sendable, Equatable {
     ("100.100.100.200/32", "a cloud metadata endpoint"),
     ("168.63.129.16/32", "a cloud metadata endpoint"),
   ].map { (AddressRange($0.0)!, $0.1) }
-  /// The host names of loopback and cloud metadata endpoints. They are checked for requests through a proxy, where the
-  /// client never sees the target's address because the proxy resolves the name.
+  /// The host names of loopback and cloud metadata endpoints. For a request through a proxy, these names are checked
+  /// instead of `localRanges`, because the proxy resolves the name and the client never sees the target's address.
   private static let localHosts = ["localhost", "*.localhost", "metadata.google.internal", "instance-data"]
 
   package enum Pattern: Sendable, Equatable {
@@ -28,12 +29,13 @@ package struct TargetRules: Sendable, Equatable {
 
   package var allowed: [Pattern] = []
   package var denied: [Pattern] = []
-  /// Whether loopback, link-local and cloud metadata addresses and the cluster's own members are denied.
+  /// Whether to deny loopback, link-local and cloud metadata addresses, and the addresses of the cluster's own members.
+  /// A secured cluster turns this on.
   package var deniesLocalTargets = false
 
   package init() {}
 
-  /// Whether the rules deny nothing.
+  /// Whether the rules deny nothing. This can be true even if `allowed` has entries.
   package var isEmpty: Bool { denied.isEmpty && !deniesLocalTargets }
 
   /// Returns whether the address is loopback, unspecified, link-local or a cloud metadata endpoint.
@@ -70,7 +72,8 @@ package struct TargetRules: Sendable, Equatable {
       "tasks may not reach the cluster's own members: start the member with --allow-target \(address.ip) to allow it"
   }
 
-  /// Returns the reason why a host name that a proxy resolves is denied, or nil if it is allowed.
+  /// Returns the reason why `host` must not be reached, or nil if it may. Only the name is checked. This is used when a
+  /// proxy resolves the name, so that its addresses are unknown.
   func denial(ofUnresolved host: String) -> String? {
     let host = host.withoutTrailingDot
     if allowed.contains(where: { $0.matches(host) }) { return nil }
@@ -87,15 +90,16 @@ package struct TargetRules: Sendable, Equatable {
 }
 
 extension TargetRules.Pattern: CustomStringConvertible {
-  /// Parses a rule such as `10.0.0.0/8`, `::1`, `shop.example`, `*.example.com` or `*` into its patterns. Returns nil
-  /// if the text is invalid.
+  /// Parses a rule such as `10.0.0.0/8`, `::1`, `shop.example`, `*.example.com` or `*`. Returns nil if the text is
+  /// invalid. Every rule yields one pattern, except `localhost`, which yields three.
   package static func parse(_ text: String) -> [TargetRules.Pattern]? {
     if let range = AddressRange(text) { return [.addresses(range)] }
     let host = text.lowercased().withoutTrailingDot
     // A rule for `localhost` also covers the loopback addresses.
     if host == "localhost" { return [.host(host)] + ["127.0.0.0/8", "::1"].map { .addresses(AddressRange($0)!) } }
     let name = host.hasPrefix("*.") ? host.dropFirst(2) : host[...]
-    // A numeric last label is rejected, or a mistyped IP address would become a host rule that never matches.
+    // A host name whose last label is numeric is rejected. Without this check, a mistyped IP address such as
+    // `10.0.0.256` would become a host rule that never matches.
     let isNumber = name.split(separator: ".").last?.allSatisfy(\.isNumber) == true
     let isName =
       !isNumber
@@ -132,11 +136,11 @@ extension String {
 }
 
 extension SocketAddress {
-  /// The effective destination: the IPv4 address embedded in a NAT64 (RFC 6052) or IPv4-compatible (`::a.b.c.d`) IPv6
-  /// address, or else the address itself.
+  /// The address that a connection to this address ultimately reaches. For a NAT64 (RFC 6052) or IPv4-compatible
+  /// (`::a.b.c.d`) address, it is the embedded IPv4 address. Any other address is returned unchanged.
   var effectiveAddress: SocketAddress {
-    // The last four bytes are the candidate IPv4 address. One that starts with 0 is ignored, so that `::` and `::1`
-    // stay IPv6 addresses.
+    // An embedded IPv4 address occupies the last four bytes. It is ignored if its first byte is 0, so that `::` and
+    // `::1` stay IPv6 addresses.
     guard isIPv6, ipBytes[12] != 0 else { return self }
     // This is the well-known NAT64 prefix, `64:ff9b::/96`.
     let isTranslated = ipBytes.starts(with: [0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0])

@@ -2,8 +2,9 @@ import Clockwork
 import HTTP
 import Loop
 
-/// An HTTP request in progress, including its redirects and authentication retries, each of which is a `Hop`. It feeds
-/// events to `TransferStateMachine` and performs the actions that the state machine returns.
+/// An HTTP request in progress. It consists of one or more `Hop`s: the original request, and one for each redirect or
+/// authentication retry. The transfer feeds events to `TransferStateMachine` and performs the actions that the state
+/// machine returns.
 ///
 /// Each hop is run by one of two engines: the built-in `HTTP1Engine` or libcurl. The transfer's owner is the caller
 /// that started it and receives the response.
@@ -19,18 +20,20 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   @exclusivity(unchecked) private(set) var hop: Hop?
   /// The body of the current response; nil until the response head has arrived.
   @exclusivity(unchecked) private(set) var body: ResponseBody?
-  /// The link for the queue that the transfer is waiting in. It is in at most one queue at a time.
+  /// The intrusive list link for the queue that the transfer is waiting in. A transfer is in at most one queue at a
+  /// time.
   @exclusivity(unchecked) var link = ListLink<HTTPTransfer>()
   /// The transfer's index in the client's array of active transfers.
   @exclusivity(unchecked) var index = -1
-  /// The transfer's index in the client's `DeferredTimers`; negative if it is not in there.
+  /// The transfer's index in the client's `DeferredTimers`, which holds transfers whose timeout timers are not armed
+  /// yet. Negative if the transfer is not in it.
   @exclusivity(unchecked) var deferredIndex = -1
 
   @exclusivity(unchecked) private var machine: TransferStateMachine
   @exclusivity(unchecked) private var followUps = FollowUps()
   @exclusivity(unchecked) private var owner = TransferOwner.none
   @exclusivity(unchecked) private var observer: (any TransferObserver)?
-  /// The head of the final response.
+  /// The head of the final response, that is, the one that causes no redirect or authentication retry.
   @exclusivity(unchecked) private var head: HTTPClientResponse.Head?
   @exclusivity(unchecked) private var failure: HTTPClientError?
   @exclusivity(unchecked) private var timer: (deadline: Instant, handle: LoopTimer)?
@@ -39,8 +42,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   init(_ client: HTTPClient, _ request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil) {
     let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
     machine = TransferStateMachine(clock: clock)
-    // For a request with an observer or a gate (such as a rate limiter), time spent in the client's queues does not
-    // count toward the timeouts.
+    // For a request with an observer or a `RequestGate` (an admission control hook, such as a rate limiter), time spent
+    // in the client's queues does not count toward the timeouts.
     if observer != nil || request.gate != nil { machine.excludeQueueTimeFromTimeouts() }
     self.client = client
     self.observer = observer
@@ -60,16 +63,17 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Whether a redirect was followed. If so, a server may have acted on the request, whatever the final status is.
   package var wasRedirected: Bool { followUps.redirectCount > 0 }
 
-  /// Cancels the transfer, which closes its connection or resets its HTTP/2 stream. The owner's `onEnd` callback is
-  /// called with the code `cancelled` before this returns or, if this is called from within the owner's `onHead` or
-  /// `onBody`, right after that callback returns.
+  /// Cancels the transfer, which closes its connection or resets its HTTP/2 stream.
+  ///
+  /// The owner's `onEnd` callback receives the error code `cancelled`, normally before this method returns. If this
+  /// method is called from the owner's `onHead` or `onBody`, `onEnd` runs right after that callback returns.
   package func cancel() {
     client.loop.assertCurrent()
     fail(.cancelled, "cancelled")
   }
 
-  /// Stops delivering the response body, so that TCP flow control slows the server down. The head may still be
-  /// delivered, and so may the end of an empty body.
+  /// Stops delivering the response body, so that TCP flow control slows the server down, and suspends the idle timeout.
+  /// While paused, the owner may still receive the head, and a response with an empty body may still complete.
   package func pause() {
     client.loop.assertCurrent()
     isPausedByOwner = true
@@ -84,8 +88,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     resumeBody()
   }
 
-  /// Returns the response of a transfer that was awaited, or throws its error. This moves the body out, so call it only
-  /// once.
+  /// Returns the response, or throws the transfer's error. Call it only after the transfer has ended, and only once,
+  /// because it moves the body out of the transfer.
   package func takeResponse() throws(HTTPClientError) -> HTTPClientResponse {
     guard case .notified(let outcome) = owner else { preconditionFailure("the transfer has not ended") }
     let timing = try outcome.get()
@@ -102,7 +106,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Whether the request may be sent on a connection that has already carried another request.
   var mayReuseConnection: Bool { !machine.needsNewConnection }
 
-  /// Whether the request is safe to resend. Equivalent to `request.isRetryable`, which would copy the request.
+  /// Whether the request is safe to resend. Equivalent to `request.isRetryable`, but avoids copying the request.
   var isRetryable: Bool {
     HTTPClientRequest.isRetryable(request.method, request.body, isIdempotent: request.isIdempotent)
   }
@@ -125,8 +129,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.slotGranted)
   }
 
-  /// Returns whether the transfer may proceed, or false if it is ending. Called before the transfer is given a
-  /// connection or a dial.
+  /// Returns whether the transfer may proceed. Called before the transfer is given a connection or a dial.
+  ///
+  /// Returns false if the transfer is already ending. If the observer refuses the start, this cancels the transfer and
+  /// returns false too.
   func mayStart() -> Bool {
     if machine.isActive, observer?.transferMayStart() == false { failSoon(.cancelled, "cancelled") }
     return machine.isActive
@@ -189,8 +195,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     return body.wantsMore
   }
 
-  /// Returns the destination of the response body. The body of a redirect or Digest challenge is discarded, and only
-  /// the first bytes of an error response's body are kept.
+  /// Returns the destination of the response body. The body of a redirect or Digest challenge is discarded. If the
+  /// request's `isErrorStatus` classifies the status as an error, only the first bytes of the body are kept.
   private func bodyDestination(_ head: HTTPClientResponse.Head) -> BodyDestination {
     if followUps.isPending { return BodyDestination(.dropped) }
     if request.isErrorStatus?(head.status) == true { return BodyDestination(.prefixOnly) }
@@ -227,7 +233,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(input, lossReason: reason)
   }
 
-  /// Fails the transfer because the server rejected the client certificate, which means that it did not process the
+  /// Fails the transfer because the server rejected the client certificate. Such a server has not processed the
   /// request.
   func certificateWasRejected(_ message: String) {
     hop?.detach(self)
@@ -300,7 +306,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.blocked)
   }
 
-  /// Checks the hop's addresses against the SSRF protection, and then waits for the request's gate to admit the hop.
+  /// Fails the transfer if the SSRF protection denies the hop's addresses. If they are allowed, asks the request's gate
+  /// to admit the hop, which may happen later.
   private func requestAdmission(_ hop: Hop) {
     if let denial = client.denial(of: hop.route, for: self) { return failSoon(.forbidden, denial) }
     request.recordAddresses(of: hop.route)
@@ -328,7 +335,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     if machine.phase == .awaitingConnection { handle(.blocked) }
   }
 
-  /// Waits until the request may be written: its `notBefore` time has come, and its gate allows it.
+  /// Signals `.sendPermitted` to the state machine once the request's `notBefore` time has come and its gate allows it
+  /// to be written. Does not block.
   private func requestPermissionToSend(_ hop: Hop) {
     if let time = request.notBefore, time > MonotonicClock.now {
       hop.startTimer = client.loop.schedule(at: time) { self.requestPermissionToSend(hop) }
@@ -362,8 +370,11 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: Timeouts
 
-  /// Arms the timeout timer, unless it is deferred or already set to fire by the deadline. A timer that fires early
-  /// rearms itself, so receiving data never has to reschedule it.
+  /// Arms the timeout timer. Does nothing if the transfer is in `DeferredTimers`, has no deadline, or already has a
+  /// timer that fires by the deadline.
+  ///
+  /// Receiving data moves the deadline later, but does not reschedule the timer. Instead, a timer that fires before the
+  /// deadline rearms itself.
   func armTimer() {
     guard deferredIndex < 0, let deadline = machine.clock.deadline, deadline < timer?.deadline ?? .distantFuture else {
       return
@@ -397,15 +408,18 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Fails the transfer now, but notifies the owner in a later event loop job. Use this where the owner's callbacks
   /// must not run: inside `start(for:)`, or while a queue is serving its waiters.
   func failSoon(_ code: HTTPClientError.Code, _ message: String) {
-    // The request may already be in a write buffer, which the event loop may flush before the transfer ends, so it
-    // counts as sent.
+    // The request may already be in a write buffer, and the event loop may flush that buffer before the transfer ends.
+    // The request therefore counts as sent.
     if machine.phase == .exchanging { machine.recordTransmission() }
     guard let error = abort(code, message, nil) else { return }
     client.loop.execute { self.end(.failure(error)) }
   }
 
-  /// Records the first failure, and returns the error to end the transfer with. Returns nil if the transfer has already
-  /// ended, or if it has not started, in which case `start(for:)` ends it.
+  /// Records the failure, unless an earlier one is recorded, and returns the recorded error. The caller must pass that
+  /// error to `end`.
+  ///
+  /// Returns nil if the transfer has already ended. Also returns nil if it has not started yet; `start(for:)` then ends
+  /// it.
   private func abort(
     _ code: HTTPClientError.Code, _ message: String, _ certificate: HTTPClientError.Certificate?
   ) -> HTTPClientError? {

@@ -1,9 +1,10 @@
 /// A reentrancy guard that defers work while an HTTP engine (libcurl or the built-in HTTP/1.1 engine) is on the call
 /// stack.
 ///
-/// A transfer's callbacks run inside libcurl or inside the HTTP/1.1 response parsing loop, and any operation that they
-/// request must wait until the outermost engine call has returned. libcurl must never be reentered from one of its
-/// callbacks, and a connection must not be closed while the parser is reading from it.
+/// A transfer's callbacks run inside libcurl or inside the HTTP/1.1 response parsing loop, and may cancel or resume a
+/// transfer from there. But libcurl must never be reentered from one of its callbacks, and a connection must not be
+/// closed while the parser is reading from it. Such operations therefore wait until the outermost engine call has
+/// returned.
 ///
 /// Guarded by: the client's event loop.
 final class ReentrancyGuard {
@@ -17,7 +18,8 @@ final class ReentrancyGuard {
     if isEngineOnStack { deferred.append(work) } else { work() }
   }
 
-  /// Runs `call` as an engine call. The deferred work runs when the outermost such call returns.
+  /// Runs `call`, a call into an engine. Work that is passed to `runOrDefer` meanwhile runs when the outermost
+  /// `withEngineOnStack` returns.
   func withEngineOnStack<Result>(_ call: () -> Result) -> Result {
     depth += 1
     defer {

@@ -10,8 +10,8 @@ struct URLParts: Sendable, Equatable {
     var allowedSchemes: [String] {
       switch self {
       case .web: ["http", "https"]
-      // `socks4` and `socks5` are excluded, because with those libcurl would resolve the target's name itself, starting
-      // one thread per transfer. With `socks5h` and `socks4a`, the proxy resolves it.
+      // `socks4` and `socks5` are excluded, because with those schemes libcurl resolves the target's name itself, in a
+      // new thread for each transfer. With `socks5h` and `socks4a`, the proxy resolves the name.
       case .proxy: ["http", "https", "socks5h", "socks4a"]
       }
     }
@@ -58,9 +58,10 @@ struct URLParts: Sendable, Equatable {
       || host.utf8.contains(UInt8(ascii: ":"))
   }
 
-  /// The addresses of a host that needs no DNS lookup. As in libcurl, `localhost` maps to both loopback addresses. The
-  /// list is empty for an IPv6 address with a zone ID, which `SocketAddress` cannot represent; libcurl connects to
-  /// those.
+  /// The addresses of a host that needs no DNS lookup. As in libcurl, `localhost` maps to `::1` and `127.0.0.1`.
+  ///
+  /// The list is empty if `isLiteral` is false. It is also empty for an IPv6 address with a zone ID, which
+  /// `SocketAddress` cannot represent; libcurl connects to such an address instead.
   var literalAddresses: [SocketAddress] {
     if let address = SocketAddress(ip: host, port: port) { return [address] }
     guard isLiteral, !host.utf8.contains(UInt8(ascii: ":")) else { return [] }
