@@ -1,7 +1,7 @@
-/// The links that a crawler follows from a page.
-///
-/// They are the `href` of `a`, `area` and `<link rel=next>` or `prev`, the `src` of `frame` and `iframe`, and the URL
-/// of `<meta http-equiv=refresh>`.
+/// The links that a crawler can follow from a page. They come from:
+/// - the `href` of `a`, `area`, `<link rel=next>` and `<link rel=prev>`
+/// - the `src` of `frame` and `iframe`
+/// - the URL in `<meta http-equiv=refresh>`
 package struct PageLinks: Sendable {
   package struct Link: Equatable, Sendable {
     /// The unresolved URL, with character references decoded and surrounding whitespace removed.
@@ -15,7 +15,8 @@ package struct PageLinks: Sendable {
     }
   }
 
-  /// The first `<base href>`, which applies to the links before it too.
+  /// The `href` of the first `base` element that has one, or nil. It applies to all links, even those before that
+  /// element.
   package let base: String?
   /// The links in source order, including duplicates.
   package var links: [Link]
@@ -28,7 +29,8 @@ package struct PageLinks: Sendable {
 extension PageLinks {
   /// Scans a page for links without building a tree.
   ///
-  /// - Parameter isXHTML: true for XHTML, where `<script/>` has no content.
+  /// - Parameter isXHTML: whether the page is XHTML. In XHTML, `<script/>` is a complete element, whereas in HTML it
+  ///   starts a script that extends to `</script>`.
   package init(_ utf8: [UInt8], isXHTML: Bool = false) {
     self = TagScanner.scan(utf8, isXHTML: isXHTML, into: LinkCollector()).result
   }

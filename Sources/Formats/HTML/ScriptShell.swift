@@ -1,9 +1,14 @@
 /// Detects an application shell: a page whose content is rendered only by its scripts, as in a single-page application.
 ///
-/// This is a heuristic: such a page has little text, and either an empty mount point for the application or no usable
-/// content at all.
+/// The heuristic requires a script, little text and few links. In addition, one of these must hold:
+/// - The page has an empty mount point. That is the element that the application renders into, such as `<div
+///   id="root">`.
+/// - The page has no links, no media and no text.
+///
+/// In both cases, a short message such as "Loading…" counts as no text.
 package struct ScriptShell {
-  /// The maximum amount of text in a shell, in bytes: enough for a header and a footer around the application.
+  /// The maximum amount of text in a shell, in bytes without whitespace. It allows for a header and a footer around the
+  /// application.
   private static let textLimit = 200
   /// The maximum number of links in a shell.
   private static let linkLimit = 20
@@ -14,7 +19,8 @@ package struct ScriptShell {
   private var hasScript = false
   /// Whether the page has an `img`, `video`, `audio` or `input` element, which is content even without text.
   private var hasMedia = false
-  /// The number of open elements in the application's mount point, including the mount point itself; 0 outside it.
+  /// The number of open elements in the mount point, including the mount point itself. It is 0 outside a mount point,
+  /// and is reset to 0 when a media element shows that the mount point is not empty.
   private var mountDepth = 0
   /// The length of `text` at the mount point's start tag.
   private var textBeforeMount = 0
@@ -22,7 +28,9 @@ package struct ScriptShell {
 
   /// Returns whether the page looks like an application shell.
   ///
-  /// - Parameter pageLinks: the links of the same page.
+  /// - Parameters:
+  ///   - utf8: the page's HTML source.
+  ///   - pageLinks: the result of scanning `utf8` for links.
   package static func matches(_ utf8: [UInt8], links pageLinks: PageLinks) -> Bool {
     guard pageLinks.hasScript, pageLinks.links.count <= linkLimit else { return false }
     return utf8.withUnsafeBufferPointer { source in
@@ -52,7 +60,7 @@ package struct ScriptShell {
 
   private mutating func startTag(_ name: Bytes, isSelfClosing: Bool) {
     if name.equals("script") { hasScript = hasScript || tokenizer.attribute("type").map(Self.isJSONType) != true }
-    // The text of `noscript` does not count as content.
+    // The content of `noscript` is read as raw text, which `scan` does not add to `text`.
     if !isSelfClosing { tokenizer.state = name.equals("noscript") ? .rawText : .inside(name) }
     if name.equals("img") || name.equals("video") || name.equals("audio") || name.equals("input") {
       hasMedia = true

@@ -1,23 +1,23 @@
-/// A signal in an element's markup that the element is boilerplate (navigation, ads, dialogs and so on) rather than
-/// content. No rule is site-specific.
+/// Evidence in an element's markup that the element is boilerplate (navigation, ads, dialogs and so on) rather than
+/// content. None of the heuristics is specific to one website.
 enum BoilerplateSignal: Hashable {
-  /// The element's tag or ARIA role declares it to be boilerplate.
+  /// The element's tag, ARIA role, or `aria-modal` or `popover` attribute declares it to be boilerplate.
   case declared
-  /// The element is not displayed, although it may be content that a click reveals.
+  /// The element is not displayed. It may still be content, such as text that a click reveals.
   case hidden
-  /// The class or ID suggests a dialog, and the element is also hidden, focusable or contains a button. The value is
-  /// the matched word.
+  /// The class or ID suggests a dialog, and the element is also hidden, is focusable or contains a button. For a hidden
+  /// element, words such as `cookie` count too (see `overlays`). The value is the word that matched.
   case overlay(Word)
-  /// A button, a label, or a form with a text field.
+  /// The element is a button, a label, or a form with a text field.
   case control
-  /// The class or ID suggests a page region that may have a lot of text, such as comments. The value is the matched
-  /// word.
+  /// The class or ID suggests a page region that may have a lot of text, such as reader comments. The value is the word
+  /// that matched.
   case region(Word)
   /// The class or ID suggests a button, a byline or another small component.
   case widget
 
-  /// A word of a class, ID or role, encoded with five bits per letter so that a lookup needs no allocation. A word too
-  /// long for 64 bits is identified by its last twelve letters.
+  /// One word from a `class`, `id` or `role` attribute, encoded with five bits per letter so that a lookup needs no
+  /// allocation. Twelve letters fit in full; the leading bits of a longer word are lost.
   typealias Word = UInt64
 
   private static let dialogs = words("dialog lightbox modal popup")
@@ -35,21 +35,24 @@ enum BoilerplateSignal: Hashable {
     """)
   private static let roles = words(
     "alertdialog banner complementary contentinfo dialog listbox menu menubar navigation search toolbar tooltip")
-  /// Words that mark footnotes and admonitions. These are content, although manuals put them in `aside` or `footer`.
+  /// Words that mark footnotes and admonitions (note or warning boxes). Such elements are content, although manuals
+  /// often write them as `aside` or `footer`.
   private static let notes = words(
     "admonition callout caution danger endnotes footnote footnotes note notes sidenote tip topic warning")
-  /// Words that mark collapsible panels. Their buttons (questions or captions) and their hidden parts are content.
+  /// Words that mark collapsible panels. A panel's button and hidden part are both content, such as the question and
+  /// the answer in an FAQ.
   private static let panels = words("accordion answer collapsible faq pane tabpanel")
   private static let boilerplateWords = regions.union(widgets)
 
   /// Whether a class or an ID is the only evidence.
   var isNameBased: Bool { if case .region = self { true } else { self == .widget } }
-  /// Whether this signal applies only to small elements, so that an element with a lot of prose is content in spite of
-  /// it.
+  /// Whether this signal is reliable only for small elements. An element with a lot of prose is treated as content even
+  /// if it has such a signal.
   var isForSmallElements: Bool { self == .hidden || self == .widget || self == .control }
 
-  /// Returns whether this is a `region` signal from the element's class, and the element's ID has the same word. A
-  /// class may be there only for styling, so a matching ID is stronger evidence.
+  /// Returns whether this is a `region` signal that came from the element's class, and the element's ID has the same
+  /// word. The ID must consist only of letters. A class may be there only for styling, so a matching ID is stronger
+  /// evidence.
   func isConfirmed(byIDOf element: Node, in document: HTMLDocument) -> Bool {
     guard case .region(let word) = self, document.attribute(.class, of: element) != nil,
       let id = document.attribute(.id, of: element)
@@ -93,10 +96,11 @@ enum BoilerplateSignal: Hashable {
     }
   }
 
-  /// Returns whether `id` may be used as evidence of what a `div` or a list is.
+  /// Returns whether the words in `id` may be used to classify the element. That is allowed only for a `div` or a list.
   ///
-  /// A multi-word ID on an element that starts with a heading may not, because such IDs are generated from the
-  /// heading's text. For example, `cookie-objects` is a section about cookies and not a cookie banner.
+  /// If the element starts with a heading, the ID must also consist only of letters, because an ID with separators is
+  /// often generated from the heading's text. For example, `cookie-objects` is a section about cookies and not a cookie
+  /// banner.
   private static func isDescribed(_ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument)
     -> Bool
   {
@@ -105,7 +109,8 @@ enum BoilerplateSignal: Hashable {
       || document.firstElement(in: element.node).map { Tag(document.name(of: $0)).isHeading } != true
   }
 
-  /// Returns whether the element's tag declares it to be boilerplate.
+  /// Returns whether the element is boilerplate by virtue of its tag: a `nav`, a `dialog`, an `aside` without code
+  /// blocks, a `footer`, or an `a` that is a permalink marker.
   private static func isDeclared(_ element: PageOutline.Element, parent: PageOutline.Element, in document: HTMLDocument)
     -> Bool
   {
@@ -119,7 +124,8 @@ enum BoilerplateSignal: Hashable {
     }
   }
 
-  /// Returns whether the element is the title paragraph of a box within a section, such as Sphinx's `sidebar`.
+  /// Returns whether the element is a `p` whose `class` ends in `title`. Such a paragraph heads a box of content, such
+  /// as the `<p class="sidebar-title">` in pages generated by Sphinx.
   private static func isBoxTitle(_ element: Node, in document: HTMLDocument) -> Bool {
     document.name(of: element) == Tag.p.name
       && document.attribute(.class, of: element)?.suffix(5).equals("title") == true
@@ -141,8 +147,9 @@ enum BoilerplateSignal: Hashable {
   /// Appends an ASCII letter to a word. The low five bits identify the letter regardless of its case.
   private static func appending(_ word: Word, _ letter: UInt8) -> Word { word &<< 5 | Word(letter & 0x1F) }
 
-  /// Returns the first word of `name` that is in `words`. Splits `main-nav`, `main_nav` and `mainNav` alike, and skips
-  /// CSS in brackets, as in Tailwind's `top-[var(--nav-height)]`.
+  /// Returns the first word of `name` that is in `words`, or nil if there is none. `main-nav`, `main_nav` and `mainNav`
+  /// all split into `main` and `nav`. Everything from a `[` or `(` to the next whitespace is skipped, because it is
+  /// CSS, as in the Tailwind class `top-[var(--nav-height)]`.
   private static func first(of words: Set<Word>, in name: ArraySlice<UInt8>) -> Word? {
     var word = Word.zero
     var isAfterLowercase = false
@@ -161,7 +168,7 @@ enum BoilerplateSignal: Hashable {
   }
 }
 
-/// The attributes that determine an element's `BoilerplateSignal` signal, read in one pass.
+/// The attributes that determine an element's `BoilerplateSignal`, read in one pass.
 private struct Attributes {
   var classes: ArraySlice<UInt8>?
   var id: ArraySlice<UInt8> = []

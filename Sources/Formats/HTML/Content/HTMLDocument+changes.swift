@@ -1,10 +1,11 @@
-/// The parts of a page that change detection compares with an earlier version. Each is computed in linear time.
+/// The parts of a page that are compared with an earlier version to detect changes. Each is computed in linear time.
 extension HTMLDocument {
-  /// The visible text without the page's footers. Sites often put the rendering time there, which would make every
-  /// response look changed.
+  /// The visible text without the page's footers. Sites often show in a footer when the page was generated, which would
+  /// make every response look changed.
   ///
-  /// A footer inside an `article` belongs to the article and may contain a price, so it is kept. Only its `time`
-  /// elements are omitted, because they often show a relative time such as "2 hours ago".
+  /// A footer inside an `article` belongs to the article and may contain real content such as a price, so it is kept.
+  /// Only the `time` elements in that footer are omitted, because they often show a relative time such as "2 hours
+  /// ago".
   package var textForChangeDetection: [UInt8] {
     let time = nameID("time")
     var articles = 0
@@ -38,9 +39,9 @@ extension HTMLDocument {
     return scripts
   }
 
-  /// The three texts that identify the page, each nil if its element is missing: the `title`, the first `h1`, and the
-  /// first `h1` inside `main`. The last is needed because the page's first `h1` may be the site's logo. Unlike the full
-  /// text, they normally stay the same when only a sidebar changes.
+  /// The texts of three elements that identify the page: the `title`, the first `h1`, and the first `h1` inside `main`.
+  /// An entry is nil if its element is missing. The third is needed because the page's first `h1` may be the site's
+  /// logo. Unlike the full text, these texts normally stay the same when only a sidebar changes.
   package var headings: [[UInt8]?] {
     let main = first(.main, in: 0)
     return [first(.title, in: 0), first(.h1, in: 0), main.flatMap { first(.h1, in: $0) }].map { element in

@@ -1,17 +1,19 @@
-/// A flat list of a page's visible elements in document order, with text statistics that are updated as elements are
-/// removed.
+/// A flat list of a page's visible elements in document order, with text statistics for each. It is used to find the
+/// main content: boilerplate elements are marked as removed, and the statistics are updated to exclude them.
 struct PageOutline {
-  /// The statistics of an element and its remaining descendants. Text is measured in bytes, excluding whitespace.
+  /// The statistics of an element and its descendants, excluding removed ones. Text is measured in bytes, excluding
+  /// whitespace.
   struct ContentStatistics {
     var text = 0
     var linkText = 0
-    /// The text of buttons and labels, outside links.
+    /// The amount of text that is in buttons and labels but not in links.
     var controlText = 0
-    /// The text outside links, in blocks that have at least `minProse` bytes of it (a sentence or two).
+    /// The amount of prose. A block's text outside links counts as prose if it has at least `minProse` bytes (a
+    /// sentence or two). All text in a code block counts too.
     var prose = 0
     var links = 0
-    /// The number of blocks that have links and more other text than separators would account for. Such a block is a
-    /// sentence or a function signature rather than a menu.
+    /// The number of blocks that mix links with text, where the text is too long to be just one-byte separators such as
+    /// `|` between the links. Such a block is a sentence or a function signature rather than a menu.
     var sentencesWithLinks = 0
     /// The number of code blocks and formulas.
     var codeBlocks = 0
@@ -28,9 +30,10 @@ struct PageOutline {
     var isMostlyControls: Bool { 2 * controlText > text }
     var isMostlyLinksOrControls: Bool { 2 * (linkText + controlText) > text }
 
-    /// Returns whether the element contains code or the only `h1`, which no heuristic may remove.
+    /// Returns whether the element contains a code block, a formula or the only `h1` in `total`. Boilerplate heuristics
+    /// use this check to avoid removing such an element.
     ///
-    /// - Parameter total: the statistics of all the content, which includes this element.
+    /// - Parameter total: the statistics of the enclosing content, including this element.
     func isProtected(in total: Self) -> Bool { codeBlocks > 0 || h1Count > 0 && total.h1Count == 1 }
 
     fileprivate static func += (sum: inout Self, part: Self) {
@@ -57,16 +60,17 @@ struct PageOutline {
     let parent: Int
     /// The index of the nearest block-level ancestor, or the element's own index if it is a block.
     var block = 0
-    /// The index after its last descendant.
+    /// The index after the element's last descendant.
     var end = 0
-    /// The amount of text in the element's own text nodes.
+    /// The amount of text in the text nodes that are direct children of the element.
     var ownText = 0
     var isInLink = false
     /// Whether the element is a button or a label.
     var isControl = false
     var isDataTable = false
-    /// Whether the element is or contains a field for free text, such as a message, an email address or a password.
-    /// This distinguishes a comment or login form, which is boilerplate, from a form that shows a price.
+    /// Whether the element is or contains a field for free text, such as a message, an email address or a password. A
+    /// form with such a field, like a comment or login form, is boilerplate. A form without one may be content, like a
+    /// product form that shows a price.
     var hasTextField = false
     var isRemoved = false
     /// The statistics as of the last call to `measure`.
@@ -113,7 +117,7 @@ struct PageOutline {
 
   subscript(index: Int) -> Element { elements[index] }
 
-  /// The nodes of the elements that were removed, without their descendants.
+  /// The nodes of the elements that are marked as removed. Removing an element does not mark its descendants.
   var removedNodes: [Node] { elements.filter(\.isRemoved).map(\.node) }
 
   func children(of index: Int) -> [Int] {
@@ -125,9 +129,9 @@ struct PageOutline {
     return children
   }
 
-  /// Visits the remaining descendants of `root` in document order.
+  /// Visits the descendants of `root` in document order, skipping removed elements and their subtrees.
   ///
-  /// - Parameter visit: returns whether to descend into the element.
+  /// - Parameter visit: receives an element's index and returns whether to descend into that element.
   @inline(__always)
   func search(in root: Int, _ visit: (Int) -> Bool) {
     var index = root + 1
@@ -136,16 +140,17 @@ struct PageOutline {
     }
   }
 
-  /// Marks elements as removed and recomputes the statistics.
+  /// Marks the elements at `indexes` as removed and recomputes the statistics.
   ///
-  /// - Parameter root: an ancestor of the elements. Statistics outside it are not updated.
+  /// - Parameter root: a common ancestor of the elements. Only the statistics of `root` and its descendants are
+  ///   updated.
   mutating func remove(_ indexes: [Int], from root: Int) {
     for index in indexes { elements[index].isRemoved = true }
     if !indexes.isEmpty { measure(root) }
   }
 
-  /// Restores those elements of `restored` that are inside `root`, removes the elements of `indexes`, and recomputes
-  /// the statistics.
+  /// Replaces an earlier removal with a new one. Undoes the removal of the elements in `restored` that are inside
+  /// `root`, marks the elements at `indexes` as removed, and recomputes the statistics of `root` and its descendants.
   mutating func remove(_ indexes: [Int], insteadOf restored: [Int], from root: Int) {
     let restored = restored.filter((root..<elements[root].end).contains)
     guard indexes != restored else { return }
@@ -199,7 +204,8 @@ extension PageOutline.Element {
     if role == .heading { stats.headings += 1 }
     if tag == .h1 { stats.h1Count += 1 }
     if isDataTable { stats.tables += 1 }
-    // Links in code point to definitions, so they do not count as navigation.
+    // Everything in a code block counts as prose. Links in code point to definitions, so counting them would make the
+    // block look like navigation.
     if role == .preformatted {
       stats = PageOutline.ContentStatistics(text: stats.text, prose: stats.text, codeBlocks: 1)
     }
@@ -207,8 +213,10 @@ extension PageOutline.Element {
 }
 
 extension ArraySlice<UInt8> {
-  /// The number of bytes that are not whitespace. 0xC2 and 0xA0, the UTF-8 bytes of the no-break space, are skipped
-  /// even as parts of other characters. Every other character still has at least one byte that is counted.
+  /// The number of bytes, excluding ASCII whitespace, control bytes below 0x20, and no-break spaces.
+  ///
+  /// The no-break space is 0xC2 0xA0 in UTF-8, and those two bytes are skipped even where they are part of another
+  /// character. Such a character is undercounted, but at least one of its bytes still counts.
   fileprivate var visibleCount: Int {
     withUnsafeBufferPointer { $0.reduce(0) { $0 &+ ($1 > 0x20 && $1 != 0xC2 && $1 != 0xA0 ? 1 : 0) } }
   }

@@ -1,13 +1,15 @@
-/// Completes a page from React's streaming server-side rendering, as its inline scripts would in a browser.
+/// Assembles a page that React streamed in segments (streaming server-side rendering). In a browser, the page's inline
+/// scripts would do this.
 ///
-/// For a segment of the page that is not ready, the server writes a placeholder, `<template id="B:0">`, then a fallback
-/// such as "Loading…", and then the comment `/$`. The segment follows later in the same response, in a hidden element
-/// with the ID `S:0`. A placeholder without a fallback has the ID `P:0`.
+/// For a segment that is not ready, the server writes a placeholder, `<template id="B:0">`, then a fallback such as
+/// "Loading…", and then the comment `<!--/$-->`. The segment follows later in the same response, in a hidden element
+/// with the ID `S:0`. A placeholder without a fallback has the ID `P:0` instead of `B:0`.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 enum StreamedSegments {
-  /// Returns the document with each segment moved to its placeholder. The result is incomplete if `work` becomes
-  /// negative.
+  /// Returns the document with each segment moved to its placeholder and the placeholder's fallback removed. The result
+  /// is incomplete if `work` becomes negative.
   static func inserted(into document: HTMLDocument, work: inout Int) -> HTMLDocument {
     let pairs = pairs(in: document)
     guard !pairs.isEmpty else { return document }
@@ -46,8 +48,8 @@ enum StreamedSegments {
     return pairs
   }
 
-  /// Maps a placeholder's ID (`B:0` or `P:0`) to its segment's ID (`S:0`), keeping any prefix that the application
-  /// added.
+  /// Maps a placeholder's ID (`B:0` or `P:0`) to its segment's ID (`S:0`). An application's ID prefix is kept, so
+  /// `appB:0` becomes `appS:0`. Returns nil for an ID of any other form.
   private static func segmentID(for placeholder: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
     guard let letter = letterIndex(in: placeholder), "B" ~= placeholder[letter] || "P" ~= placeholder[letter] else {
       return nil
@@ -60,8 +62,11 @@ enum StreamedSegments {
     id.lastIndex(of: UInt8(ascii: ":")).flatMap { $0 > id.startIndex ? $0 - 1 : nil }
   }
 
-  /// Returns the nodes of a placeholder's fallback: its siblings up to the comment that ends the Suspense boundary, or
-  /// none if that comment is missing. Boundaries may be nested.
+  /// Returns the nodes of a placeholder's fallback, which are the siblings between the placeholder and the matching
+  /// `<!--/$-->`. Returns no nodes if that comment is missing or the placeholder's ID is not of the form `B:0`.
+  ///
+  /// A fallback may contain nested sections (React Suspense boundaries). Each starts with a comment that begins with
+  /// `$` and ends with its own `<!--/$-->`.
   private static func fallback(after placeholder: Node, in tree: NodeArena, work: inout Int) -> [Node] {
     guard let id = tree.attribute(.id, of: placeholder), let letter = letterIndex(in: id), "B" ~= id[letter] else {
       return []

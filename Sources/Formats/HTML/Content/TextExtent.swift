@@ -1,15 +1,15 @@
-/// The range of a page's main text, as `PageOutline` indexes.
+/// The part of a page from the start to the end of its main text, as a range of element indexes in a `PageOutline`.
 struct TextExtent {
-  /// The minimum size of a line of text, in bytes. A shorter block is more often a label than a statement.
+  /// The minimum size of a block's text for the block to count toward `lines`. A shorter block is usually just a label.
   private static let minLineBytes = 20
 
-  /// The range from the first to the last block of prose, which is a code block or a block with at least a sentence or
-  /// two.
+  /// The range from the first to the last block of prose. A block counts as prose if it is preformatted (a code block)
+  /// or has at least `PageOutline.minProse` bytes of text outside links and nested blocks.
   private var prose: Range<Int>?
-  /// Like `prose`, but also covering data tables and shorter blocks of at least `minLineBytes`. A heading is covered
-  /// only if such a block precedes it.
+  /// Like `prose`, but data tables and shorter blocks of at least `minLineBytes` also count. A short heading can extend
+  /// this range but cannot start it.
   private var lines: Range<Int>?
-  /// The range of all text. It is used only if `lines` is nil, as in a table of contents.
+  /// The range of all text. It is used only if `lines` is nil, such as on a page that is just a table of contents.
   private var allText: Range<Int>?
 
   init(of root: Int, in outline: PageOutline) {
@@ -26,10 +26,10 @@ struct TextExtent {
     }
   }
 
-  /// Returns whether the element at `index` is within the main text.
+  /// Returns whether the element at `index` is within the main text. Always returns true if there is no text.
   ///
-  /// - Parameter proseOnly: whether to use the range of the prose, if there is any. Otherwise a short line at the
-  ///   bottom of the page would extend the main text over the reader comments above that line.
+  /// - Parameter proseOnly: whether to use `prose` instead of `lines`, provided that the page has prose. With `lines`,
+  ///   one short line at the bottom of the page makes the reader comments above it part of the main text.
   func surrounds(_ index: Int, proseOnly: Bool) -> Bool {
     ((proseOnly ? prose : nil) ?? lines ?? allText)?.contains(index) ?? true
   }

@@ -1,7 +1,8 @@
 /// Writes Markdown blocks inside their container blocks (block quotes and list items). Empty containers are not
 /// written.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 struct BlockWriter {
   enum Container: Equatable {
     case quote
@@ -15,7 +16,8 @@ struct BlockWriter {
   /// An open container.
   private struct Level {
     let container: Container
-    /// The last character of a list item's marker. A different delimiter starts a new list.
+    /// The last character of a list item's marker, such as `-` in a bullet or `.` in `1.`. In Markdown, an item whose
+    /// delimiter differs from the previous item's starts a new list.
     var delimiter = ""
     /// The length of `prefix` outside this container.
     var outerPrefixLength = 0
@@ -28,11 +30,12 @@ struct BlockWriter {
 
   private var output: [UInt8] = []
   private var levels: [Level] = []
-  /// The number of `levels` into which a block has been written.
+  /// The number of started containers, which are the first entries of `levels`. A container is started when its marker
+  /// is written, together with its first block.
   private var startedCount = 0
-  /// The prefix that continues the started containers on a new line.
+  /// The indentation and `> ` markers that begin each further line inside the started containers.
   private var prefix: [UInt8] = []
-  /// The outermost container that has ended since the last block.
+  /// The outermost started container that has been closed since the last block was written, or nil if there is none.
   private var endedLevel: Level?
   private var lastKind: Kind?
   /// The length of `output` before the last thematic break.
@@ -43,7 +46,8 @@ struct BlockWriter {
     String(decoding: output.prefix(lastKind == .rule ? endBeforeRule : output.count).dropLast(), as: UTF8.self)
   }
 
-  /// Opens a container. Returns false if it would be nested too deeply; otherwise the caller must call `close`.
+  /// Opens a container and returns true, in which case the caller must call `close` later. Opens nothing and returns
+  /// false if `depthLimit` containers are already open.
   mutating func open(_ container: Container) -> Bool {
     guard levels.count < Self.depthLimit else { return false }
     levels.append(Level(container: container))
@@ -58,8 +62,8 @@ struct BlockWriter {
   }
 
   mutating func writeRule(work: inout Int) {
-    // A rule is skipped at the start of the output, after another rule, and as the first block of a container. After a
-    // bullet (`- ---`), its dashes would turn the whole line into a thematic break, and the item would be lost.
+    // A rule is skipped at the start of the output, after another rule, and as the first block of a container. The last
+    // case protects list items: `- ---` parses as one thematic break, so the item would be lost.
     guard startedCount == levels.count, lastKind != nil, lastKind != .rule else { return }
     endBeforeRule = output.count
     write(Array("---".utf8), as: .rule, work: &work)
@@ -92,7 +96,7 @@ struct BlockWriter {
     endedLevel = nil
   }
 
-  /// Whether the next block starts an item that needs no blank line before it.
+  /// Whether the next block starts a list item and can follow the previous block without a blank line.
   private var isTight: Bool {
     guard startedCount < levels.count, case .item(_, let number) = levels[startedCount].container else { return false }
     if let endedLevel { return continuesList && !endedLevel.hasBlankLine }
@@ -101,8 +105,9 @@ struct BlockWriter {
       && levels[startedCount - 1].container != .quote
   }
 
-  /// Whether the next item continues the list of the previous item. Parsers count up from a list's first number, so a
-  /// gap in the numbers starts a new list.
+  /// Whether the item about to be started continues the list of the item that just ended. An ordered item does so only
+  /// if its number is the next one: Markdown parsers ignore every number but a list's first, so only a new list can
+  /// preserve a gap.
   private var continuesList: Bool {
     guard case .item(let list, let number) = endedLevel?.container else { return false }
     return levels[startedCount].container == .item(list: list, number: number.map { $0 + 1 })

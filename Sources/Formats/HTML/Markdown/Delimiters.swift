@@ -1,13 +1,16 @@
-/// Chooses the Markdown delimiters for each span of an `InlineText`. A span is a pair of marks: a start and an end.
+/// Chooses the Markdown delimiters for each span of an `InlineText`. A span is a range of text with a style, such as
+/// emphasis or a link. It is stored as two marks, one for its start and one for its end.
 ///
-/// Whether `*`, `_` and `~` are delimiters or text depends on the adjacent characters (the flanking rules of
-/// CommonMark, section 6.2). They are used only where every version of those rules reads them as delimiters.
+/// Whether a parser reads `*`, `_` and `~` as delimiters or as text depends on the adjacent characters (the flanking
+/// rules of CommonMark, section 6.2). Those rules differ between CommonMark versions, so a delimiter is written only
+/// where every version recognizes it.
 struct Delimiters {
   enum Form {
     /// The default delimiters, such as `*` for emphasis, `**` for strong emphasis and `~~` for strikethrough.
     case usual
-    /// `_` for emphasis, where its `*` would merge with the `**` of strong emphasis. `<del>` for strikethrough, where
-    /// `~~` would be read as text. Strikethrough is never omitted, because an old price would then look current.
+    /// `_` for emphasis that overlaps strong emphasis, because `*` could merge with `**`. `<del>` for strikethrough
+    /// where `~~` would be read as text. Strikethrough is never omitted, because that changes the meaning: a struck-out
+    /// price would look current.
     case alternative
     /// No delimiters: the text is written without the style.
     case omitted
@@ -40,7 +43,9 @@ struct Delimiters {
     }
   }
 
-  /// Omits code span delimiters that would turn a paragraph into a link reference definition, as in ``[`a]: b`](url)``.
+  /// Omits the backticks of a code span that contains `]:` and is inside a link at the start of the paragraph. With the
+  /// backticks, ``[`a]: b`](url)`` would parse as a link reference definition. Without them, the `]` is escaped like
+  /// any other text.
   private mutating func omitAmbiguousCode() {
     // A definition must start with `[`. Emphasis marks before the link are skipped, because their delimiters may be
     // omitted.
@@ -57,8 +62,9 @@ struct Delimiters {
     }
   }
 
-  /// Returns whether another span ends at the offset of the start mark at `index`. The two delimiters could then merge
-  /// into one run, because they may use the same character and any opening delimiters between them may be omitted.
+  /// Returns whether another emphasis or strikethrough span ends exactly where the span with the start mark `index`
+  /// begins. Its closing delimiter could then merge with this span's opening delimiter, as in `*a**b*`. Other start
+  /// marks between the two are skipped, because their delimiters may be omitted.
   private func followsEnd(_ index: Int) -> Bool {
     line.marks[..<index].reversed().lazy.prefix {
       $0.style.followsFlankingRules && $0.offset == line.marks[index].offset
@@ -78,8 +84,11 @@ struct Delimiters {
     return worksInsideWord && inner.kind == .word && inner.isAdjacent
   }
 
-  /// Classifies the character next to a mark in the direction of `step`. Skips other emphasis and strikethrough marks,
-  /// which may be omitted.
+  /// Classifies the character before (`step` is -1) or after (`step` is 1) the mark at `index`.
+  ///
+  /// The markup of a link, code span or similar at the same offset counts as punctuation. Emphasis and strikethrough
+  /// marks are skipped, because their delimiters may not be written. `isAdjacent` is false if there is any other mark
+  /// at the same offset in that direction.
   private func neighbor(of index: Int, step: Int) -> (kind: Neighbor, isAdjacent: Bool) {
     let offset = line.marks[index].offset
     var next = index + step

@@ -1,10 +1,11 @@
-/// Finds the TeX formulas in a text that MathJax or KaTeX would render in the browser. Each range includes the
-/// delimiters.
+/// Scans text for TeX formulas, such as `$x^2$`, that MathJax or KaTeX would render in a browser. `next()` returns the
+/// range of each formula, including its delimiters.
 struct TeXScanner {
   private let text: Bytes
   private var offset = 0
-  /// The opening delimiters that the rest of the text never closes, each identified by the character after its
-  /// backslash. Remembering them keeps the scan linear.
+  /// The opening delimiters for which a search reached the end of the text without finding the closing delimiter. Each
+  /// is stored as the character after its backslash: `(`, `[`, or `b` for `\begin{`. They are not searched for again,
+  /// which keeps the scan linear.
   private var unclosed: [UInt8] = []
 
   init(_ text: Bytes) { self.text = text }
@@ -20,7 +21,8 @@ struct TeXScanner {
     return nil
   }
 
-  /// Returns the end offset of `\(…\)`, `\[…\]` or `\begin{…}…\end{…}`, or nil if none starts here.
+  /// Returns the offset after the `\(…\)`, `\[…\]` or `\begin{…}…\end{…}` that begins at `start`, or nil if there is no
+  /// such formula.
   private mutating func endOfBrackets(from start: Int) -> Int? {
     let opening = text[start + 1]
     let isEnvironment = text.has(word: "\\begin{", at: start)
@@ -30,7 +32,8 @@ struct TeXScanner {
     while index < text.count {
       if !isEnvironment {
         if text.has("(" ~= opening ? ")" : "]", at: index + 1) { return index + 2 }
-        // The closing `\)` would belong to this second `\(`, so the first `\(` is plain text, as in `C:\(x86)`.
+        // A second `\(` came before any `\)`. A later `\)` would close the second one, so the `\(` at `start` is plain
+        // text, as in the path `C:\(x86)`.
         if "(" ~= opening, index > start, text.has("(", at: index + 1) { return nil }
       } else if text.has(word: "\\begin{", at: index) {
         depth += 1
@@ -44,9 +47,12 @@ struct TeXScanner {
     return nil
   }
 
-  /// Returns the end offset of `$…$` or `$$…$$`, or nil if none starts here. Dollar signs also begin prices and shell
-  /// variables, so a formula must contain a character typical of TeX and not be followed by a word or number. With
-  /// single dollar signs, it also must not start or end with whitespace.
+  /// Returns the offset after the `$…$` or `$$…$$` that begins at `start`, or nil if there is no such formula.
+  ///
+  /// Dollar signs also begin prices and shell variables, so a formula must meet these conditions:
+  /// - Its content passes `looksLikeTeX`.
+  /// - The closing `$` is not directly followed by a letter, a digit, `_`, `{` or `(`.
+  /// - Between single dollar signs, its content does not start or end with whitespace.
   private func endOfDollars(from start: Int) -> Int? {
     let width = text.has("$", at: start + 1) ? 2 : 1
     let closing = text.find("$", from: start + width)
@@ -57,8 +63,8 @@ struct TeXScanner {
     return end < text.count && (text[end].isAlphanumeric || "_{(".utf8.contains(text[end])) ? nil : end
   }
 
-  /// Returns whether the text has a character typical of TeX. An asterisk counts only before a letter or digit, because
-  /// one at the end of a word marks a footnote.
+  /// Returns whether `formula` has a character typical of TeX. An asterisk counts only before a letter or digit,
+  /// because an asterisk at the end of a word usually marks a footnote.
   private static func looksLikeTeX(_ formula: Bytes) -> Bool {
     formula.contains(where: "\\^_{".utf8.contains)
       || zip(formula, formula.dropFirst()).contains { "*" ~= $0 && $1.isAlphanumeric }
@@ -66,21 +72,23 @@ struct TeXScanner {
 }
 
 extension HTMLDocument {
-  /// Returns whether the node is a `math/tex` script, from which MathJax 2 reads TeX.
+  /// Returns whether the node is a `<script type="math/tex">`, which holds the TeX source of a formula for MathJax 2.
   func isFormulaScript(_ node: Node) -> Bool {
     name(of: node) == Tag.script.name && attribute(Tag.type.name, of: node)?.starts(with: "math/tex".utf8) == true
   }
 
-  /// Returns whether the element is a preview of the formula script after it, which is shown until MathJax has loaded.
+  /// Returns whether the node is a MathJax preview: an element that stands in for the formula script after it until
+  /// MathJax has loaded.
   func isFormulaPreview(_ node: Node) -> Bool {
     kind(of: node) == .element && nextSibling(of: node).map(isFormulaScript) == true
       && hasAttribute(.class, "mathjax_preview", node)
   }
 
-  /// Returns the TeX source of a `math` element or formula script, or nil if it has none. The source is preferred to
-  /// the text content of MathML, which loses fractions and exponents.
+  /// Returns the TeX source of a `math` element or formula script, or nil if it has none. The source is more useful
+  /// than the text content of a `math` element, in which fractions and exponents are no longer recognizable.
   ///
-  /// - Parameter work: the remaining work budget, from which the source's length is subtracted.
+  /// - Parameter work: the remaining work budget, which bounds the CPU time per page. The source's length is subtracted
+  ///   from it.
   func formulaSource(of math: Node, work: inout Int) -> ArraySlice<UInt8>? {
     let annotation = firstElement(in: math).flatMap { children(of: $0).first { name(of: $0) == .annotation } }
     let holder = isFormulaScript(math) ? math : annotation

@@ -1,6 +1,4 @@
 /// Writes an `InlineText` as Markdown, escaping any text that a parser could read as markup.
-///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
 struct InlineMarkup {
   enum Context { case paragraph, heading, cell }
 
@@ -12,10 +10,14 @@ struct InlineMarkup {
   private let text: Bytes
   private let context: Context
   private var output: [UInt8] = []
-  /// The offset in `output` of the current line's start, where a block marker could begin. Nil outside a paragraph.
+  /// The offset in `output` at which the current line starts. A character such as `#` or `>` at that offset would start
+  /// a new block. Nil unless `context` is `paragraph`.
   private var lineStart: Int?
 
-  /// Returns `line` as Markdown. The result is incomplete if `work` becomes negative.
+  /// Returns `line` as Markdown.
+  ///
+  /// - Parameter work: the remaining work budget, which bounds the CPU time per page. The size of the result is
+  ///   subtracted from it. If the budget becomes negative, the result may be incomplete.
   static func of(_ line: InlineText, in context: Context, work: inout Int) -> [UInt8] {
     let forms = line.marks.isEmpty ? [] : Delimiters(line, isParagraph: context == .paragraph).forms
     return line.text.withUnsafeBufferPointer { text in
@@ -107,7 +109,8 @@ struct InlineMarkup {
 
   /// Returns whether the character at `index` needs a backslash escape.
   ///
-  /// - Parameter range: the run of text around `index` in which no span starts or ends.
+  /// - Parameter range: the run of text that contains `index`. No markup for a style, such as emphasis or a link, is
+  ///   written inside this run.
   private func isMarkup(at index: Int, in range: Range<Int>) -> Bool {
     let next = index + 1 < range.upperBound ? text[index + 1] : nil
     let isFirst = output.count == lineStart

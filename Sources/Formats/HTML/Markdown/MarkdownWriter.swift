@@ -1,7 +1,8 @@
-/// Writes elements as CommonMark, with GitHub's tables and strikethrough. It uses HTML only where Markdown has no
-/// syntax: `sup`, `sub`, `del`, and `br` in a cell.
+/// Converts HTML elements to CommonMark, with GitHub's extensions for tables and strikethrough. The output contains
+/// HTML tags only where Markdown syntax cannot be used: `sup`, `sub`, `del` (where `~~` would be read as text), and
+/// `br` (in a table cell).
 struct MarkdownWriter {
-  /// The action at the end of an element.
+  /// What to do when the traversal reaches the end of an element.
   private enum EndAction {
     case nothing, space, division, block, heading, container, list, table, tableSection, row, caption
     case style(InlineText.Style)
@@ -15,20 +16,22 @@ struct MarkdownWriter {
   private var blocks = BlockWriter()
   /// The inline content of the current paragraph, heading or cell.
   private var line = InlineText()
-  /// The pending action of each open element.
+  /// The action to perform at the end of each open element, outermost first.
   private var endActions: [EndAction] = []
   private var lists: [OpenList] = []
-  /// The level of the open heading; nil once it has been written.
+  /// The level (1 to 6) of the open heading. Nil if no heading is open or its text has already been written.
   private var headingLevel: Int?
-  /// The open data table. All content in its cells is written inline.
+  /// The open data table, or nil if there is none. A table used only for page layout gets no grid. A Markdown cell
+  /// cannot contain blocks, so all content of a data table's cells is written inline.
   private var grid: TableGrid?
   private var isInCell = false
   private var icons = IconNames()
 
   /// Converts the subtrees at `roots` to Markdown. The result is incomplete if the `work` budget becomes negative.
   ///
-  /// - Parameter omitted: whether to omit each descendant of the roots, indexed by node ID. By default only `noscript`
-  ///   is omitted, as it is from the output of a `::text` selector.
+  /// - Parameter omitted: for each node ID, whether to omit that node and its subtree. The roots are never omitted. If
+  ///   this is nil, `noscript` elements are omitted, as they are by a `::text` selector. Elements with the role
+  ///   `ElementRole.hidden` are omitted in either case.
   static func markdown(
     of roots: [Node], in document: HTMLDocument, work: inout Int, resolve: URLResolver,
     omitting omitted: [Bool]? = nil
@@ -64,7 +67,7 @@ struct MarkdownWriter {
     let isCodeBlock = role == .preformatted || role == .code && isMultilineCode(node)
     if isCodeBlock { write(CodeBlock(node, in: document, isOmitted: isOmitted, work: &work)) }
     guard role != .text, !isCodeBlock else { return false }
-    // A list item that is converted without its list is an ordinary block.
+    // A root that is a list item is written as an ordinary block, because its list is not part of the output.
     let endAction =
       role.isBlock ? startBlock(node, isRoot && role == .item ? .division : role) : startInline(node, role, resolve)
     if let endAction { endActions.append(endAction) }
@@ -103,7 +106,8 @@ struct MarkdownWriter {
 
   // MARK: Inline elements
 
-  /// Starts an inline element and returns the action for its end, or nil if the element has been handled completely.
+  /// Starts an inline element and returns the action for its end. Returns nil if the element has been handled
+  /// completely, so that its children must be skipped.
   private mutating func startInline(_ node: Node, _ role: ElementRole, _ resolve: URLResolver) -> EndAction? {
     switch role {
     case .strong: return begin(.strong)
@@ -150,8 +154,8 @@ struct MarkdownWriter {
     if isOutermost { line.end(.code) }
   }
 
-  /// Returns the image's URL. The `data-` attributes take precedence, because lazy loading leaves a placeholder in
-  /// `src`.
+  /// Returns the image's URL, or nil if it has no usable one. Attributes such as `data-src` take precedence over `src`,
+  /// because pages that load images lazily put a placeholder in `src`.
   private mutating func imageURL(of node: Node, _ resolve: URLResolver) -> String? {
     for name in [NameID.dataSource, .dataOriginal, .dataLazySource, .source, .dataSourceSet, .sourceSet] {
       guard var reference = document.attribute(name, of: node) else { continue }
@@ -217,8 +221,8 @@ struct MarkdownWriter {
     return .block
   }
 
-  /// Returns whether a `code` element is a code block. Some highlighters put a `div` for each line in `code`, without
-  /// `pre`.
+  /// Returns whether a `code` element's first child element is a `div`, which makes the `code` a code block. Some
+  /// syntax highlighters omit `pre` and wrap each line in a `div` instead.
   private func isMultilineCode(_ code: Node) -> Bool {
     document.firstElement(in: code).map(document.name) == Tag.div.name
   }
@@ -244,8 +248,11 @@ struct MarkdownWriter {
     isInCell = false
   }
 
-  /// Ends the current block at the boundary of a `div` or similar container, unless a heading is open. A heading
-  /// continues across such containers, but any other block ends it, in case the heading's end tag is missing.
+  /// Handles the start or end of a `div` or similar element. It ends the current block, except inside a heading, where
+  /// it only separates words.
+  ///
+  /// Other block elements do end a heading. That keeps a heading whose end tag is missing from absorbing the rest of
+  /// the page.
   private mutating func endDivision() { if headingLevel == nil { endBlock() } else { line.separate(by: .space) } }
 
   private mutating func endBlock() {
@@ -266,7 +273,8 @@ struct MarkdownWriter {
 }
 
 extension Collection<UInt8> {
-  /// Whether the URL is relative or has a scheme that is safe to link to, unlike `javascript:` and `data:`.
+  /// Whether the URL is safe to link to: it is relative or has one of the allowed schemes. This excludes `javascript:`
+  /// and `data:` URLs, for example.
   fileprivate var isLinkable: Bool {
     let url = drop { $0 <= 0x20 }
     let scheme = url.prefix { !(":" ~= $0 || "/" ~= $0 || "?" ~= $0 || "#" ~= $0) }

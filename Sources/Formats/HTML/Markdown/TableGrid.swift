@@ -1,8 +1,8 @@
 /// Assigns each table cell to a column and writes a GitHub Flavored Markdown table. That syntax has no `colspan` or
-/// `rowspan`, so spanned slots stay empty.
+/// `rowspan`, so a spanning cell is written in its first row and column, and the rest of its span is left empty.
 struct TableGrid {
-  /// The number of columns in which `colspan` and `rowspan` apply and short rows are padded with empty cells. The limit
-  /// keeps a short input from producing a huge table.
+  /// The number of leading columns in which `colspan` and `rowspan` take effect. Short body rows are also padded with
+  /// empty cells only up to this width. The limit keeps a short input from producing a huge table.
   private static let maxSpannedColumns = 64
 
   private var rows: [[(column: Int, markup: [UInt8])]] = []
@@ -13,7 +13,8 @@ struct TableGrid {
   /// For each column, the first row that is not covered by a `rowspan` from above.
   private var firstFreeRow = [Int](repeating: 0, count: maxSpannedColumns)
 
-  /// Adds a cell to the current row. A `rows` value of 0 spans the rest of the row group.
+  /// Adds a cell to the current row. `columns` and `rows` are its `colspan` and `rowspan`. If `rows` is 0, the cell
+  /// spans the rest of the row group.
   mutating func addCell(_ markup: [UInt8], columns: Int, rows: Int) {
     while column < Self.maxSpannedColumns, firstFreeRow[column] > rowIndex { column += 1 }
     if !markup.isEmpty { row.append((column, markup)) }
@@ -35,10 +36,10 @@ struct TableGrid {
   /// Ends a row group (`thead`, `tbody` or `tfoot`), which also ends every `rowspan`.
   mutating func endSection() { for index in firstFreeRow.indices { firstFreeRow[index] = 0 } }
 
-  /// Returns the table as Markdown. The first row becomes the header, because the syntax requires one.
+  /// Returns the table as Markdown. The first non-empty row becomes the header, because the syntax requires one.
   ///
-  /// - Parameter work: the remaining work budget, from which the output's size is subtracted. The result is incomplete
-  ///   if it becomes negative.
+  /// - Parameter work: the remaining work budget, which bounds the CPU time per page. The size of the result is
+  ///   subtracted from it. If the budget becomes negative, the result may be incomplete.
   func markup(work: inout Int) -> [UInt8] {
     var output: [UInt8] = []
     for (index, row) in rows.enumerated() where output.count <= work {

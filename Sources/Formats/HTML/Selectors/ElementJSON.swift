@@ -2,20 +2,22 @@ package import JSON
 
 /// Extracts JSON from an element's text, such as JSON-LD in a script.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 enum ElementJSON {
-  /// The maximum nesting depth. It is below the general JSON limit, because the value is later nested in a result
-  /// document.
+  /// The maximum nesting depth of the JSON. The extracted value is later embedded in a larger JSON result, which must
+  /// stay within `JSONLimits.depth`, so this limit is lower.
   private static let depthLimit = JSONLimits.depth - 16
 
-  /// Returns the value at `pointer`, or nil if the text is not valid JSON or has no such value.
+  /// Parses the element's text as JSON and returns the value at `pointer`. Returns nil if the text is not valid JSON,
+  /// the value does not exist, or the `work` budget is exhausted.
   static func value(at pointer: JSONPointer, in element: Node, of document: HTMLDocument, work: inout Int) -> JSONValue?
   {
     var text: [UInt8] = []
     document.walk(element) { node, _ in
       work -= 1
-      // Server-side templates often write raw line breaks and tabs into JSON strings, which is invalid, so those
-      // characters are replaced with spaces.
+      // Server-side templates often write unescaped line breaks and tabs into JSON strings, which makes the JSON
+      // invalid. Replacing all whitespace with spaces lets it parse.
       if document.kind(of: node) == .text { text += document.data(of: node).lazy.map { $0.isSpace ? 0x20 : $0 } }
       return document.kind(of: node) == .element && work >= 0
     }
@@ -26,14 +28,15 @@ enum ElementJSON {
 }
 
 extension JSONPointer {
-  /// Parses a JSON pointer. Unlike in RFC 6901, `/` selects the whole value, as the empty pointer does. The `--rows`
-  /// command-line option has the same rule.
+  /// Parses a JSON pointer, or returns nil if it is invalid. `/` selects the whole value, as the empty pointer does.
+  /// This differs from RFC 6901, where `/` selects the member whose name is empty.
   package init?(selecting text: String) {
     guard let pointer = try? JSONPointer(text == "/" ? "" : text) else { return nil }
     self = pointer
   }
 
-  /// Returns the value at this pointer, without insignificant whitespace. Charges its steps to the `work` budget.
+  /// Returns the value at this pointer in `root`, without insignificant whitespace, and subtracts the cost from `work`.
+  /// Returns nil if the value does not exist or the `work` budget does not cover the lookup.
   package func value(in root: JSONValue, work: inout Int) -> JSONValue? {
     work -= 1 + tokens.count * root.bytes.count / 32
     guard work >= 0, let value = root.at(self) else { return nil }

@@ -1,14 +1,17 @@
-/// Extracts the visible text of an element and its descendants, without scripts. Whitespace is collapsed into one line,
-/// except as described in `Role`.
+/// Extracts the text of an element and its descendants, skipping non-visible descendants such as `script` and `style`.
+/// Each run of whitespace, including line breaks, is collapsed to one space, except as described in `Role`.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 struct ElementText {
   private enum Role {
     /// An element whose start and end separate words.
     case block
-    /// A block whose whitespace is preserved if its own text is requested, rather than an ancestor's.
+    /// Like `block`, but whitespace is preserved if this is the element passed to `text(of:)`. As part of an ancestor's
+    /// text, the whitespace is collapsed.
     case preformatted
-    /// An element that is excluded from its ancestors' text. If its own text is requested, the whitespace is preserved.
+    /// An element that is excluded from its ancestors' text. If it is itself passed to `text(of:)`, its text is
+    /// returned with whitespace preserved.
     case hidden
   }
 
@@ -17,7 +20,8 @@ struct ElementText {
     form h1 h2 h3 h4 h5 h6 header hr legend li main nav ol option p section summary table td th title tr ul
     """.split(separator: " ").map(String.init)
 
-  /// The roles by element name. These names have the same IDs in every document.
+  /// The roles by element name. One table serves all documents, because standard names have the same `NameID` in every
+  /// document.
   private static let roles = {
     var roles: [NameID: Role] = [:]
     let hidden = ["script", "style", "template", "noscript", "iframe"]
@@ -35,8 +39,9 @@ struct ElementText {
   ///
   /// - Parameters:
   ///   - ownTextOnly: whether to omit the text of child elements.
-  ///   - includes: called at the start and end of each descendant element that is not hidden. Returning false at the
-  ///     start skips that element's content and its end.
+  ///   - includes: a filter that is called at the start and end of each descendant element that is not hidden. If it
+  ///     returns false at an element's start, the element's content is skipped and there is no call for its end. It is
+  ///     never called if `ownTextOnly` is true.
   func text(
     of element: HTMLDocument.Node, ownTextOnly: Bool = false, work: inout Int,
     includes: (HTMLDocument.Node, HTMLDocument.Visit) -> Bool = { _, _ in true }

@@ -26,13 +26,15 @@ package struct PageItems {
   fileprivate func contains(_ node: HTMLDocument.Node) -> Bool { isItem[Int(node)] }
 }
 
-/// Finds one field in each item of a page, in time linear in the page size.
+/// Extracts one field, such as the price, from each item of a page, in time linear in the page size.
 ///
-/// A step is one compound selector of the field's selector, such as the `b` in `p > b`. The search walks forward from
-/// the item, tracking the bit set of steps that may match next. The `~` combinator stops at the next item, because the
-/// siblings after that belong to the next item.
+/// The field has its own CSS selector. A step is one compound selector in it, so `p > b` has the steps `p` and `b`. The
+/// search visits elements in document order, starting at the item, and keeps a bit set of the steps that may match
+/// next. When the `~` combinator scans an item's siblings, it stops at the next item, because the siblings from there
+/// on belong to that item.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 package struct ItemSearch {
   private typealias Node = HTMLDocument.Node
   private typealias Steps = ItemSelector.Steps
@@ -42,7 +44,7 @@ package struct ItemSearch {
     let element: Node
     /// The steps that may match at each of the element's children.
     let stepsForChildren: Steps
-    /// The steps that the element and its earlier siblings pass on to its next sibling.
+    /// The steps that may match at the element's next sibling because of a `+` or `~` combinator.
     let stepsForNextSibling: Steps
     /// The number of values that had been found before the element's descendants were searched.
     let valuesBefore: Int
@@ -59,8 +61,9 @@ package struct ItemSearch {
   private let limit: Int
   private var matcher: SelectorMatcher
   private var frames: [Frame] = []
-  /// The first value, or nil, that an outer item's search found inside each nested item. Items without end tags are all
-  /// nested in each other, so searching them would take quadratic time without this cache.
+  /// The results of searching inside items that are nested in another item. Each is the first value found, or nil if
+  /// there was none. If a page omits its items' end tags, each item is nested in the previous one, and searching them
+  /// all would take quadratic time without this cache.
   private var cachedResults: [NestedSearchKey: String?] = [:]
 
   /// Creates a search that yields at most `limit` values per item.
@@ -83,7 +86,8 @@ package struct ItemSearch {
   private mutating func values(of item: Node, from first: Steps, work: inout Int, _ resolve: URLResolver) -> [String]? {
     var values = [String]()
     var next = Node?.some(item)
-    // The steps that the earlier siblings pass on to the next node.
+    // These are the steps that may match at `next` because of a `+` or `~` combinator. At the item itself, they are the
+    // selector's first steps.
     var siblingSteps = first
     matcher.work = work
     while values.count < limit, matcher.work >= 0 {

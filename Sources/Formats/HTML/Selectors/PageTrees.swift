@@ -2,10 +2,12 @@ import XML
 
 /// The parsed trees of a response body that selectors are matched against.
 ///
-/// An HTML body has one tree. An XML body has two: a selector that matches nothing in the XML parser's tree is tried in
-/// the HTML parser's tree, which also has a `body` element and the elements inside CDATA sections.
+/// An HTML response has one tree. An XML response, such as a feed, is parsed as XML first. If a selector matches
+/// nothing in that tree, the same source is parsed as HTML and the selector is tried again. Unlike the XML parser, the
+/// HTML parser adds a `body` element and parses the markup inside CDATA sections.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 package struct PageTrees {
   /// The number of leading bytes that are searched for a feed's root element.
   private static let prologBytes = 4 << 10
@@ -15,8 +17,8 @@ package struct PageTrees {
   private let source: [UInt8]?
   /// The HTML parser's tree of `source`, built on first use.
   private var html: HTMLDocument?
-  /// Whether some field was left empty although it matches in the HTML parser's tree. This happens if the two trees
-  /// have different numbers of items, so that the matches cannot be assigned to rows.
+  /// Whether `rows` left a field empty although the field matches in the HTML parser's tree. This happens if the two
+  /// trees have different numbers of items, because the matches then cannot be assigned to rows.
   package private(set) var hasLostField = false
 
   package init(html: HTMLDocument) {
@@ -45,13 +47,14 @@ package struct PageTrees {
     return root.name.equals("rss") || root.name.equals("feed") || root.name.equals("rdf:rdf")
   }
 
-  /// Returns whether the XML has text that the HTML parser would lose, which is that of `link` elements and CDATA
-  /// sections. The HTML parser reads most other XML as intended.
+  /// Returns whether the XML has a `link` element with an end tag, or a CDATA section. Parsing the source as HTML may
+  /// lose the text of those, whereas most other XML parses as intended.
   package static func needsXMLParser(_ source: [UInt8]) -> Bool {
     source.withUnsafeBufferPointer { $0.contains(word: "</link>") || $0.contains(word: "<![cdata[") }
   }
 
-  /// Returns the values of `Selector.values`, falling back to the HTML parser's tree if the XML has none.
+  /// Returns the result of `Selector.values` for `primary`. If that is an XML tree without a match, returns the values
+  /// from the HTML parser's tree instead, provided that it has any.
   package mutating func values(of selector: Selector, limit: Int, work: inout Int, resolve: URLResolver) -> [String]? {
     let values = selector.values(in: primary, limit: limit, work: &work, resolve: resolve)
     guard source != nil, let values, !selector.groups.map(\.output).countAsMatch(values),
@@ -60,7 +63,8 @@ package struct PageTrees {
     return selector.values(in: html, limit: limit, work: &work, resolve: resolve).map { $0.isEmpty ? values : $0 }
   }
 
-  /// Returns a row for each item that `selector` matches, or nil if the `work` budget is exhausted.
+  /// Returns a row for each element that `selector` matches, or nil if the `work` budget is exhausted. Each such
+  /// element is an item, such as a feed entry, and `fields` select the values of its row.
   package mutating func rows(_ selector: Selector, fields: [ItemRows.Field], work: inout Int) -> ItemRows? {
     guard let items = selector.items(in: primary, work: &work) else { return nil }
     var rows = ItemRows(items, fields: fields, source: source)
@@ -70,7 +74,7 @@ package struct PageTrees {
     guard let htmlItems = selector.items(in: html, work: &work) else { return nil }
     guard !items.elements.isEmpty else { return ItemRows(htmlItems, fields: fields, source: nil) }
     for index in unmatched where Self.matches(fields[index].selector, in: htmlItems, work: &work) {
-      // The item counts must agree, or a row could get another item's field.
+      // The items of the two trees are paired by index. If their counts differ, a row could get another item's value.
       if htmlItems.elements.count == items.elements.count {
         rows.search(field: index, in: htmlItems)
       } else if !(0..<rows.count).contains(where: { rows.hasMatchInCDATA(field: index, row: $0, work: &work) }) {
@@ -80,14 +84,14 @@ package struct PageTrees {
     return rows
   }
 
-  /// Returns the HTML parser's tree of the XML source, or nil if the body is not XML.
+  /// Returns the HTML parser's tree of the XML source, or nil if the response is not XML.
   private mutating func htmlTree(work: inout Int) -> HTMLDocument? {
     if html == nil, let source { html = HTMLDocument(source, inside: 0, of: primary, work: &work) }
     return html
   }
 
   /// Returns whether the field matches in any item. Also returns true if the `work` budget is exhausted, so that the
-  /// later search for the values runs and reports the exhaustion.
+  /// field is not treated as unmatched. The exhaustion is reported later, when the field's values are read.
   private static func matches(_ field: ItemSelector, in items: PageItems, work: inout Int) -> Bool {
     var search = ItemSearch(field, in: items, limit: 1)
     let outputs = field.outputs.map(\.output)
@@ -96,11 +100,11 @@ package struct PageTrees {
 }
 
 extension [SelectorOutput] {
-  /// Returns whether `values` count as a match.
+  /// Returns whether `values` count as a match for a selector list with these outputs. Normally any value does.
   ///
-  /// For `::own-text`, empty strings do not count, so that the HTML parser's tree is tried. HTML's `link` is a void
-  /// element, so in that tree the URL in a feed's `link` becomes the item's own text. In the XML tree, the item's own
-  /// text is empty.
+  /// If the only output is `::own-text`, at least one value must be non-empty. This lets `item::own-text` find the URL
+  /// in a feed's `<item><link>URL</link></item>`. In the XML tree the item's own text is empty, so the HTML parser's
+  /// tree is tried. There, `link` is a void element, which makes the URL the item's own text.
   fileprivate func countAsMatch(_ values: [String]) -> Bool {
     self == [.ownText] ? values.contains { !$0.isEmpty } : !values.isEmpty
   }

@@ -1,8 +1,10 @@
 /// A list of CSS selectors, each of which may end in a pseudo-element such as `::text` or `::attr(name)`.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 package struct Selector: Sendable {
-  /// The selectors of the list that have the same output. An element that several of them match counts once.
+  /// The selectors in the list that have the same output (pseudo-element). An element yields at most one value per
+  /// group, even if several of the group's selectors match it.
   struct Group: Sendable {
     let output: SelectorOutput
     /// The subject of each selector: its rightmost compound selector, which the selected element must match.
@@ -13,8 +15,8 @@ package struct Selector: Sendable {
   let groups: [Group]
   /// The groups to try if `groups` yield no value.
   ///
-  /// In CSS, the space in `a ::attr(href)` selects only the descendants of `a`, but in Scrapy it selects the `a` too.
-  /// To support both, the descendants are tried first, and these groups select the `a` itself.
+  /// In CSS, the space in `a ::attr(href)` selects only the descendants of `a`. In the Scrapy framework, it selects the
+  /// `a` too. To support both conventions, `groups` select the descendants, and `fallback` selects the `a` itself.
   let fallback: [Group]
 
   package init(_ text: String) throws(SelectorError) {
@@ -23,9 +25,9 @@ package struct Selector: Sendable {
     program = parser.program
   }
 
-  /// Whether later markup can change earlier values. If false, the values found in a prefix of the page are also the
-  /// first values of the whole page. It is true for any output with resolved URLs, because a late `<base>` changes the
-  /// URLs before it.
+  /// Whether markup later in the page can change the values found before it. If not, the values found in a prefix of
+  /// the page are also the first values of the whole page. This property is always true if an output resolves URLs,
+  /// because a `<base>` element also applies to the URLs before it.
   package var looksAhead: Bool { program.looksAhead || hasURLs }
 
   package var hasURLs: Bool { groups.contains(where: \.output.hasURLs) }
@@ -39,15 +41,15 @@ package struct Selector: Sendable {
   /// Whether every selector in the list has `::json()`.
   package var selectsJSON: Bool { groups.allSatisfy(\.output.isJSON) }
 
-  /// Returns at most `limit` values in document order, and charges its steps to the `work` budget.
+  /// Returns at most `limit` values in document order, and subtracts the cost from `work`.
   ///
-  /// - Returns: nil if the budget is exhausted, or if a value needs the content of an element that is still open in a
-  ///   partially parsed page.
+  /// - Returns: nil if the `work` budget is exhausted. Also nil if only a prefix of the page has been parsed and a
+  ///   value needs the content of an element that is still open.
   package func values(
     in document: HTMLDocument, limit: Int, work: inout Int, resolve: URLResolver = { reference, _ in reference }
   ) -> [String]? {
     let values = values(of: groups, in: document, limit: limit, work: &work, resolve)
-    // In a partially parsed page, a matching descendant may still follow, so the fallback does not apply.
+    // `fallback` is not used for a partially parsed page, because `groups` may still match in the rest of the page.
     guard values?.isEmpty == true, !fallback.isEmpty, document.openElement == nil else { return values }
     return self.values(of: fallback, in: document, limit: limit, work: &work, resolve)
   }
@@ -90,12 +92,12 @@ package struct Selector: Sendable {
 }
 
 package struct SelectorError: Error, Equatable, Sendable {
-  /// The position in the selector, the problem, and how to fix it.
+  /// A description of the error for the user: where in the selector it is, what is wrong, and how to fix it.
   package let message: String
 }
 
 extension HTMLDocument {
-  /// Returns whether the element is still open, because only a prefix of the page has been parsed.
+  /// Returns whether the element's end has not been parsed yet. This can be true only for a partially parsed page.
   fileprivate func isOpen(_ element: Node, work: inout Int) -> Bool {
     var next = openElement
     while let node = next, node != element {

@@ -1,21 +1,24 @@
 import JSON
 
-/// Resolves a URL reference in a page to an absolute URL. The caller provides it, because resolution depends on the
-/// page's own URL and charset.
+/// Resolves a URL reference in a page to an absolute URL. The code that evaluates a selector must supply this closure,
+/// because resolution depends on the page's URL and charset.
 ///
-/// `bases` are the `xml:base` values that apply to the reference. Each is relative to the previous one.
+/// `bases` are the `xml:base` values that apply to the reference, outermost first. Each is relative to the one before
+/// it.
 package typealias URLResolver = (_ reference: String, _ bases: [String]) -> String
 
-/// A selector's pseudo-element, such as `::text` or `::attr(href)`, which chooses the value of a matching element.
+/// A selector's pseudo-element, such as `::text` or `::attr(href)`. It determines which value is extracted from a
+/// matching element.
 enum SelectorOutput: Equatable, Sendable {
   case text, ownText, html, markdown
-  /// `name` is an index into `SelectorProgram.names`, here and in `url`.
+  /// The value of an attribute. `name` is an index into `SelectorProgram.names`.
   case attribute(name: Int)
+  /// Like `attribute`, but the value is resolved to an absolute URL.
   case url(name: Int)
   case json(JSONPointer)
 
-  /// The extra cost per URL that is charged to the work budget (`SelectorMatcher.work`), since parsing a URL costs more
-  /// than copying it.
+  /// The fixed cost of resolving one URL. It is subtracted from the work budget (`SelectorMatcher.work`) in addition to
+  /// the URL's length, because parsing a URL costs more than copying it.
   static let urlSteps = 32
 
   var attribute: Int? {
@@ -29,9 +32,10 @@ enum SelectorOutput: Equatable, Sendable {
   var isJSON: Bool { if case .json = self { true } else { false } }
   var hasURLs: Bool { isURL || self == .markdown }
 
-  /// Returns the element's value, or nil if it lacks the attribute or the JSON value.
+  /// Extracts the value from `element`. Returns nil if the requested attribute or JSON value does not exist.
   ///
-  /// - Parameter asJSON: whether to encode text as a JSON string, because the selector list also has `::json()`.
+  /// - Parameter asJSON: whether to encode a non-JSON value as a JSON string. Callers pass true if any selector in the
+  ///   list has `::json()`, so that all of the list's values are JSON.
   func value(of element: Node, asJSON: Bool, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
     let value = value(of: element, &matcher, resolve)
     return asJSON && !isJSON ? value.map { JSONValue.string($0).text } : value

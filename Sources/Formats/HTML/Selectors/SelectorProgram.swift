@@ -6,8 +6,8 @@ struct SelectorProgram: Sendable {
   /// A compound selector, as an index into `compounds`.
   typealias Compound = Int
 
-  /// A direction in the tree, relative to an element. `previousSibling` and `nextSibling` are the adjacent elements,
-  /// whereas `earlierSibling` and `laterSibling` are at any distance.
+  /// A direction in the tree, relative to an element. `previousSibling` and `nextSibling` reach only the adjacent
+  /// element, whereas `earlierSibling` and `laterSibling` reach siblings at any distance.
   enum Axis: Sendable {
     case parent, ancestor, previousSibling, earlierSibling
     case child, descendant, nextSibling, laterSibling
@@ -19,7 +19,7 @@ struct SelectorProgram: Sendable {
     case attribute(name: Int, AttributeTest?)
     case position(Position)
     case root, empty
-    /// The phrase of `:contains()`, with its whitespace collapsed.
+    /// The `:contains()` test. The value is the phrase to find, with each run of whitespace collapsed to one space.
     case contains([UInt8])
     /// A test of the nearest `lang` attribute on the element or an ancestor. It is the only condition of its compound.
     case language(AttributeTest, name: Int)
@@ -28,14 +28,14 @@ struct SelectorProgram: Sendable {
     case related(Axis, Compound)
   }
 
-  /// The `an+b` test of `:nth-child()` and related pseudo-classes.
+  /// The `an+b` test of `:nth-child()` and related pseudo-classes. `step` is `a`, and `offset` is `b`.
   struct Position: Sendable {
     var step = 0
     var offset = 1
     var isFromEnd = false
     var isOfType = false
 
-    /// Returns whether the 1-based `index` matches.
+    /// Returns whether `index`, an element's 1-based position among its siblings, equals `an+b` for some `n` >= 0.
     func contains(_ index: Int) -> Bool {
       step == 0 ? index == offset : (index - offset) % step == 0 && (index - offset) / step >= 0
     }
@@ -74,9 +74,9 @@ struct SelectorProgram: Sendable {
 }
 
 enum SelectorLimits {
-  /// The maximum length of a selector list.
+  /// The maximum length of a selector list's source text.
   static let maxBytes = 4_096
-  /// The maximum number of compound selectors, which bounds the matcher's recursion.
+  /// The maximum number of compound selectors in one `SelectorProgram`. It bounds the matcher's recursion.
   static let maxCompounds = 256
   /// The maximum nesting depth of parentheses, which bounds the parser's recursion.
   static let maxDepth = 16

@@ -1,13 +1,15 @@
-/// The newest syntax level that a CSS selector uses, with the cases in order from oldest to newest. It determines which
-/// protocol version a cluster node needs in order to support the selector.
+/// The newest level of this project's selector syntax that a CSS selector uses. The cases are ordered from oldest to
+/// newest. `NodeFeature` maps the level to the protocol version that a cluster node needs to support the selector.
 package enum SelectorSyntax: Comparable {
-  /// None of the features of the later levels.
+  /// The selector uses none of the features of the later levels.
   case basic
-  /// `:contains()`, `::own-text`, `::html` or `::url()`.
+  /// The selector uses `:contains()`, `::own-text`, `::html` or `::url()`.
   case extended
+  /// The selector uses `::markdown` or `::json()`, respectively.
   case markdown, json
 
-  /// Determines the level of a page selector or an item's field selector. An invalid selector is `basic`.
+  /// Determines the level of `text`, which is parsed as a `Selector` or, if that fails, as an `ItemSelector`. The level
+  /// is `basic` if both fail.
   package init(of text: String) {
     guard text.utf8.contains(UInt8(ascii: ":")) else {
       self = .basic

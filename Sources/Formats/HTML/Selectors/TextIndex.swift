@@ -1,16 +1,19 @@
 /// An index that evaluates the `:contains()` pseudo-class in time linear in the page size, however deeply the page's
 /// elements are nested.
 ///
-/// An element's text is a subrange of its parent's, unless the element is hidden, like a script. So the page's text is
-/// built once and searched once per phrase.
+/// An element's text is a subrange of its parent's text, so the page's text is built once and searched once per phrase.
+/// Hidden elements such as `script` are the exception: their text is not part of their parent's, so it is stored
+/// separately.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from the budget.
 struct TextIndex {
-  /// The text of the page and then of each hidden element, as in `ElementText`, with all whitespace collapsed.
+  /// The page's visible text, followed by the text of each hidden element. `ElementText` decides which elements are
+  /// hidden. Each run of whitespace is collapsed to one space.
   private var text: [UInt8] = []
   /// The range of each element in `text`, indexed by node ID.
   private var ranges: [Range<Int32>]
-  /// The offsets at which each phrase occurs, in ascending order.
+  /// The offsets in `text` at which a phrase occurs, in ascending order, for each phrase that has been searched for.
   private var occurrences: [[UInt8]: [Int32]] = [:]
 
   init(_ document: HTMLDocument, work: inout Int) {
@@ -37,8 +40,8 @@ struct TextIndex {
     work -= 4 * document.nodeCount + text.count / 2
   }
 
-  /// Appends `bytes`, collapsing each run of whitespace to one space. No-break spaces count too, since they look the
-  /// same.
+  /// Appends `bytes`, collapsing each run of whitespace to one space. A no-break space (U+00A0) counts as whitespace,
+  /// because it looks like an ordinary space.
   static func append(_ bytes: ArraySlice<UInt8>, to text: inout [UInt8]) {
     for byte in bytes {
       let isNoBreakSpace = byte == 0xa0 && text.last == 0xc2

@@ -8,8 +8,8 @@ extension UnsafeBufferPointer<UInt8> {
     return TextDecoder.attribute.string(part(start..<end))
   }
 
-  /// The URLs in a `srcset` value. A URL extends to the next whitespace and only its trailing commas are removed, so it
-  /// may contain commas (HTML Standard, "parse a srcset attribute").
+  /// The URLs in a `srcset` value (HTML Standard, "parse a srcset attribute"). A URL ends at whitespace, so it may
+  /// contain commas. Only trailing commas are removed.
   var sourceSetURLs: [String] {
     var urls: [String] = []
     var index = 0
@@ -18,7 +18,8 @@ extension UnsafeBufferPointer<UInt8> {
       var end = index
       while has(",", at: end - 1) { end -= 1 }
       urls.append(part(start..<end).urlText)
-      // Descriptors such as `2x` extend to the next comma.
+      // Unless the URL ended with a comma, descriptors such as `2x` may follow it. They are skipped up to the next
+      // comma.
       if end == index { index = find(",", from: index) }
     }
     return urls
@@ -26,7 +27,8 @@ extension UnsafeBufferPointer<UInt8> {
 }
 
 extension Tokenizer {
-  /// Returns whether the last start tag's attribute `name` contains `word` as a space- or comma-separated token.
+  /// Returns whether `word` is one of the whitespace- or comma-separated tokens in the attribute `name` of the most
+  /// recently read start tag.
   func hasToken(_ word: StaticString, in name: StaticString) -> Bool {
     guard let value = attribute(name) else { return false }
     var start = 0

@@ -1,4 +1,5 @@
-/// A parsed `<!DOCTYPE>`. It determines quirks mode, in which a `table` does not close an open `p`.
+/// A parsed `<!DOCTYPE>`. It determines whether the document is parsed in quirks mode. The only effect of that mode on
+/// parsing is that a `table` start tag does not close an open `p`.
 struct Doctype {
   private(set) var name: String?
   private(set) var publicID: String?
@@ -6,8 +7,9 @@ struct Doctype {
   /// The HTML Standard's force-quirks flag, which is set if the doctype is malformed.
   private(set) var forcesQuirks = true
 
-  /// The public identifier prefixes that trigger quirks mode, separated by `|`. The HTML Standard lists each DTD
-  /// separately. Here one shorter prefix covers a family of them, because no other identifier in use starts with it.
+  /// The public identifier prefixes that trigger quirks mode, separated by `|`. The HTML Standard lists a prefix for
+  /// each DTD. This list merges related entries into their common prefix, such as `-//ietf//dtd html`. That is safe
+  /// because no other identifier in use starts with one of the merged prefixes.
   private static let quirksModePrefixes = """
     +//silmaril//|-//as//|-//advasoft ltd//|-//ietf//dtd html|-//metrius//|-//microsoft//dtd internet explorer|\
     -//netscape comm. corp.//|-//o'reilly and associates//|-//sq//|-//softquad|-//spyglass//|\

@@ -1,6 +1,6 @@
 /// Decodes HTML source text: expands character references, normalizes newlines, and drops or replaces NUL.
 struct TextDecoder {
-  /// Whether character references are expanded, and by the rules of which context.
+  /// Whether character references are expanded, and if so, whether the rules for text or for attribute values apply.
   enum References { case none, inText, inAttribute }
   /// Whether a NUL byte is dropped or replaced with U+FFFD.
   enum NULHandling { case dropped, replaced }
@@ -15,7 +15,7 @@ struct TextDecoder {
   private static let windows1252 = Array(
     "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8D}Ž\u{8F}\u{90}‘’“”•–—˜™š›œ\u{9D}žŸ".unicodeScalars)
 
-  /// Appends the decoded text to `output` and returns its range there.
+  /// Appends the decoded text to `output` and returns the range of `output` that it occupies.
   @discardableResult
   func decode(_ source: Bytes, into output: inout [UInt8]) -> Range<Int> {
     let first = output.count
@@ -42,15 +42,16 @@ struct TextDecoder {
     return String(decoding: output, as: UTF8.self)
   }
 
-  /// Decodes the character reference at `start`, just after the ampersand. Returns the offset at which to continue.
+  /// Decodes a character reference into `output` and returns the offset after it. `start` is the offset just after the
+  /// ampersand. If there is no reference to expand, appends a literal `&` and returns `start`.
   fileprivate func decodeReference(_ source: Bytes, at start: Int, into output: inout [UInt8]) -> Int {
     if source.has("#", at: start), let (end, scalar) = Self.numericReference(source, at: start + 1) {
       UTF8.encode(scalar) { output.append($0) }
       return end
     }
     if let (end, utf8) = NamedReferences.match(source, at: start) {
-      // In an attribute, a name without a semicolon is not expanded if `=` or an alphanumeric character follows it.
-      // That keeps `&copy` in `href="?a=1&copy=2"` a query parameter.
+      // In an attribute value, a named reference without a semicolon is not expanded if `=` or an alphanumeric
+      // character follows it. For example, `&copy` in `href="?a=1&copy=2"` must not become `©`.
       let continues = source.has("=", at: end) || (end < source.count && source[end].isAlphanumeric)
       if references == .inText || source.has(";", at: end - 1) || !continues {
         output += utf8
@@ -61,8 +62,8 @@ struct TextDecoder {
     return start
   }
 
-  /// Parses the number at `start`, just after `&#`. Returns nil if there is no digit. Zero, a surrogate or a value
-  /// above U+10FFFF yields U+FFFD.
+  /// Parses the number at `start`, just after `&#`. Returns its character and the offset after the reference, or nil if
+  /// there is no digit. Zero, a surrogate or a value above U+10FFFF yields U+FFFD.
   private static func numericReference(_ source: Bytes, at start: Int) -> (end: Int, scalar: Unicode.Scalar)? {
     let (radix, first): (UInt32, Int) = source.has(word: "x", at: start) ? (16, start + 1) : (10, start)
     var value = UInt32(0)
@@ -82,8 +83,8 @@ struct TextDecoder {
 
 /// Decodes HTML character references in text that does not go through the tokenizer.
 package enum CharacterReferences {
-  /// Expands the references by the rules for attribute values, in one pass, so `&amp;lt;` becomes `&lt;`. Newlines and
-  /// NUL are left unchanged.
+  /// Expands the references by the rules for attribute values. The result is not decoded again, so `&amp;lt;` becomes
+  /// `&lt;` and not `<`. Newlines and NUL are left unchanged.
   package static func decoded(_ text: [UInt8]) -> [UInt8] {
     text.withUnsafeBufferPointer { source in
       var output = [UInt8]()

@@ -1,16 +1,18 @@
-/// The HTML Standard's list of active formatting elements, such as `b` and `a`. If the end tag of an enclosing element
-/// closes one of them, the parser uses this list to reopen it, so `y` is also bold in `<p><b>x</p>y`.
+/// The HTML Standard's list of active formatting elements, such as `b` and `a`. The end tag of an enclosing element can
+/// close a formatting element early, and the parser then uses this list to reopen it. For example, `y` is also bold in
+/// `<p><b>x</p>y`.
 struct FormattingElements {
   struct Entry {
     var node: Node
     let tag: Tag
-    /// A hash of the attributes, which is compared instead of the attributes themselves.
+    /// A hash of the element's attributes. `push` compares it, instead of the attributes, to find duplicates.
     let signature: UInt64
   }
 
   private var entries: [Entry] = []
-  /// The length of `entries` at each marker. A marker is pushed on entering an element such as a table cell, so that
-  /// outer formatting does not leak into it: only the entries after the last marker are searched or reopened.
+  /// The standard's markers, each stored as the length of `entries` when the marker was pushed. Only the entries after
+  /// the last marker are searched or reopened. The parser pushes a marker on entering an element such as a table cell,
+  /// so that formatting from outside the cell does not leak into it.
   private var markers: [Int] = []
 
   /// The indices of the entries after the last marker.

@@ -24,7 +24,8 @@ struct NodeArena: Sendable {
     var next: Node = -1
     var previous: Node = -1
     var name = NameID(index: -1)
-    /// For an element, its range in `attributes`, which its clones share. For any other node, its range in `bytes`.
+    /// For an element, the range of its attributes in `NodeArena.attributes`. Clones of the element share that range.
+    /// For any other node, the range of its text in `NodeArena.bytes`.
     var content: Extent
     let kind: HTMLDocument.Kind
 
@@ -46,7 +47,7 @@ struct NodeArena: Sendable {
 
   var names = NameTable.standard
   var attributes: [Attribute] = []
-  /// All text and attribute values, decoded.
+  /// The contents of all text nodes, comments and attribute values, after decoding by `TextDecoder`.
   var bytes: [UInt8] = []
   private var records = [Record(content: Extent(0..<0), kind: .document)]
 
@@ -61,7 +62,7 @@ struct NodeArena: Sendable {
     return nil
   }
 
-  /// Clears the element's name, so that no type selector matches it.
+  /// Clears the element's name, so that no CSS type selector, such as `div`, matches the element.
   mutating func removeName(of element: Node) { records[Int(element)].name = NameID(index: -1) }
 
   mutating func makeElement(_ name: NameID, attributes: Range<Int>) -> Node {
@@ -82,7 +83,7 @@ struct NodeArena: Sendable {
     }
   }
 
-  /// Inserts a node that has no parent.
+  /// Inserts `node`, which must not have a parent.
   mutating func insert(_ node: Node, at position: Position) {
     let previous = self.node(before: position)
     records[Int(node)].parent = position.parent
@@ -106,13 +107,15 @@ struct NodeArena: Sendable {
     }
   }
 
-  /// Renames an element and drops its attributes. It keeps its node ID and children.
+  /// Renames an element and drops its attributes. The element keeps its node ID and children.
   mutating func replace(_ element: Node, with name: NameID) {
     records[Int(element)].name = name
     records[Int(element)].content = Extent(0..<0)
   }
 
-  /// Adds the attributes in `ranges` that the element does not already have.
+  /// Copies attributes to the element `node`, skipping any whose name the element already has.
+  ///
+  /// - Parameter ranges: the attributes to copy, as ranges of `attributes`.
   mutating func addAttributes(_ ranges: [Range<Int>], to node: Node) {
     let start = attributes.count
     var seen: Set<NameID> = []
@@ -122,8 +125,9 @@ struct NodeArena: Sendable {
     records[Int(node)].content = Extent(start..<attributes.count)
   }
 
-  /// Merges adjacent text nodes. `insertText` merges text only if its bytes are contiguous, because copying the earlier
-  /// text on each insertion would take quadratic time.
+  /// Merges all adjacent text nodes. This final pass is needed because `insertText` extends a text node only if the new
+  /// bytes directly follow the node's bytes. Merging the other cases there would copy the earlier text on each
+  /// insertion, which takes quadratic time.
   mutating func mergeText() {
     func isText(_ node: Node) -> Bool { node >= 0 && self[node].kind == .text }
     for node in 0..<Node(count) where isText(node) && isText(self[node].next) && !isText(self[node].previous) {
@@ -146,7 +150,8 @@ struct NodeArena: Sendable {
     position.before < 0 ? self[position.parent].lastChild : self[position.before].previous
   }
 
-  /// Makes `left` and `right` adjacent siblings. Passing -1 for one makes the other the first or last child.
+  /// Makes `left` and `right` adjacent siblings. If `left` is -1, `right` becomes the first child. If `right` is -1,
+  /// `left` becomes the last child.
   private mutating func link(_ left: Node, _ right: Node, in parent: Node) {
     if left < 0 { records[Int(parent)].firstChild = right } else { records[Int(left)].next = right }
     if right < 0 { records[Int(parent)].lastChild = left } else { records[Int(right)].previous = left }

@@ -1,7 +1,8 @@
 /// The HTML Standard's stack of open elements. The root, at index 0, is never popped.
 struct OpenElements {
   private var elements: [OpenElement] = []
-  /// The number of open elements with each name, indexed by `NameID`. A zero avoids searching the stack for that name.
+  /// The number of open elements with each name, indexed by `NameID`. A lookup skips searching the stack if the count
+  /// is zero.
   private var countsByName = [Int32](repeating: 0, count: Int(Tag.other.rawValue))
   /// Whether each node is on the stack, indexed by node ID.
   private var isOpen: [Bool] = []
@@ -25,7 +26,9 @@ struct OpenElements {
     contains(name: tag.name) ? index(in: scope) { $0.tag == tag } : nil
   }
 
-  /// Returns the index of the innermost match, or nil if an element with a trait in `scope` is reached first.
+  /// Searches from the innermost element outward and returns the index of the first one that satisfies `matches`.
+  /// Returns nil if there is none, or if the search first reaches a scope boundary: a non-matching element that has one
+  /// of the traits in `scope`. An empty `scope` searches the whole stack.
   @inline(__always)
   func index(in scope: OpenElement.Traits, where matches: (OpenElement) -> Bool) -> Int? {
     for index in elements.indices.reversed() {
@@ -49,13 +52,13 @@ struct OpenElements {
     if elements.count > 1 { unregister(elements.removeLast()) }
   }
 
-  /// Pops the element at `index` and those inside it.
+  /// Pops the element at `index` and all elements above it on the stack.
   mutating func pop(through index: Int) {
     while elements.count > max(index, 1) { pop() }
   }
 
-  /// Pops the innermost `tag` element and the elements inside it. Returns false, and pops nothing, if no such element
-  /// is in `scope`.
+  /// Pops the innermost `tag` element and all elements above it on the stack. Returns false, and pops nothing, if
+  /// `index(of:in:)` finds no such element in `scope`.
   @discardableResult
   mutating func close(_ tag: Tag, in scope: OpenElement.Traits = .scope) -> Bool {
     guard let index = index(of: tag, in: scope) else { return false }
@@ -63,7 +66,7 @@ struct OpenElements {
     return true
   }
 
-  /// Pops until the current element matches, or is a table, a template or the root.
+  /// Pops elements until the innermost one satisfies `matches` or is a `table`, a `template` or the root.
   mutating func clear(to matches: (Tag) -> Bool) {
     while !matches(current.tag), !current.traits.contains(.tableScope) { pop() }
   }

@@ -1,6 +1,6 @@
 /// The HTML Standard's rules for the "in body" insertion mode.
 extension TreeBuilder {
-  /// Processes a token. Always returns nil, because this mode never leaves a token to be reprocessed in another mode.
+  /// Processes a token. Other insertion modes can return a token to have it reprocessed; this mode always returns nil.
   mutating func inBody(_ token: TreeToken) -> TreeToken? {
     switch token {
     case .text(let text):
@@ -17,8 +17,8 @@ extension TreeBuilder {
 
   private var isInTemplate: Bool { editor.open.index(of: .template) != nil }
 
-  /// Handles a start tag for document structure or metadata, and ignores a stray table part. Returns false for any
-  /// other tag.
+  /// Handles a start tag for document structure (`html`, `body`, `frameset`) or metadata, and ignores a misplaced
+  /// `frame`, `head` or table part such as `tr`. Returns true for all of these tags and false for any other.
   private mutating func startStructure(_ kind: Tag, _ tag: StartTag) -> Bool {
     var hasBody: Bool { editor.open.count > 1 && editor.open[1].tag == .body }
     switch kind {
@@ -39,7 +39,8 @@ extension TreeBuilder {
     return true
   }
 
-  /// Handles a start tag that closes an open `p`. Returns false for any other tag.
+  /// Handles the start tag of a block-level element, which normally closes an open `p` first. Returns false, and does
+  /// nothing, for any other tag.
   private mutating func startBlock(_ kind: Tag, _ tag: StartTag) -> Bool {
     switch kind {
     case .p, .plaintext: break
@@ -105,8 +106,8 @@ extension TreeBuilder {
     }
   }
 
-  /// Closes the open element, if any, that a start tag of type `kind` implicitly ends. For example, an `a` ends the
-  /// previous `a`, and an `input` ends a `select`.
+  /// Closes any open elements that a start tag of type `kind` implicitly ends. For example, an `a` ends the previous
+  /// `a`, and an `input` ends a `select`.
   private mutating func closeConflicting(with kind: Tag) {
     switch kind {
     case .a:

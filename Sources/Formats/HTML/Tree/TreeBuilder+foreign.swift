@@ -1,7 +1,8 @@
 /// The HTML Standard's rules for parsing tokens in foreign content (SVG and MathML). Unlike the standard, this parser
 /// does not restore the case of names such as `foreignObject`: all names stay lowercase.
 extension TreeBuilder {
-  /// Returns whether the rules for foreign content apply to the token. Called only while the current node is foreign.
+  /// Returns whether the rules for foreign content apply to the token. The current node (the innermost open element)
+  /// must be an SVG or MathML element.
   func followsForeignRules(_ token: TreeToken) -> Bool {
     let current = editor.open.current
     switch token {
@@ -14,7 +15,8 @@ extension TreeBuilder {
     }
   }
 
-  /// Processes a token in foreign content. Returns the token if the current insertion mode must process it.
+  /// Processes a token in foreign content. Returns nil if the token was consumed. Otherwise returns the token, which
+  /// the caller must process by the rules of the current insertion mode.
   mutating func inForeignContent(_ token: TreeToken) -> TreeToken? {
     switch token {
     case .text(let text):

@@ -1,5 +1,5 @@
-/// The HTML Standard's insertion modes. Its "in table text" mode, which collects consecutive characters, is not needed,
-/// because a text token here is already a whole run of characters.
+/// The HTML Standard's insertion modes. The standard's "in table text" mode is left out. It only collects consecutive
+/// characters, and a text token in this parser is already a whole run of characters.
 enum InsertionMode {
   case initial, beforeHTML, beforeHead, inHead, inHeadNoscript, afterHead, inBody, text
   case inTable, inCaption, inColumnGroup, inTableBody, inRow, inCell, inTemplate
@@ -8,7 +8,8 @@ enum InsertionMode {
 
 /// The tree construction stage of the HTML Standard, with scripting disabled.
 ///
-/// There is a method for each insertion mode. It returns the token to reprocess, if any, so that nothing recurses.
+/// Each insertion mode is handled by a method. Where the standard says to reprocess a token, the method returns that
+/// token instead of recursing. It returns nil if the token has been consumed.
 struct TreeBuilder {
   var editor: TreeEditor
   var mode = InsertionMode.initial
@@ -25,15 +26,18 @@ struct TreeBuilder {
   /// Whether the input is XHTML, in which CDATA sections are recognized and `<script/>` is an empty element.
   private var isXHTML = false
   private var modeAfterText = InsertionMode.inBody
-  /// The attributes of repeated `html` and `body` tags, by the element that receives them. They are merged once, at the
-  /// end of the input, because every merge copies all of the element's attributes.
+  /// The attributes of repeated `html` and `body` start tags, as ranges of `NodeArena.attributes`, keyed by the element
+  /// that receives them. Every merge copies all of the element's attributes, so they are merged only once, at the end
+  /// of the input.
   private var pendingAttributes: [Node: [Range<Int>]] = [:]
 
   /// Parses `source` into a document.
   ///
-  /// - Parameter shouldStop: Called with the partial tree at checkpoints, whose input offsets at least double each
-  ///   time, provided that the remaining input can only append to that tree. If it returns true, the partial tree is
-  ///   returned, unless a later `html` or `body` tag might still add attributes to it.
+  /// - Parameter shouldStop: lets the caller end parsing early. It is called with the partial tree at checkpoints. The
+  ///   first is at or after the input offset `Limits.firstCheckpoint`, and the offset at least doubles from one to the
+  ///   next. A checkpoint is skipped unless `isAppendOnly` is true. If the closure returns true, the partial tree is
+  ///   returned. The exception is when the rest of the input may have an `html` or `body` tag, which could add
+  ///   attributes to the partial tree. In that case the whole input is parsed, without further calls.
   static func build(_ source: Bytes, isXHTML: Bool, collectsLinks: Bool, until shouldStop: ((HTMLDocument) -> Bool)?)
     -> HTMLDocument
   {
@@ -56,9 +60,11 @@ struct TreeBuilder {
     return HTMLDocument(builder.editor.tree, links: builder.reader.links?.result)
   }
 
-  /// Whether the remaining input can only append to the tree. If this is false, later markup could insert nodes before
-  /// an open table, move them out of an open formatting element, or replace the body with a frameset, or there are
-  /// `pendingAttributes` left to merge.
+  /// Whether the remaining input can only append nodes to the tree. It is false in these cases:
+  /// - A table or template is open. Later markup could insert nodes before an open table.
+  /// - A formatting element is open. Later markup could move nodes out of it.
+  /// - A `frameset` could still replace the body.
+  /// - There are `pendingAttributes` left to merge.
   private var isAppendOnly: Bool {
     let blockingElement = editor.open.index(in: []) {
       $0.tag == .table || $0.tag.isTablePart || $0.tag == .template || $0.tag.isFormatting
@@ -84,7 +90,8 @@ struct TreeBuilder {
       if text.isEmpty { return true }
       token = .text(text)
     case .start where editor.open.count >= Limits.openElements:
-      // The stack of open elements is full, so entries in its middle are dropped. Those elements stay in the tree.
+      // The stack of open elements is full, so entries in its middle are dropped to free up space. The dropped elements
+      // stay in the tree.
       editor.open.remove(Limits.droppedElements)
       mode = editor.open.insertionMode
     case .endOfFile:
@@ -109,7 +116,8 @@ struct TreeBuilder {
     while let token = pending { pending = process(token) }
   }
 
-  /// Handles the end of the input: creates the `html`, `head` and `body` elements if the page has not yet done so.
+  /// Handles the end of the input. Closes an open raw text element and any open templates, and then creates whichever
+  /// of the `html`, `head` and `body` elements are still missing.
   private mutating func finish() {
     if mode == .text { _ = inText(.endOfFile) }
     while editor.open.contains(name: Tag.template.name), closeTemplate() {}
@@ -164,7 +172,8 @@ struct TreeBuilder {
     return nil
   }
 
-  /// Inserts an element whose content is text rather than markup, and switches the tokenizer to the state `content`.
+  /// Inserts an element that contains text rather than markup, such as `textarea`. The `content` parameter is the
+  /// tokenizer state in which that text is read.
   mutating func insert(_ tag: StartTag, content: Tokenizer.State) {
     editor.insert(tag)
     reader.readContent(as: content)
@@ -190,10 +199,10 @@ struct TreeBuilder {
 
   func isWhitespace(_ text: Range<Int>) -> Bool { leadingSpaces(of: text) == text }
 
-  /// Returns the token without its leading whitespace, or nil if nothing is left. Many insertion modes treat that
-  /// whitespace differently from the text after it.
+  /// Removes the leading whitespace from a text token, because many insertion modes treat it differently from the text
+  /// after it. Returns the rest of the token, or nil if nothing is left. Any other kind of token is returned unchanged.
   ///
-  /// - Parameter inserting: Whether the whitespace is inserted into the tree rather than discarded.
+  /// - Parameter inserting: whether the whitespace is inserted into the tree rather than discarded.
   mutating func consumeSpaces(of token: TreeToken, inserting: Bool) -> TreeToken? {
     guard case .text(let text) = token else { return token }
     let spaces = leadingSpaces(of: text)

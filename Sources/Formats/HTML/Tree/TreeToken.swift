@@ -19,8 +19,9 @@ struct StartTag {
 /// Converts the tokenizer's tokens to `TreeToken`s.
 struct TokenReader {
   private var tokenizer: Tokenizer
-  /// For each name ID, the index in `NodeArena.attributes` of the latest attribute with that name, or -1. An index
-  /// within the current tag reveals a duplicate attribute without a search.
+  /// For each name ID, the index in `NodeArena.attributes` of the latest attribute with that name, or -1. It detects
+  /// duplicate attributes without a search: if the stored index belongs to the tag being read, that tag already has the
+  /// attribute.
   private var lastAttribute: [Int32] = []
   private(set) var links: LinkCollector?
 
@@ -31,7 +32,8 @@ struct TokenReader {
 
   var offset: Int { tokenizer.position }
 
-  /// Whether the remaining input may have an `html` or `body` tag, which would add attributes to the existing element.
+  /// Whether the remaining input contains `<html` or `<body`. Such a start tag would add its attributes to the existing
+  /// `html` or `body` element.
   var mayHaveRootTags: Bool {
     let source = tokenizer.source
     var index = offset
@@ -46,7 +48,8 @@ struct TokenReader {
 
   /// Reads the next token, and stores its text and attributes in `tree`.
   ///
-  /// - Parameter containsHTML: whether the current element's text is HTML content rather than SVG or MathML.
+  /// - Parameter containsHTML: whether the content of the innermost open element is HTML rather than SVG or MathML. A
+  ///   NUL in text is dropped in HTML content and replaced with U+FFFD in SVG or MathML.
   mutating func next(into tree: inout NodeArena, allowsCDATA: Bool, containsHTML: Bool) -> TreeToken {
     let source = tokenizer.source
     tokenizer.allowsCDATA = allowsCDATA

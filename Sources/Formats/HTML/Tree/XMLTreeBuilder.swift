@@ -2,19 +2,20 @@ import XML
 
 /// Builds the tree of an XML document. As in HTML, names are lowercased, and a namespace prefix is part of the name.
 ///
-/// Character references are decoded by HTML's rules, because feeds use `&nbsp;` and `&#146;` without declaring them.
+/// Character references are decoded by HTML's rules, because feeds often rely on them. For example, XML does not define
+/// `&nbsp;`, and only HTML maps `&#146;` to an apostrophe.
 struct XMLTreeBuilder {
   private(set) var tree = NodeArena()
   /// The source range of each element that contains a CDATA section at any depth.
   private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
   private var current: Node = 0
-  /// The offsets of the open elements' start tags.
+  /// The source offsets of the open elements' start tags, outermost first.
   private var openOffsets: [Int] = []
   private var lastCDATAOffset = -1
   /// The attribute names seen so far in the current start tag, used to drop duplicates.
   private var attributeNames: Set<NameID> = []
 
-  /// Parses `source`. Returns nil if the root element is `html` (XHTML).
+  /// Parses `source`. Returns nil if the root element is `html`, because an XHTML page is left to the HTML parser.
   static func build(_ source: [UInt8]) throws(XMLError) -> XMLTreeBuilder? {
     var builder = XMLTreeBuilder()
     var scanner = XMLScanner(skipsDoctype: true) { text in
