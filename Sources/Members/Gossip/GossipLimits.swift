@@ -1,18 +1,23 @@
 /// The limits and timeouts of gossip I/O and key management. Those of the SWIM state machine are in `Swim.Limits`.
 enum GossipLimits {
-  /// The maximum number of bytes buffered across all incoming TCP streams, including unsent responses. It allows one
-  /// large stream, but not many at once. Beyond it, `StreamEviction` chooses streams to close.
+  /// The maximum number of bytes buffered across all incoming TCP streams, including unsent responses. The limit is
+  /// enough for one large stream, but not for many at once. When it is exceeded, `StreamEviction` chooses streams to
+  /// close.
   static let maxIncomingBytes = 64 << 20
-  /// The maximum number of finished streams that wait for their peers to close. Any further one is closed at once.
+  /// The maximum number of streams that have sent their response and wait for the peer to close. A stream that finishes
+  /// while the limit is reached is closed without waiting.
   static let maxLingeringStreams = 128
-  /// How many ephemeral ports to try when the one that the kernel chose for TCP is in use for UDP.
+  /// How many ephemeral ports to try when binding port 0. Gossip needs the same port for TCP and UDP, and the port that
+  /// the kernel chooses for TCP may be in use for UDP.
   static let maxPortAttempts = 32
   /// How long startup waits for the first response from a seed member. That response shows whether another member
   /// already has this member's name.
   static let firstJoinResponseTimeout: Duration = .seconds(1)
-  /// A process exits if it loses a name conflict within this time of its start. Later it only logs the conflict.
+  /// A process exits if it loses a name conflict within this time of its start. If it loses one later, it only logs the
+  /// conflict.
   static let nameConflictExitWindow: Duration = .seconds(10)
-  /// The minimum interval between push/pulls that notify a member with the same name that it has lost the conflict.
+  /// The minimum interval between name conflict notices. A notice is a push/pull that this member sends to another
+  /// member with the same name, so that the other member learns that it has lost the conflict.
   static let nameConflictNoticeInterval: Duration = .seconds(1)
   /// The delay before retrying a `--join` host name that has never resolved.
   static let resolveRetryInterval: Duration = .seconds(2)
@@ -24,9 +29,11 @@ enum GossipLimits {
   static let predecessorTimeout: Duration = .seconds(45)
   /// How often a restarted member retries the join while its previous process still holds its name.
   static let predecessorPollInterval: Duration = .seconds(1)
-  /// The minimum interval between log lines about dropped packets. Each line sums up the interval.
+  /// The minimum interval between log lines about dropped packets. Each line summarizes the drops since the previous
+  /// line.
   static let dropLogInterval: Duration = .seconds(1)
-  /// The maximum of the exponential backoff between log lines about dropped packets with the same source and reason.
+  /// The longest interval between log lines about dropped packets with the same source and reason. The interval grows
+  /// exponentially up to this value.
   static let maxDropLogInterval: Duration = .seconds(600)
   /// The maximum number of (source host, reason) pairs whose log backoff is tracked.
   static let maxDropSources = 256
@@ -40,7 +47,7 @@ enum GossipLimits {
   static let maxTrackedPeers = 1024
   /// The maximum number of bytes that are read from the file of saved peers.
   static let maxPeersFileBytes = 65_536
-  /// The delay between a membership change and saving the peers, which coalesces further changes.
+  /// The delay between a membership change and saving the peers. Further changes during the delay share the same write.
   static let peersSaveDelay: Duration = .seconds(1)
   /// How long a member that leaves the cluster waits for its peers file to be written.
   static let peersFlushTimeout: Duration = .seconds(5)
@@ -48,10 +55,10 @@ enum GossipLimits {
   static let maxSuspectsInMetrics = 32
   /// The maximum number of addresses in one log line.
   static let maxAddressesLogged = 8
-  /// UDP to a member counts as blocked after this many consecutive probes that succeed only over TCP. Fewer could be
-  /// caused by ordinary packet loss.
+  /// UDP to a member counts as blocked after this many consecutive probes that succeed only over TCP. Fewer such probes
+  /// could be caused by ordinary packet loss.
   static let streamOnlyProbeThreshold = 3
-  /// A timer that fires this late shows that this process is slow, which is reported to the state machine.
+  /// How late a timer must fire for this process to count as slow. Such a delay is reported to the SWIM state machine.
   static let lagThreshold: Duration = .milliseconds(100)
 
   /// The maximum number of keys in a keyring. Decryption tries each key in turn.
@@ -68,8 +75,8 @@ enum GossipLimits {
   static let maxConcurrentKeyRequests = 32
   /// The timeout of a key request to a dead member. Dead members get requests because they may only be partitioned.
   static let deadMemberKeyRequestTimeout: Duration = .seconds(2)
-  /// The maximum number of dead members that get a key request, most recently dead first. It is limited because each
-  /// one that is really gone takes the whole timeout.
+  /// The maximum number of dead members that get a key request, most recently dead first. The number is limited because
+  /// a request to a member that is really gone can take the whole timeout.
   static let maxDeadMemberKeyRequests = 64
   /// The maximum number of entries in `PeerKeyCache`, the cache of peers that need a key other than the primary key.
   static let maxPeerKeys = 1024

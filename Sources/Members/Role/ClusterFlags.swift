@@ -70,7 +70,8 @@ package enum ClusterFlags {
     options.allowedHosts = try allowedHosts(flags)
     try parseCredentials(&options, flags, role)
     options.targets = try targets(flags)
-    // On a member that authenticates its clients, tasks may not reach local and cluster-internal addresses (SSRF).
+    // A member that authenticates its clients also guards against SSRF: its tasks may not connect to local or
+    // cluster-internal addresses.
     options.targets.deniesLocalTargets = options.credentials.tokens != nil || options.credentials.caBundle != nil
     options.membership.isSecured =
       options.targets.deniesLocalTargets && options.credentials.certificate != nil

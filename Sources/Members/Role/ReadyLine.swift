@@ -36,8 +36,8 @@ package struct ReadyLine: Sendable {
     return writer.bytes
   }
 
-  /// Notifies systemd if `NOTIFY_SOCKET` is set, and writes the whole line to standard output. If standard output is
-  /// not writable, logs a warning and writes the line as soon as it is.
+  /// Notifies systemd if `NOTIFY_SOCKET` is set, and writes the whole line to standard output. If the write would
+  /// block, for example on a full pipe, logs a warning and writes the line once standard output becomes writable.
   package func write(log: Log) {
     ReadyNotification.send(socket: FlagScanner.environment("NOTIFY_SOCKET"), log: log)
     StandardOutput.write(bytes) {

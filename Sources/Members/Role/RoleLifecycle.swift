@@ -17,13 +17,13 @@ package final class RoleLifecycle: @unchecked Sendable {
     package let membership: Membership
     /// The bound address of the role's HTTP API.
     package let http: SocketAddress
-    /// Stops accepting work and returns when running work has finished. The Swift task that calls it is canceled after
-    /// the drain timeout.
+    /// Stops accepting work and returns when running work has finished. It runs in a Swift task that is canceled when
+    /// the drain timeout passes.
     package let drain: @Sendable () async -> Void
     /// Closes the role's remaining resources. Called after the member has left the cluster.
     package let close: @Sendable () async -> Void
-    /// Returns the number of unfinished direct tasks: those that clients submitted to this node and not through a
-    /// coordinator, so that no other member knows about them. Called on the loop.
+    /// Returns the number of unfinished direct tasks. A direct task is one that a client submitted to this node rather
+    /// than to a coordinator, so no other member knows about it. Called on the loop.
     package let unfinishedDirectTaskCount: @Sendable () -> Int
 
     package init(
@@ -56,8 +56,8 @@ package final class RoleLifecycle: @unchecked Sendable {
   /// restrictions.
   package let targetGuard: TargetGuard?
   private var state = State.starting(mustStop: false)
-  /// The Swift task that starts the role. It is kept so that a stop request can cancel it, since startup can take
-  /// minutes.
+  /// The Swift task that starts the role. Startup can take minutes, so a stop request cancels this task instead of
+  /// waiting for it.
   private var startupTask: Task<Void, Never>?
   private var signals: Signals?
   private var stopSignals = StopSignals()
@@ -87,8 +87,10 @@ package final class RoleLifecycle: @unchecked Sendable {
 
   /// Runs a role on the calling thread until it stops.
   ///
-  /// - Parameter start: starts the role, on the loop. If it throws, the process exits with one line on standard error.
-  /// - Returns: the exit status: 0 after a drain, 2 for a usage error, 1 if the role could not start.
+  /// - Parameter start: starts the role, on the loop. If it throws, the error is printed to standard error and `run`
+  ///   returns.
+  /// - Returns: the exit status: 0 after a requested stop, 2 for a usage error, 1 if the role could not start or lost a
+  ///   name conflict.
   package static func run(
     _ options: ClusterOptions, role: MemberRole,
     start: @escaping @Sendable (RoleLifecycle) async throws -> Running
@@ -102,8 +104,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       printError(error.text, as: role)
       return UsageError.exitStatus
     }
-    // SIGHUP reloads the credentials. Without credential files it keeps its default action, so a terminal hangup ends
-    // the process.
+    // SIGHUP reloads the credentials. If there are no credential files, SIGHUP keeps its default action, so a terminal
+    // hangup ends the process.
     let signals = [SIGTERM, SIGINT] + (options.credentials.isEmpty ? [] : [SIGHUP])
     let closedStreams = ProcessSetup.closedStandardStreams
     ProcessSetup.raiseOpenFileLimit()
@@ -212,8 +214,9 @@ package final class RoleLifecycle: @unchecked Sendable {
       ])
   }
 
-  /// Observes the member list for two purposes: to keep the SSRF guard's list of member addresses current, and to learn
-  /// which members are coordinators, whose certificates grant more access.
+  /// Observes the member list for two purposes: to keep the SSRF guard's list of member addresses current, and to
+  /// record in `credentials` which members are coordinators. A client with a coordinator's certificate is granted more
+  /// access.
   private func watchMembers(_ membership: Membership) {
     credentials.attach(to: membership)
     for member in membership.members { credentials.recordIfCoordinator(member) }
@@ -240,7 +243,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     targetGuard?.update(members: Set(membership.members.flatMap(\.listenAddresses) + listenAddresses))
   }
 
-  /// The open file limit below which a warning is logged, because file descriptors would run out before any other
+  /// The lowest open file limit that causes no warning. Below it, file descriptors would run out before any other
   /// resource.
   private static let minRecommendedOpenFiles = 4_096
 
@@ -261,8 +264,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       ["open_files": "\(files)", "effect": "tasks wait for a free connection", "way_out": "ulimit -n 65536"])
   }
 
-  /// Shuts down because another member has the same name and keeps it. No leave message is sent, because the cluster
-  /// would apply it to that other member.
+  /// Shuts down because this member lost a name conflict. No leave message is sent: it identifies a member by name, so
+  /// the cluster would apply it to the member that kept the name.
   private func exitAfterNameConflict(_ running: Running) {
     guard case .running = state else { return }
     state = .stopping

@@ -22,13 +22,15 @@ package final class ClusterKeys: @unchecked Sendable {
     return KeyReport(members: await send(recipients.map { ($0, .list) }, of: members))
   }
 
-  /// Applies a keyring change on every member.
+  /// Applies a keyring change on every member that reports its keys.
   ///
-  /// The first member in name order gets the request first, and the others only after it has responded. This serializes
-  /// concurrent changes: that member rejects the later change, which is then sent to no other member.
+  /// The request goes to the first of those members in name order, and to the others only after that request has
+  /// completed. This serializes concurrent changes: the first member rejects the later of two changes, and the rejected
+  /// change is not sent to any other member.
   ///
-  /// - Parameter isForced: whether to proceed although some members' keys are unknown, which may cut them off.
-  /// - Throws: `UnsafeKeyChange`, before anything is changed, if the change would cut off a member.
+  /// - Parameter isForced: whether to proceed even if some live or dead members did not report their keys. The change
+  ///   may cut those members off from gossip.
+  /// - Throws: `UnsafeKeyChange`, before anything is changed, if the change could cut off a member.
   func apply(_ change: KeyChange, isForced: Bool) async throws(UnsafeKeyChange) -> KeyReport {
     let before = await report()
     try check(change, before, isForced)
@@ -43,9 +45,11 @@ package final class ClusterKeys: @unchecked Sendable {
     return after.mergingFailures(from: before)
   }
 
-  /// Throws if `change` could cut off a member from gossip. With `use`, a member that lacks the new primary key could
-  /// no longer decrypt the others' messages. With `remove`, the others could no longer decrypt the messages of a member
-  /// that still uses the key as its primary key.
+  /// Throws if `change` could cut off a member from gossip. `install` is always safe.
+  ///
+  /// With `use`, a member that lacks the new primary key could no longer decrypt the others' messages. With `remove`,
+  /// the others could no longer decrypt the messages of a member whose primary key is the removed key. Both changes
+  /// also throw if any live or dead member's keys are unknown, unless `isForced` is true.
   private func check(_ change: KeyChange, _ report: KeyReport, _ isForced: Bool) throws(UnsafeKeyChange) {
     let fingerprint = change.fingerprint
     switch change {
@@ -63,7 +67,8 @@ package final class ClusterKeys: @unchecked Sendable {
     guard deadMembers.isEmpty || isForced else { throw .missedBy(deadMembers) }
   }
 
-  /// Sends the first request alone, then the rest, unless the first member reports a conflicting change.
+  /// Sends the first request and waits for its response. Then sends the remaining requests, unless that response
+  /// reports a conflicting change.
   private func sendChange(_ requests: [(ClusterMember, KeyRequest)], to members: [ClusterMember]) async -> [KeyReport
     .Row]
   {
@@ -125,7 +130,8 @@ package final class ClusterKeys: @unchecked Sendable {
 }
 
 extension ClusterMember {
-  /// Whether key requests are sent to this member. Other memberlist implementations do not support them.
+  /// Whether this member can handle key requests: it is the local member, or an Ignareo member that has not left. Other
+  /// memberlist implementations, which gossip no role, do not support these requests.
   fileprivate var supportsKeyRequests: Bool { isSelf || state != .left && meta.role != nil }
 }
 

@@ -16,8 +16,8 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   private let address: SocketAddress
   private let request: KeyRequest
   private let completion: (KeyResponse) -> Void
-  /// The keys to try, in order. The first encrypts the current attempt; the rest are fallbacks in case the peer cannot
-  /// decrypt it.
+  /// The keys to try, in order. The first one encrypts the current attempt. The others are fallbacks in case the peer
+  /// cannot decrypt the request.
   private var keys: [GossipKey]
   private var decoder = StreamDecoder(readsLabel: false)
   private var state = State.connecting
@@ -93,9 +93,11 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  /// Retries on a new connection with `key` or, if `key` is nil, with the next untried key. The peer may need another
-  /// key because it was down when the cluster changed its primary key. Returns false if there is no such key left to
-  /// try.
+  /// Retries on a new connection, and returns whether it did so. The peer may need another key if it was down when the
+  /// cluster changed its primary key.
+  ///
+  /// - Parameter key: the only key to retry with, or nil for the next untried key. There is no retry if `key` is not
+  ///   among the untried keys, or if none are left.
   private func tryNextKey(preferring key: GossipKey? = nil) -> Bool {
     let remaining = keys.dropFirst().filter { key == nil || $0 == key }
     guard case .awaitingResponse(let connection) = state, !remaining.isEmpty else { return false }
@@ -110,7 +112,8 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   /// Handles a response that `key` decrypted.
   private func handle(_ message: StreamMessage, in key: GossipKey) {
     switch message {
-    // An error encrypted with another key means that the peer could not decrypt the request, so retry with that key.
+    // A peer that cannot decrypt the request responds with an error encrypted with a key of its own. Retry with that
+    // key.
     case .error where key != keys.first && tryNextKey(preferring: key): break
     case .user(let bytes): finish(KeyResponse(bytes) ?? .refused("did not respond like an Ignareo member"))
     case .error(let text): finish(.refused(text))

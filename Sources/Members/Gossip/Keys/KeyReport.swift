@@ -44,7 +44,8 @@ struct KeyReport {
 
     var keys: [KeyFingerprint]? { if case .done(let keys, _) = outcome { keys } else { nil } }
 
-    /// Whether the member is alive or suspect but its keys are unknown, so that a change might cut it off.
+    /// Whether the member is alive or suspect but its keys are unknown. A key change might leave such a member unable
+    /// to decrypt gossip.
     var isLiveWithUnknownKeys: Bool { keys == nil && (state == .alive || state == .suspect) }
     /// Whether the member would miss a change: it is listed as dead and did not report its keys. If it returns, it will
     /// still have its old keyring.
@@ -53,13 +54,14 @@ struct KeyReport {
 
   private(set) var members: [Row]
 
-  /// Returns the named member's response if it succeeded, or else nil.
+  /// Returns the named member's successful response, or nil if the member failed, was skipped or is not in the report.
   func response(of name: String) -> KeyResponse? {
     guard case .done(let keys, let challenge) = members.first(where: { $0.name == name })?.outcome else { return nil }
     return .success(keys: keys, challenge: challenge)
   }
 
-  /// Returns a copy in which each member whose keys are unknown shows the reason why it failed in `earlier`, if it did.
+  /// Returns a copy with failure reasons taken from `earlier`. A member's outcome is replaced only if its keys are
+  /// unknown in this report and it failed in `earlier`.
   func mergingFailures(from earlier: KeyReport) -> KeyReport {
     var merged = self
     let reasons = Dictionary(earlier.members.map { ($0.name, $0.outcome) }) { first, _ in first }
@@ -97,8 +99,8 @@ struct KeyReport {
     return writer.bytes
   }
 
-  /// For each key, the number of members that have it and the number that use it as their primary key. The most used
-  /// primary keys come first.
+  /// For each key, the number of members that have it (`holding`) and the number that use it as their primary key
+  /// (`using`). Sorted by `using`, highest first.
   private var counts: [(KeyFingerprint, (holding: Int, using: Int))] {
     var counts: [KeyFingerprint: (holding: Int, using: Int)] = [:]
     for keys in members.compactMap(\.keys) {

@@ -1,6 +1,6 @@
 extension Keyring {
-  /// Returns the keyring with `change` applied. Changes are idempotent, so one that reached only part of the cluster
-  /// can be retried.
+  /// Returns the keyring with `change` applied. Changes are idempotent, so a change that reached only part of the
+  /// cluster can be retried on all members.
   func applying(_ change: KeyChange) throws(KeyRefusal) -> Keyring {
     switch change {
     case .install(let key):
@@ -52,7 +52,7 @@ enum KeyRefusal: Error, Equatable {
   case unknownKey
   /// The key to be removed is the member's primary key.
   case primaryKey
-  /// The keyring no longer matches the one that the change was validated against, or another change is in progress.
+  /// The keyring has changed since the requester listed its keys, or another change is in progress.
   case conflict
   /// The request's anti-replay challenge has expired, was already used, or was not issued by this member.
   case staleChallenge

@@ -1,9 +1,10 @@
 import Loop
 import Swim
 
-/// Handles key requests for the local member: lists its keyring, and installs, uses or removes gossip keys at run time.
+/// Handles key requests for the local member: lists its gossip keys, installs or removes a key, or makes a key the
+/// primary key.
 ///
-/// A change is written to the key file before it takes effect, so a restart loads the same keyring that was in memory.
+/// A requested change is written to the key file before it takes effect, so that a restart does not undo it.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this.
 final class KeyringService: @unchecked Sendable {
@@ -28,8 +29,9 @@ final class KeyringService: @unchecked Sendable {
     return transport.envelope.keyring
   }
 
-  /// Makes `key`, which must be in the keyring, the primary key in memory. Called when the cluster accepts `key` but
-  /// not the current primary key. The key file is left unchanged: the order of its keys is the operator's decision.
+  /// Makes `key` the primary key, in memory only. Does nothing if `key` is not in the keyring. Called when the cluster
+  /// accepts `key` but not the current primary key. The key file is left unchanged: the order of its keys is the
+  /// operator's decision.
   func adopt(_ key: GossipKey) {
     loop.assertCurrent()
     guard let keyring = transport.envelope.keyring, keyring.keys.contains(key) else { return }
@@ -86,14 +88,14 @@ final class KeyringService: @unchecked Sendable {
     respond(listResponse())
   }
 
-  /// Handles a user message from an incoming stream. Closes the stream if the message is not a key request.
+  /// Handles a memberlist user message from an incoming stream. Closes the stream if the message is not a key request.
   func handle(_ message: [UInt8], of exchange: Swim.IncomingExchange) {
     guard let request = KeyRequest(message) else { return transport.close(exchange) }
     handle(request) { [transport] in transport.reply(.user($0.bytes), to: exchange) }
   }
 
-  /// Verifies and consumes the anti-replay challenge of a cluster-wide request (`POST /keys`). Returns whether it was
-  /// valid.
+  /// Verifies and consumes the anti-replay challenge that a client sent with a cluster-wide key change (`POST /keys`).
+  /// Returns whether the challenge was valid.
   func redeemChallenge(_ challenge: [UInt8]) -> Bool {
     loop.assertCurrent()
     return challenges.redeem(challenge, at: loop.now)

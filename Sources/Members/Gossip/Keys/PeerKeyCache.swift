@@ -1,10 +1,11 @@
 import Clockwork
 import Swim
 
-/// A cache of the gossip key that each peer accepts, for peers that do not accept this member's primary key. A peer
-/// that was down during a key rotation still has an older key as its primary or only key.
+/// A cache of the gossip key that each peer accepts, for peers that do not accept this member's primary key. For
+/// example, a peer that was down during a key rotation has only the older keys.
 ///
-/// Entries expire after a minute. The primary key is then tried again, since the peer's keyring may have been fixed.
+/// Entries expire after `GossipLimits.peerKeyLifetime`. The primary key is then tried first again, since it may have
+/// been installed on the peer in the meantime.
 struct PeerKeyCache {
   private struct Entry {
     let key: GossipKey
@@ -20,7 +21,8 @@ struct PeerKeyCache {
     return keyring.reordered(primary: key).keys
   }
 
-  /// Returns the secondary key that the peer last accepted, or nil if there is no valid entry for it.
+  /// Returns the key that the peer last accepted. Returns nil if the peer has no entry, the entry has expired, or the
+  /// key is no longer a secondary key of `keyring`.
   func key(of address: Swim.Address, _ keyring: Keyring?, at now: Instant) -> GossipKey? {
     guard let entry = entries[address], now - entry.recordedAt < GossipLimits.peerKeyLifetime, let keyring,
       keyring.keys.dropFirst().contains(entry.key)
@@ -28,7 +30,8 @@ struct PeerKeyCache {
     return entry.key
   }
 
-  /// Records that the peer at `address` accepted `key`.
+  /// Records that the peer at `address` accepted `key`. If `key` is the primary key, the peer's entry is removed
+  /// instead. Nothing is recorded while the cache is full of unexpired entries.
   ///
   /// - Parameter primary: this member's primary key.
   mutating func record(_ key: GossipKey, of address: Swim.Address, primary: GossipKey, at now: Instant) {

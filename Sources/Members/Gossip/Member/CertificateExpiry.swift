@@ -34,7 +34,8 @@ package struct CertificateExpiry: Hashable, Sendable {
   /// Returns whether the certificate has expired or expires within `warningPeriod`.
   package func expiresSoon(at now: Timestamp) -> Bool { now.duration(to: time) < Self.warningPeriod }
 
-  /// Returns whole days, rounded toward zero. The result is negative after the expiry.
+  /// Returns the number of whole days until the expiry, rounded toward zero. The result is therefore 0 within a day
+  /// before or after the expiry, and negative from then on.
   package func daysLeft(at now: Timestamp) -> Int { Int((time.milliseconds - now.milliseconds) / 86_400_000) }
 }
 

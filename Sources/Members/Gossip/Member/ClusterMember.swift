@@ -13,13 +13,14 @@ package struct ClusterMember: Sendable {
   /// When `state` began, by this machine's wall clock.
   package let since: Timestamp
   package var meta: MemberMeta
-  /// The names of the members that suspect this one. Set while it is suspect, and after it was declared dead because
-  /// the suspicion timed out.
+  /// The names of the members that suspect this member. Set while this member is suspect, and kept if it is declared
+  /// dead because the suspicion timed out.
   package let suspectedBy: [String]
-  /// The time until this process declares a suspect dead, unless the suspect refutes; nil in any other state.
+  /// The time until this process declares the member dead, unless the member refutes the suspicion first. Nil if the
+  /// member is not suspect.
   package let diesIn: Duration?
-  /// The smoothed round-trip time of probes. Nil for this process, before the first ack, and for a dead or departed
-  /// member.
+  /// The smoothed round-trip time of this process's probes of the member. Nil if the member is this process, has not
+  /// acknowledged a probe yet, is dead or has left.
   package let roundTrip: Duration?
   /// A description of the member's problem and its remedy, for operators; nil if it has none.
   package let problem: String?
@@ -47,7 +48,8 @@ package struct ClusterMember: Sendable {
     self.isSelf = isSelf
   }
 
-  /// The addresses that the member listens on, as far as they are known without DNS.
+  /// The addresses that the member is presumed to listen on: its gossip address, its HTTP port at the gossip IP
+  /// address, and its advertised HTTP address if that is an IP literal. Host names are not resolved.
   package var listenAddresses: [SocketAddress] {
     guard let http = meta.http else { return [gossip] }
     return [gossip, gossip.with(port: http.port)] + [SocketAddress(ip: http.host, port: http.port)].compactMap(\.self)
@@ -72,7 +74,8 @@ package enum MemberChange: String, Sendable {
   case died
   /// The member left gracefully.
   case left
-  /// The member was removed from the list, an hour after it died or left.
+  /// The member was removed from the member list. This happens an hour after it died or left, or earlier if the list is
+  /// full.
   case forgotten
 }
 

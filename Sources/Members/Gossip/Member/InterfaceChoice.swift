@@ -8,8 +8,9 @@ enum InterfaceChoice {
     "docker", "podman", "cni", "cbr", "flannel", "kube-", "lxcbr", "lxdbr", "incusbr", "virbr",
   ]
 
-  /// Returns the address to advertise: the first private address, else the first public one. Addresses on container
-  /// bridges are the last resort, and the result is loopback if no address is routable.
+  /// Returns the address to advertise, among the routable addresses of the requested family. Any other interface is
+  /// preferred to a container bridge. Within each of those two groups, the first private address is preferred to the
+  /// first public one. Returns the loopback address if no address is routable.
   static func best(of interfaces: [(interface: String, address: SocketAddress)], isIPv6: Bool) -> SocketAddress {
     func rank(_ entry: (interface: String, address: SocketAddress)) -> Int {
       (isContainerBridge(entry.interface) ? 2 : 0) + (entry.address.isPrivate ? 0 : 1)
@@ -18,9 +19,9 @@ enum InterfaceChoice {
     return usable.min { rank($0) < rank($1) }?.address ?? SocketAddress(ip: isIPv6 ? "::1" : "127.0.0.1", port: 0)!
   }
 
-  /// Returns whether `address` is on a container bridge while another interface has a private address of the same
-  /// family. That other address is better to advertise: a seed member in a local container can reach both, but members
-  /// on other hosts cannot reach the bridge.
+  /// Returns whether `address` is on a container bridge while a non-bridge interface has a private address of the same
+  /// family. That private address is the better one to advertise: members in local containers can reach both addresses,
+  /// but members on other hosts cannot reach the bridge.
   static func isAvoidableBridgeAddress(
     _ address: SocketAddress, among interfaces: [(interface: String, address: SocketAddress)]
   )

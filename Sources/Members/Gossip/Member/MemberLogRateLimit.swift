@@ -36,8 +36,8 @@ struct MemberLogRateLimit {
 }
 
 extension MemberEvent {
-  /// The name under which this event is rate-limited. Only events that are logged once per member can flood the log, so
-  /// this is nil for the others, and for those that are logged only at debug level.
+  /// The label under which the rate limit counts this event, or nil if the event is not rate-limited. An event is
+  /// rate-limited if it can flood the log: it is logged above debug level, and can occur for every member.
   var kind: String? {
     switch self {
     case .joined: "joined"

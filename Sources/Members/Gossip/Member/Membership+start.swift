@@ -21,8 +21,9 @@ extension Membership {
       let membership = try await bind(options, role: role, http: http, tags: tags, on: loop, log: log)
       let outcome = await membership.begin(joining: options.join, savingPeersIn: dataDirectory)
       guard case .nameTaken(let other) = outcome else { return membership }
-      // A killed process keeps its name until the cluster declares it dead. If the data directory was used before and
-      // no saved peer has the name, the holder is presumably this member's previous process, so wait and retry.
+      // A killed process keeps its name until the cluster declares it dead. A member saves only other members as peers.
+      // So if the data directory has saved peers and none of them has this name, the name is presumably held by this
+      // member's previous process. In that case, wait and retry.
       let name = membership.name
       let isSuccessor = membership.peers?.remembersCluster(without: name) == true && loop.now < deadline
       membership.close()
@@ -37,7 +38,7 @@ extension Membership {
     }
   }
 
-  /// Reads the keys and binds the port. The returned member has sent nothing yet.
+  /// Reads the gossip keys, binds the gossip port and creates the `Membership`, which has not sent anything yet.
   private static func bind(
     _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String], on loop: EventLoop,
     log: Log
@@ -70,7 +71,8 @@ extension Membership {
       () throws(LoopError) in try transport.bind(address)
     }
     do throws(StartError) {
-      // The port is bound now. Do not await before the membership exists, or incoming packets would be dropped.
+      // The port is bound now. Do not `await` until the `Membership` is created: packets that arrive before then are
+      // dropped.
       let advertised = try host.gossip(bound: bound)
       let advertisedHTTP = host.http(bound: http, gossip: advertised)
       let meta = try Self.meta(role, advertisedHTTP, tags)

@@ -20,8 +20,8 @@ final class MembershipLog: @unchecked Sendable {
     self.address = address
   }
 
-  /// Logs an event of the `Swim` state machine. Per-member events are rate-limited here; the state machine itself
-  /// limits how often it emits its other warnings.
+  /// Logs an event of the `Swim` state machine. Events that have a `kind`, such as a member joining or dying, are
+  /// rate-limited here. The state machine itself limits how often it emits the other warnings.
   func record(_ event: MemberEvent, join: ClusterJoin) {
     if let kind = event.kind, !admitsLine(kind) { return }
     switch event {
@@ -66,8 +66,9 @@ final class MembershipLog: @unchecked Sendable {
         ])
     case .joinFailing(let addresses, let reason, let seconds):
       guard join.hasExplicitSeeds else {
-        // Without `--join`, the seeds are the peers saved before a restart. They may all have stopped, as when `ignareo
-        // up` ends, so this is not a warning. Any of them that restarts will find this member.
+        // Without `--join`, the addresses are those of the peers saved before a restart. It is normal for all of them
+        // to have stopped, for example after `ignareo up` has exited, so this is not a warning. A peer that restarts
+        // will find this member.
         log.info("known_members_unreachable", ["members": Self.listing(addresses), "cause": reason])
         return
       }
@@ -97,7 +98,8 @@ final class MembershipLog: @unchecked Sendable {
       ])
   }
 
-  /// Warns if a member that other hosts can reach advertises a loopback address for its HTTP API.
+  /// Warns if this member advertises a loopback address for its HTTP API but not for gossip. Members on other hosts
+  /// could then gossip with it but not reach its API.
   func warnIfUnreachable(http: Authority) {
     guard SocketAddress(ip: http.host, port: max(1, http.port))?.isLoopback == true, !address.isLoopback else { return }
     log.warning(
@@ -115,8 +117,8 @@ final class MembershipLog: @unchecked Sendable {
     return (named + (omitted > 0 ? ["and \(omitted) more"] : [])).joined(separator: ",")
   }
 
-  /// Returns whether the rate limit allows a line about an event of `kind`, and schedules a summary if not. Writing a
-  /// line blocks this thread, so a burst of changes must not log one line each.
+  /// Counts an event of `kind` against the rate limit and returns whether it may be logged. The first suppressed event
+  /// schedules a summary. The limit exists because writing a log line blocks the event loop.
   private func admitsLine(_ kind: String) -> Bool {
     switch rateLimit.admit(kind, at: loop.now) {
     case .log: return true

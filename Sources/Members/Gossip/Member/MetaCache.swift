@@ -1,5 +1,5 @@
-/// A cache of each member's decoded gossip metadata, by member name. It avoids parsing the same JSON repeatedly: a
-/// coordinator reads every member's metadata each second, and it rarely changes.
+/// A cache of each member's decoded gossip metadata, by member name. It avoids parsing the same JSON repeatedly: the
+/// metadata rarely changes, but a coordinator reads it for every member each second.
 struct MetaCache {
   private var entries: [String: (bytes: [UInt8], meta: MemberMeta)] = [:]
 

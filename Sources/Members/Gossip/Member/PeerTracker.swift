@@ -1,10 +1,10 @@
 import Clockwork
 import Loop
 
-/// Keeps the `PeersFile`, which lets a restarted member rejoin its cluster, up to date. It tracks the other members,
-/// prefers live ones, and saves shortly after each change.
+/// Tracks the other members and saves their addresses to the `PeersFile`, so that this member can rejoin its cluster
+/// after a restart. The file is written shortly after a peer joins, changes its address, dies or leaves.
 ///
-/// If the file is unusable, the member still starts, and warns that it cannot find its cluster after a restart.
+/// If the file is unusable, this member still starts, but logs a warning that its peers are not saved.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this.
 final class PeerTracker: @unchecked Sendable {
@@ -13,18 +13,19 @@ final class PeerTracker: @unchecked Sendable {
   private var file: PeersFile?
   private var peers: [String: SavedPeer] = [:]
   private var alive: Set<String> = []
-  /// Whether the file listed any peers at startup, which means that a member used the directory before.
+  /// Whether the file listed any peers at startup, which means that a member used this data directory before.
   private var hadSavedPeers = false
   private var isDirty = false
   private var isSaving = false
   private var timer: LoopTimer?
   /// The total number of failed saves.
   private var failures = 0
-  /// Whether `timer` is the retry of a failed save, rather than the short delay after a change.
+  /// Whether `timer` is scheduled to retry a failed save, rather than to save a new change.
   private var isRetryPending = false
   private var lastWarning: Instant?
 
-  /// Reads the file synchronously, since startup has to wait for it anyway.
+  /// Opens the peers file in the data directory `directory`. The read blocks the event loop, which is acceptable
+  /// because startup cannot continue without the saved peers.
   init(directory: String, on loop: EventLoop, log: Log) {
     loop.assertCurrent()
     self.loop = loop
@@ -58,14 +59,16 @@ final class PeerTracker: @unchecked Sendable {
     self.file = file
   }
 
-  /// The addresses to rejoin through, most recently alive first.
+  /// The addresses to rejoin through, in the order of `peersToSave`.
   var addresses: [SocketAddress] {
     loop.assertCurrent()
     return peersToSave.map(\.address)
   }
 
-  /// Returns whether a member used this directory before, and none of its peers is called `name`. A live member with
-  /// that name is then presumably the directory's previous process.
+  /// Returns whether the file listed peers at startup and no tracked peer is named `name`.
+  ///
+  /// The caller passes this member's own name after finding it taken. A member never saves itself as a peer, so true
+  /// suggests that the name is held by the previous process that used this data directory.
   func remembersCluster(without name: String) -> Bool {
     loop.assertCurrent()
     return hadSavedPeers && peers[name] == nil
@@ -94,7 +97,8 @@ final class PeerTracker: @unchecked Sendable {
     scheduleSave(after: GossipLimits.peersSaveDelay)
   }
 
-  /// Returns once the peers are on disk, or the write has failed.
+  /// Writes the peers to disk and waits for the result. Returns at once if nothing has changed or a save is running. A
+  /// failed write is retried later.
   func save() async {
     loop.assertCurrent()
     cancelTimer()
@@ -121,8 +125,8 @@ final class PeerTracker: @unchecked Sendable {
     if isDirty { scheduleSave(after: failure == nil ? GossipLimits.peersSaveDelay : GossipLimits.warningInterval) }
   }
 
-  /// Waits until all changes are saved. A failed write or the deadline ends the wait, so that a bad disk cannot delay
-  /// leaving.
+  /// Waits until all changes are saved, a write fails, or `GossipLimits.peersFlushTimeout` passes. A bad disk therefore
+  /// cannot keep this member from leaving the cluster.
   func flush() async {
     loop.assertCurrent()
     let deadline = loop.now + GossipLimits.peersFlushTimeout
@@ -154,7 +158,9 @@ final class PeerTracker: @unchecked Sendable {
     return Array(sorted.prefix(GossipLimits.maxSavedPeers))
   }
 
-  /// Bounds the tracked peers. Far more are tracked than saved, so that there are live ones to choose from.
+  /// Limits `peers` to `GossipLimits.maxTrackedPeers`. Over the limit, it evicts all peers that are not alive, then
+  /// arbitrary ones if necessary. The limit is far above the number saved, so that live peers can replace saved ones
+  /// that die.
   private func evictExcessPeers() {
     guard peers.count > GossipLimits.maxTrackedPeers else { return }
     for peer in peers.values.filter({ !alive.contains($0.name) }) { peers[peer.name] = nil }
@@ -164,8 +170,8 @@ final class PeerTracker: @unchecked Sendable {
     }
   }
 
-  /// Schedules a save unless one is scheduled or running. A save for a new change replaces the pending retry of a
-  /// failed save, whose delay is much longer.
+  /// Schedules a save unless one is already scheduled or running. As an exception, a scheduled retry of a failed save
+  /// is replaced, so that a new change does not wait for the retry's much longer delay.
   private func scheduleSave(after delay: Duration) {
     if isRetryPending, delay < GossipLimits.warningInterval { cancelTimer() }
     guard timer == nil, !isSaving, file != nil else { return }

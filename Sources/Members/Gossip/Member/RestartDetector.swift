@@ -1,7 +1,7 @@
 import Clockwork
 
-/// Detects members that restarted before any failure was detected. They never appear dead, so only the start time in
-/// their metadata reveals the restart.
+/// Detects members that restarted too quickly to be declared dead. Such a member never leaves and rejoins, so only the
+/// new start time in its metadata reveals the restart.
 struct RestartDetector {
   /// The process start time in each member's metadata, in microseconds since 1970, by member name.
   private var startTimes: [String: Int64] = [:]
@@ -10,7 +10,9 @@ struct RestartDetector {
   /// The total number of restarts detected.
   private(set) var count = 0
 
-  /// Records a change, and returns whether it reveals a restart.
+  /// Records a change of the named member, and returns whether the change reveals a restart.
+  ///
+  /// - Parameter started: the process start time in the member's current metadata.
   mutating func record(_ change: MemberChange, _ name: String, started: Int64?, at now: Instant) -> Bool {
     switch change {
     case .joined:
@@ -32,6 +34,7 @@ struct RestartDetector {
     return false
   }
 
-  /// Returns when the member's latest restart was detected; nil if it has not restarted since it joined.
+  /// Returns when the member's latest restart was detected. Returns nil if the member has not restarted since it
+  /// joined, or is dead or has left.
   func restartTime(of name: String) -> Instant? { restarts[name] }
 }

@@ -4,10 +4,12 @@ package struct ClockOffset: Equatable, Sendable {
   private static let tolerance = Duration.seconds(1)
 
   package let offset: Duration
-  /// The request's round-trip time. The node read its clock during that time, so the offset's error is at most half of
-  /// it.
+  /// The request's round-trip time. The node read its clock at some point during the round trip, so `offset` is off by
+  /// at most `roundTrip / 2`.
   let roundTrip: Duration
 
+  /// Estimates the offset, assuming that the node read its clock halfway through the round trip.
+  ///
   /// - Parameters:
   ///   - nodeMicroseconds: the wall clock time in the node's response.
   ///   - ownMicroseconds: this process's wall clock time when the response arrived.
@@ -24,7 +26,7 @@ package struct ClockOffset: Equatable, Sendable {
     return "\(Int(tenths) / 10).\(Int(tenths) % 10) s \(offset < .zero ? "behind" : "ahead of")"
   }
 
-  /// Returns whether the two samples agree within their error bounds.
+  /// Returns whether the two offsets differ by no more than the sum of their error bounds, plus 10 ms of slack.
   func agrees(with other: ClockOffset) -> Bool {
     Self.magnitude(offset - other.offset) <= (roundTrip + other.roundTrip) / 2 + .milliseconds(10)
   }
@@ -32,8 +34,8 @@ package struct ClockOffset: Equatable, Sendable {
   private static func magnitude(_ duration: Duration) -> Duration { max(duration, .zero - duration) }
 }
 
-/// NTP's clock filter (RFC 5905, section 10): selects the recent sample with the shortest round trip, which queueing
-/// has distorted least.
+/// NTP's clock filter (RFC 5905, section 10). Among the recent samples, it selects the one with the shortest round
+/// trip, because queueing delays have distorted that sample the least.
 struct ClockFilter: Sendable {
   private static let maxSamples = 8
 
@@ -41,8 +43,8 @@ struct ClockFilter: Sendable {
 
   var best: ClockOffset? { samples.min { $0.roundTrip < $1.roundTrip } }
 
-  /// Adds a sample, and discards the older samples that contradict it: one of the two clocks must have been set since
-  /// they were taken.
+  /// Adds a sample, and discards the older samples that do not agree with it. Such a disagreement means that the node's
+  /// clock or the local clock was stepped between the samples.
   mutating func add(_ sample: ClockOffset) {
     if samples.count == Self.maxSamples { samples.removeFirst() }
     samples.removeAll { !sample.agrees(with: $0) }

@@ -9,8 +9,8 @@ import Swim
 /// Guarded by: the loop's thread; each entry point asserts this.
 package final class LoadPoller: @unchecked Sendable {
   package enum Mode: Sendable {
-    /// Polls every live node once a second, and immediately when it joins. In a large cluster, idle nodes take turns,
-    /// `maxIdlePollsPerRound` per second. Coordinators use this mode.
+    /// Polls every live node once a second, and immediately when it joins. If more than `maxIdlePollsPerRound` nodes
+    /// are idle, only that many of them are polled each second, in rotation. Coordinators use this mode.
     case continuous
     /// Polls only when `refresh` is called for a client's request. Nodes use this mode.
     case onDemand
@@ -23,15 +23,16 @@ package final class LoadPoller: @unchecked Sendable {
     case failure(reason: String)
   }
 
-  /// A function that fetches a node's status, given its name, its address and a timeout. It must call the callback on
-  /// the loop, and only after it has returned. It is not async because a Swift task per poll would cost a quarter of an
-  /// idle coordinator's CPU time.
+  /// A function that fetches a node's status, given the node's name and address and a timeout. It must call `then` on
+  /// the loop, and never synchronously. It is not async because a Swift task per poll would cost a quarter of an idle
+  /// coordinator's CPU time.
   package typealias FetchStatus = (String, Authority, Duration, _ then: @escaping (PollResult) -> Void) -> Void
 
   /// The polling state of one node. It is a class so that a poll can update it without further lookups or copies.
   private final class Entry {
     let http: Authority
-    /// The start time of the node's process, which identifies the process that `history` describes.
+    /// The start time of the node's process. A different start time means that the node has restarted, which resets
+    /// `history`.
     var started: Int64?
     var history: PollHistory
     var load: MemberLoad?
@@ -48,9 +49,10 @@ package final class LoadPoller: @unchecked Sendable {
       self.history = history
     }
 
-    /// Returns whether the node is idle and healthy, so that it can be polled less often. A node that gossip recently
-    /// marked suspect or dead is never idle: it is likely to be suspected again, and then only a recent poll response
-    /// can show that it is still running.
+    /// Returns whether the node is idle and healthy, so that it can be polled less often.
+    ///
+    /// A node that gossip recently marked suspect or dead does not count as idle. Gossip is likely to suspect it again,
+    /// and this process then needs a recent poll response as evidence that the node is still running.
     func isIdle(at now: Instant) -> Bool {
       guard let load, poll == nil, history.failures == 0 else { return false }
       return load.running + load.queued == 0 && !load.isSlow && !load.isDraining
@@ -59,13 +61,13 @@ package final class LoadPoller: @unchecked Sendable {
   }
 
   private static let period: Duration = .seconds(1)
-  /// The poll timeout in `continuous` mode. It allows for a node under load; an on-demand poll has a client waiting and
-  /// times out sooner.
+  /// The poll timeout in `continuous` mode, long enough for a node under load. `onDemandTimeout` is shorter because a
+  /// client is waiting for those polls.
   private static let continuousTimeout: Duration = .seconds(5)
   private static let onDemandTimeout: Duration = .milliseconds(500)
   private static let maxConcurrentPolls = 256
-  /// The maximum number of idle nodes polled per round. A poll costs about 100 µs of CPU time, so an idle fleet of any
-  /// size costs a few percent of a core.
+  /// The maximum number of idle nodes polled per round in `continuous` mode. A poll costs about 100 µs of CPU time, so
+  /// this limit keeps the cost of any number of idle nodes to a few percent of a core.
   static let maxIdlePollsPerRound = 256
   /// How long a node does not count as idle after gossip marked it suspect or dead.
   private static let suspicionRetention: Duration = .seconds(120)
@@ -78,13 +80,14 @@ package final class LoadPoller: @unchecked Sendable {
   private let loop: EventLoop
   private var entries: [String: Entry] = [:]
   private var timer: LoopTimer?
-  /// The time when the last round of polls completed or the wait for it timed out.
+  /// The time from which the cached loads count as fresh: when all polls last completed, or when `refresh` stopped
+  /// waiting for them.
   private var freshSince: Instant?
   private var waiters: [() -> Void] = []
   private var queue = FIFO<(name: String, poll: Int)>()
   /// The sequence number of the most recently queued poll, across all nodes.
   private var lastPoll = 0
-  /// The number of nodes in the last round, including idle ones that it skipped.
+  /// The number of nodes in the last round of polls, including the idle nodes that were skipped.
   private var roundSize = 0
   private var pollsInFlight = 0
   private var isClosed = false
@@ -124,7 +127,7 @@ package final class LoadPoller: @unchecked Sendable {
     return loads
   }
 
-  /// Returns the diagnosis if the node counts as unresponsive to polls, or else nil.
+  /// Returns why the node does not respond to polls, or nil if it does not count as unresponsive.
   package func unresponsiveness(of member: ClusterMember) -> NodeUnresponsiveness? {
     loop.assertCurrent()
     return entries[member.name]?.history.unresponsiveness(
@@ -154,14 +157,14 @@ package final class LoadPoller: @unchecked Sendable {
     return Dictionary(uniqueKeysWithValues: failureCount)
   }
 
-  /// Polls the nodes unless the cached loads are fresh, and calls `done` when the polls complete or after half a
-  /// second.
+  /// Polls the nodes unless the cached loads are fresh. Calls `done` at once if they are fresh, and otherwise when the
+  /// polls complete, but after `onDemandTimeout` at the latest.
   ///
-  /// Cached loads stay fresh for 100 ms or 1 ms per node, whichever is longer. This is a compromise: loads that are a
+  /// Cached loads stay fresh for 100 ms, or for 1 ms per node if that is longer. This is a compromise: loads that are a
   /// second old could show a batch as running after the user has seen it end, but polling a large cluster for every
   /// client request would be expensive.
   ///
-  /// In `continuous` mode with more than `maxConcurrentPolls` nodes, `done` is called immediately: busy nodes are
+  /// In `continuous` mode with more than `maxConcurrentPolls` nodes, this only calls `done`, since busy nodes are
   /// polled every second anyway.
   package func refresh(then done: @escaping () -> Void) {
     loop.assertCurrent()
@@ -187,7 +190,8 @@ package final class LoadPoller: @unchecked Sendable {
     switch change {
     case .joined, .updated, .refuted:
       entries[member.name]?.history.recordAliveMessage()
-      // If a dead node rejoins, ignore any earlier poll, which may hang until its timeout and block new polls.
+      // When a node rejoins, abandon any poll from before it died. That poll may hang until its timeout, and the node
+      // would not be polled again until then.
       if change == .joined { entries[member.name]?.poll = nil }
       guard mode == .continuous, !isClosed else { return }
       enqueue(member, hasJustJoined: true)
@@ -195,7 +199,8 @@ package final class LoadPoller: @unchecked Sendable {
     case .died where mode == .onDemand, .left, .forgotten: entries[member.name] = nil
     case .suspected, .died:
       guard mode == .continuous, !isClosed, let entry = entries[member.name] else { return }
-      // If idle nodes take turns, this node's last response may be old, so poll it now to see whether it still runs.
+      // When idle nodes are polled in rotation, this node's last response may be old. Poll it now to see whether it is
+      // still running.
       let mayBeStale = roundSize > Self.maxIdlePollsPerRound && entry.isIdle(at: loop.now)
       entry.suspectedAt = loop.now
       guard mayBeStale else { return }
@@ -204,11 +209,11 @@ package final class LoadPoller: @unchecked Sendable {
     }
   }
 
-  /// How long cached loads count as fresh: 100 ms or 1 ms per node, whichever is longer.
+  /// How long cached loads count as fresh: 100 ms, or 1 ms per node if that is longer.
   private var freshness: Duration { max(.milliseconds(100), .milliseconds(roundSize)) }
 
-  /// Starts a round of polls: one for each node, except that `continuous` mode polls at most `maxIdlePollsPerRound`
-  /// idle nodes, least recently polled first.
+  /// Starts a round of polls: one for each other node that is alive or suspect, or that `shouldPollDeadNode` selects.
+  /// In `continuous` mode, at most `maxIdlePollsPerRound` idle nodes are included, least recently polled first.
   func beginRound() {
     roundSize = 0
     var idle: [(member: ClusterMember, lastPoll: Int)] = []
@@ -262,7 +267,8 @@ package final class LoadPoller: @unchecked Sendable {
       fetchStatus(name, entry.http, mode == .continuous ? Self.continuousTimeout : Self.onDemandTimeout) {
         [self] result in
         pollsInFlight -= 1
-        // Discard the result if the node has left or rejoined since the poll started.
+        // Discard the result if the poll is obsolete, for example because the node has left, rejoined or changed its
+        // address.
         if entries[name] === entry, entry.poll == poll {
           record(result, from: name, in: entry, roundTrip: MonotonicClock.now - start)
         }

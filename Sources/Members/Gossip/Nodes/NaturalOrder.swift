@@ -15,7 +15,8 @@ enum NaturalOrder {
         b = b.dropFirst()
       }
     }
-    // Break ties lexicographically, so that distinct names such as `n01` and `n1` are still ordered.
+    // If both names are exhausted, as with `n01` and `n1`, plain string order breaks the tie. If only one is exhausted,
+    // it sorts first.
     return a.isEmpty && b.isEmpty ? left < right : a.isEmpty
   }
 

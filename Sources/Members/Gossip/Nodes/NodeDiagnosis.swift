@@ -14,19 +14,21 @@ package struct NodeProblem: Equatable, Sendable {
   package let severity: Severity
 }
 
-/// The problems that this process has detected with one node, from its polls and from the node's task failures.
+/// The problems that this process has detected with one node, by polling it over HTTP and by observing its task
+/// failures.
 package struct NodeDiagnosis: Sendable {
-  /// The reason why the scheduler ejected the node, that is, stopped giving it tasks because it fails to connect to
-  /// hosts that other nodes reach; nil if it is not ejected.
+  /// The reason why the scheduler ejected the node; nil if it is not ejected. The scheduler ejects a node (stops giving
+  /// it tasks) when the node fails to connect to hosts that other nodes can reach.
   package var ejection: String?
-  /// A cause of task failures on the node other than the one in `ejection`, with the remedy.
+  /// A reason why the node fails tasks, with the remedy. Failures that led to an ejection are in `ejection` instead.
   package var impairment: String?
-  /// The reason why the node cannot load a user's program, which other nodes may still be able to run, with the remedy.
+  /// The reason why the node cannot load a user's program, with the remedy. Other nodes may still be able to run the
+  /// program.
   package var programLoadFailure: String?
   /// The reason why gossip with the node fails although it responds over HTTP, with the remedy.
   package var gossipFailure: String?
-  /// The number of batch tasks that were lost with the node, and whether that number is final (`isSettled`). Only
-  /// coordinators set it.
+  /// The number of batch tasks whose outcome is unknown because the node left, died or canceled them, and whether that
+  /// number is final (`isSettled`). Only coordinators set this property.
   package var losses: (tasks: Int, isSettled: Bool)?
   /// The reason why the node does not respond over HTTP, with the remedy.
   var pollFailure: String?
@@ -36,10 +38,11 @@ package struct NodeDiagnosis: Sendable {
 
   var isEjected: Bool { ejection != nil }
 
-  /// Combines the detected problems into one description. Returns nil if there are none.
+  /// Combines the detected problems into one description. Returns nil if there are none. `member.problem` hides all
+  /// other problems, and `pollFailure` hides all but `member.problem`.
   ///
-  /// - Parameter observer: the local member. An unreachable node is an error only if the observer is a coordinator,
-  ///   which then cannot give it tasks.
+  /// - Parameter observer: the local member. A poll failure of a live node is an error if the observer is a
+  ///   coordinator, which then cannot give the node tasks. Any other poll failure is a warning.
   func problem(of member: ClusterMember, using resources: MemberResources? = nil, seenBy observer: ClusterMember?)
     -> NodeProblem?
   {

@@ -6,7 +6,7 @@ import Swim
 
 /// The HTTP handler for `GET /nodes` and `GET /nodes/{name}`, on both nodes and coordinators.
 ///
-/// Guarded by: the loop's thread, on which the server calls it.
+/// Guarded by: the event loop's thread. The HTTP server calls the handler on that thread.
 package final class NodesEndpoint: @unchecked Sendable {
   let membership: Membership
   private let poller: LoadPoller
@@ -14,11 +14,13 @@ package final class NodesEndpoint: @unchecked Sendable {
   private let ownResources: ResourceMonitor?
   private let diagnoses: ([ClusterMember]) -> [String: NodeDiagnosis]
 
+  /// Creates the handler.
+  ///
   /// - Parameters:
-  ///   - ownStatus: on a node, returns the body of its own `GET /status`, so that it need not poll itself.
-  ///   - ownResources: on a coordinator, its resource monitor. A node needs none, since `ownStatus` includes its
-  ///     resource usage.
-  ///   - diagnoses: on a coordinator, returns the problems that it has detected with the nodes, by node name.
+  ///   - ownStatus: returns the body of this process's `GET /status`. A node passes it so as not to poll itself.
+  ///   - ownResources: this process's resource monitor. Only a coordinator passes it, since a node's `ownStatus`
+  ///     already includes resource usage.
+  ///   - diagnoses: returns the problems detected with the given members, by node name. Only a coordinator passes it.
   package init(
     membership: Membership, poller: LoadPoller, ownStatus: (() -> [UInt8])? = nil, ownResources: ResourceMonitor? = nil,
     diagnoses: @escaping ([ClusterMember]) -> [String: NodeDiagnosis] = { _ in [:] }

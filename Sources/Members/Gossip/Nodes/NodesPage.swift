@@ -5,7 +5,8 @@ import Messages
 import Net
 import Swim
 
-/// Renders `/nodes` as a self-contained HTML page with inline CSS and no JavaScript, which reloads every two seconds.
+/// Renders `/nodes` as a self-contained HTML page with inline CSS and no JavaScript. The page reloads every two
+/// seconds.
 struct NodesPage {
   let report: NodesReport
 

@@ -15,8 +15,8 @@ package struct NodesReport: Sendable {
   private let diagnoses: [String: NodeDiagnosis]
   /// The local member.
   private let observer: ClusterMember?
-  /// This process's resource usage if it is a coordinator. A node's usage is part of its entry in `loads`, but
-  /// coordinators have no such entry.
+  /// This process's resource usage, or nil if this process is a node. A node's usage is part of its entry in `loads`,
+  /// but a coordinator has no such entry.
   private let ownResources: MemberResources?
 
   package init(
@@ -39,7 +39,7 @@ package struct NodesReport: Sendable {
     load(of: member)?.resources ?? (member.isSelf ? ownResources : nil)
   }
 
-  /// The number of nodes in each state, and the total capacity and running tasks of the live ones.
+  /// The number of nodes in each state, and the total capacity and running tasks of the live (alive or suspect) nodes.
   package struct Totals: Equatable, Sendable {
     package var alive = 0
     package var suspect = 0
@@ -67,13 +67,13 @@ package struct NodesReport: Sendable {
     return totals
   }
 
-  /// The certificate that expires first among the live members.
+  /// The earliest certificate expiry among the live members, and the name of the member that it belongs to.
   package var firstExpiry: (member: String, expiry: CertificateExpiry)? {
     let all = members.filter(\.isAliveOrSuspect).flatMap { member in member.meta.expiries.map { (member.name, $0) } }
     return all.min { $0.1.seconds < $1.1.seconds }
   }
 
-  /// The live nodes that run an older release, and so lack some features of this process's release.
+  /// The live nodes that report an outdated `MessageVersion`, and so lack some features of this process's release.
   package var outdated: [ClusterMember] { members.filter(isOutdated) }
 
   func isOutdated(_ member: ClusterMember) -> Bool { MessageVersion.isOutdated(load(of: member)?.version ?? .max) }
@@ -83,7 +83,8 @@ package struct NodesReport: Sendable {
     member.state == .alive || member.state == .suspect ? loads[member.name] : nil
   }
 
-  /// Returns whether the member reports itself as slow: in its last load if there is one, else in its gossip metadata.
+  /// Returns whether the member is live and reports itself as slow. The flag in its last reported load takes precedence
+  /// over the flag in its gossip metadata.
   func isSlow(_ member: ClusterMember) -> Bool {
     member.isAliveOrSuspect && (load(of: member)?.isSlow ?? member.meta.isSlow)
   }

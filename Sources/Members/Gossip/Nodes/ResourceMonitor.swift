@@ -11,6 +11,8 @@ package struct ResourceMonitor: Sendable {
   /// does not delay other measurements.
   private let stores: [Sampler<MemberResources.Store>]
 
+  /// Creates the monitor.
+  ///
   /// - Parameter stores: the names and paths of the download directories whose free space is sampled.
   package init(stores: [(name: String, path: String)] = []) {
     process = Sampler("resources", every: Self.period, state: ResourceMeter()) { $0.measure() }

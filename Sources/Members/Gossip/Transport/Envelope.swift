@@ -1,17 +1,18 @@
 import Swim
 
-/// Encodes and decodes the outer layers of gossip messages. From the outside in, they are the cluster label, encryption
-/// and compression.
+/// Encodes and decodes the outer layers of gossip messages. From the outside in, the layers are the cluster label,
+/// encryption and compression.
 ///
-/// The label is not a secret; it separates clusters that reach each other by mistake. With encryption it is
-/// authenticated as associated data, so it cannot be replaced.
+/// The label is not a secret; it separates clusters that reach each other by mistake. If gossip is encrypted, the label
+/// is authenticated as associated data, so a message whose label was altered fails to decrypt.
 struct Envelope: Sendable {
   /// The keyring; nil if gossip is unencrypted.
   var keyring: Keyring?
   /// The cluster label. If it is empty, no label is sent and labeled messages are rejected.
   let label: [UInt8]
   let compresses: Bool
-  /// The maximum payload size of a packet. A larger payload is compressed to fit, even if `compresses` is false.
+  /// The payload size above which a packet is compressed, even if `compresses` is false, in an attempt to fit the
+  /// packet size limit.
   let maxPayloadBytes: Int
 
   init(keyring: Keyring? = nil, label: [UInt8] = [], compresses: Bool = false, maxPayloadBytes: Int = .max) {
@@ -37,9 +38,10 @@ struct Envelope: Sendable {
 
   // MARK: Packets
 
-  /// Encodes `messages` as one UDP packet: compressed if necessary, encrypted if there is a keyring, and labeled.
+  /// Encodes `messages` as one UDP packet. The payload is compressed if `compresses` or `maxPayloadBytes` calls for it,
+  /// and encrypted if there is a keyring. The label, if any, goes in front.
   func datagram(_ messages: [Message]) -> [UInt8] {
-    // A packet is compressed if it exceeds the limit, so a limit of 0 tries to compress every packet.
+    // `Packet.encode` tries to compress a payload larger than `within`, so 0 makes it try for every packet.
     let message = Packet.encode(messages, within: compresses ? 0 : maxPayloadBytes)
     let sealed = keyring?.seal(message, associated: label) ?? message
     return label.isEmpty ? sealed : LabelHeader.encode(label) + sealed

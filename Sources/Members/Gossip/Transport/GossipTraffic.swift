@@ -3,7 +3,7 @@ struct GossipTraffic: Sendable {
   struct Direction: Sendable {
     private(set) var datagrams = 0
     private(set) var bytes = 0
-    /// The number of messages carried in packets. One packet can carry several.
+    /// The number of gossip messages in the datagrams. One datagram can carry several.
     private(set) var messages = 0
     var streams = 0
 
@@ -16,6 +16,6 @@ struct GossipTraffic: Sendable {
 
   var sent = Direction()
   var received = Direction()
-  /// The number of packets whose send failed locally.
+  /// The number of datagrams that the local socket failed to send.
   var unsentDatagrams = 0
 }

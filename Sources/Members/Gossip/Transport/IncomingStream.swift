@@ -36,9 +36,10 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
     connection.startReading()
   }
 
-  /// Sends the response, and closes the stream once it is flushed or the deadline passes. Until then the stream counts
-  /// toward the transport's stream and buffer limits; otherwise peers that never read could make this process buffer
-  /// any number of responses.
+  /// Sends the response, and closes the stream once the response is flushed or the deadline passes.
+  ///
+  /// Until then, the stream still counts toward the transport's stream and buffer limits. If it did not, peers that
+  /// never read could make this process buffer any number of responses.
   func finish(with bytes: [UInt8], lingeringIn slots: LingerSlots) {
     decoder = StreamDecoder(readsLabel: true)
     hasResponded = true
@@ -50,7 +51,8 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
     transport.enforceBufferLimit()
   }
 
-  /// Cancels the deadline once the response has been written to the socket. The connection finishes closing on its own.
+  /// Cancels the deadline but leaves the connection to finish closing on its own. The transport calls this once the
+  /// response has been written to the socket.
   func detach() { deadline?.cancel() }
 
   func close() {

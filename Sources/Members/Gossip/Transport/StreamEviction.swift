@@ -5,9 +5,9 @@ import Swim
 ///
 /// A stream normally lasts milliseconds, so among equal candidates the oldest is presumed stalled and is evicted first.
 enum StreamEviction {
-  /// Returns the stream to evict when there are too many. Streams that have received no data go first, since merely
-  /// connecting costs an attacker nothing. Next are those of the host with the most streams, since a legitimate member
-  /// has only one or two.
+  /// Returns the stream to evict when there are too many streams. Streams that have received no data are evicted first,
+  /// since merely connecting costs an attacker nothing. If there are none, the victim is the oldest stream of the host
+  /// with the most streams, since a legitimate member has only one or two.
   static func victimForStreamLimit<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
     let silent = streams.filter { $0.receivedBytes == 0 }
     guard silent.isEmpty else { return oldest(silent) }
@@ -18,9 +18,11 @@ enum StreamEviction {
 
   /// Returns the stream to evict when too many bytes are buffered.
   ///
-  /// If unsent responses make up most of the bytes, the victim is the oldest stream with an unsent response. Choosing
-  /// the largest response would tend to hit the newest stream, whose peer may be reading normally. If incomplete
-  /// requests make up most of the bytes, the victim is the stream with the largest one.
+  /// If unsent responses make up most of the bytes, the victim is the oldest stream with an unsent response. Size is
+  /// ignored here: the newest stream tends to have the most left to send, even if its peer is reading normally.
+  ///
+  /// If incomplete requests make up at least half of the bytes, the victim is the stream with the largest incomplete
+  /// request.
   static func victimForBufferLimit<Stream: EvictableStream>(among streams: some Collection<Stream>) -> Stream? {
     let responding = streams.filter { $0.hasResponded && $0.bufferedBytes > 0 }
     let receiving = streams.filter { !$0.hasResponded }

@@ -8,8 +8,8 @@ import TLS
 /// subdirectory of credentials for each member. `ignareo certs` and `ignareo token` write it.
 package struct CADirectory: Sendable {
   private typealias Name = CredentialFiles.Name
-  /// The file with the current CA's certificate cross-signed by the previous CA, for members that trust only the
-  /// previous one.
+  /// The file that holds the current CA's certificate, cross-signed by the previous CA. It is appended to each member
+  /// certificate, so that members that trust only the previous CA can verify the chain.
   private static let crossSigned = "vouched.pem"
   private static let tokenFileHeader =
     "# ROLE NAME DIGEST. Written by `ignareo token`; members read it again on SIGHUP.\n"
@@ -42,8 +42,8 @@ package struct CADirectory: Sendable {
 
   /// Locates an existing CA directory.
   ///
-  /// - Parameter given: the path from `--secure`. If nil, the working directory is used if it contains a CA. Otherwise
-  ///   exactly one of its subdirectories must contain a CA, and that one is used.
+  /// - Parameter given: the path from `--secure`, or nil to search. The search uses the working directory if that
+  ///   contains a CA. If it does not, exactly one of its subdirectories must contain a CA.
   package init(finding given: String?) throws(UsageError) {
     func containsCA(_ path: String) -> Bool { Directory.exists("\(path)/\(Name.caKey)") }
     if let given {
@@ -111,8 +111,8 @@ package struct CADirectory: Sendable {
     return directory
   }
 
-  /// Replaces the CA and reissues every member's certificate. Members with old and new certificates still trust each
-  /// other, so they can be updated in any order.
+  /// Replaces the CA and reissues every member's certificate. A member with an old certificate and one with a new
+  /// certificate still trust each other, so the new credentials can be deployed in any order.
   ///
   /// - Returns: the paths of the members' credentials directories.
   package func rotate() throws(UsageError) -> [String] {
@@ -150,9 +150,10 @@ package struct CADirectory: Sendable {
 
   // MARK: Tokens
 
-  /// Generates an API token and adds its digest to the token files.
+  /// Generates an API token and adds its digest to the token file in the CA directory and in every member's
+  /// subdirectory.
   ///
-  /// - Returns: the token, which is not stored anywhere, and its name.
+  /// - Returns: the token and its name. The token itself is not stored anywhere.
   package func addToken(_ role: AccessRole, named given: String?) throws(UsageError) -> (
     token: AccessToken, name: String
   ) {
@@ -198,7 +199,7 @@ package struct CADirectory: Sendable {
   }
 
   private func writeTokens(_ text: String) throws(UsageError) {
-    // Validate the list first, so that a file that members would reject is never written.
+    // Validate the text first, so that members never get a token file that they would reject.
     _ = try Self.parseTokens(text)
     try write(text, Name.tokens)
     for directory in memberDirectories { try write(text, "\(directory)/\(Name.tokens)") }
@@ -243,7 +244,8 @@ package struct CADirectory: Sendable {
     }
   }
 
-  /// Generates a CA. Its subject name has a random suffix, because verifiers distinguish CAs by name.
+  /// Generates a CA. Its subject name gets a random suffix: verifiers look up an issuer by name, so the old and new CA
+  /// of a rotation need different names.
   private static func generateCA() throws(UsageError) -> CertificateAuthority {
     let suffix = String(UInt32.random(in: .min ... .max), radix: 36)
     return try withUsageError { () throws(TLSFailure) in try CertificateAuthority(named: "Ignareo cluster \(suffix)") }

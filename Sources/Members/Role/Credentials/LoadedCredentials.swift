@@ -6,7 +6,9 @@ import Net
 import TLS
 
 /// A cluster member's credentials as loaded from their files: TLS certificate, private key, CA bundle and API tokens.
-/// Loading is all or nothing, so a reload that finds an invalid file or a mismatched key changes none of them.
+///
+/// Loading is all or nothing. If a reload finds an invalid file or a mismatched key, the member keeps all of its
+/// previous credentials.
 struct LoadedCredentials: Sendable {
   private static let maxFileBytes = 1 << 20
 
@@ -16,9 +18,11 @@ struct LoadedCredentials: Sendable {
   let names: CertifiedNames?
   /// The host names and IP addresses that the certificate is valid for.
   let hosts: [String]
-  /// The expiry times of the member's certificate and, if it is in the CA bundle, of the issuing CA's.
+  /// The expiry times of the member's certificate and of its issuer's certificate. The issuer's is included only if the
+  /// issuer is in the CA bundle.
   let expiries: [CertificateExpiry]
-  /// The client-side mTLS credentials for requests to other members, or nil without a certificate and a CA bundle.
+  /// The client-side mTLS credentials for requests to other members. Nil unless the member has both a certificate and a
+  /// CA bundle.
   let tlsCredentials: MemberRequestBuilder.TLSCredentials?
   let tokens: TokenList?
 
@@ -35,9 +39,11 @@ struct LoadedCredentials: Sendable {
   /// Returns whether the member's own certificate has expired. The CA's is not considered.
   func hasExpired(at now: Timestamp) -> Bool { expiries.contains { $0.kind == .member && $0.time <= now } }
 
-  /// Sets the member's name in `membership` from its certificate or, if `--name` was given, checks that the certificate
-  /// covers that name. Does nothing without mTLS. The two must agree, because other members authenticate a member by
-  /// the name in its certificate.
+  /// Makes sure that the member's name agrees with its certificate, because other members authenticate it by the name
+  /// in the certificate. Does nothing without mTLS.
+  ///
+  /// If `--name` was given, throws unless the certificate covers that name. Without `--name`, the certificate's first
+  /// name becomes `membership.name`, or `membership.namePattern` if it contains a `*`.
   func resolveMemberName(_ membership: inout MembershipOptions) throws(UsageError) {
     guard let names, tlsCredentials != nil, let first = names.patterns.first else { return }
     guard let name = membership.name else {
