@@ -10,15 +10,17 @@ package enum ErrorCode: String, CaseIterable, Sendable {
   /// A check in the task failed.
   case assertion
   case workerCrashed = "worker_crashed"
-  /// `rejected` means that the task was refused before it started, or that it crashes its nodes.
+  /// `rejected` means that the task was refused before it started, or that the coordinator gave up on it because it
+  /// crashes the nodes that run it.
   case rejected, deadline
   /// The destination is blocked by SSRF protection.
   case forbiddenTarget = "forbidden_target"
   case `internal`
 }
 
-/// The result of one attempt, which is one run of a task on one node. Usually the node reports it in its response to a
-/// shard (a group of tasks sent to it in one request); the coordinator creates it for a task that it did not send.
+/// The result of one attempt, which is one run of a task on one node. Usually the node reports the result in its
+/// response to a shard (a group of tasks sent in one request). The coordinator creates the result itself for a task
+/// that it did not send.
 package struct AttemptResult: Sendable {
   package enum Outcome: Sendable {
     /// The attempt succeeded. The payload is the task's value as JSON.
@@ -27,7 +29,8 @@ package struct AttemptResult: Sendable {
     indirect case error(AttemptError)
     /// The attempt was canceled. `mayHaveActed` is false only if it certainly had no side effects.
     case cancelled(mayHaveActed: Bool)
-    /// The task was not sent with its shard, so its state is unchanged. Only the coordinator creates this case.
+    /// The coordinator assigned the task to a shard but left it out when sending the shard, so the task can be queued
+    /// again. Only the coordinator creates this case.
     case notBegun
     /// The task can never be sent, because the coordinator's journal has lost it. The payload is the error object as
     /// JSON. Only the coordinator creates this case.
@@ -73,23 +76,23 @@ package struct AttemptError: Sendable {
   package var isRetryable: Bool
   /// Whether the attempt may have had side effects. False only if it certainly had none.
   package var mayHaveActed: Bool
-  /// False if the node could not start the task: no attempt was made, and the task is sent to another node. `code`
+  /// Whether the node started the task. If false, no attempt was made, and the task is sent to another node. `code`
   /// alone does not show this, because a task that did run can fail with the same code.
   package var hasBegun: Bool
   /// The delay that the server requested before a retry.
   package var retryAfter: Duration?
-  /// Whether the attempt does not count toward the task's maximum number of attempts. This happens when the target host
-  /// is down and the task has an adaptive rate limit, which waits for the host to recover.
+  /// Whether the attempt is exempt from the task's maximum number of attempts. It is exempt when the target host is
+  /// down and the task has an adaptive rate limit, because such a task waits for the host to recover.
   package var isExcused: Bool
-  /// Whether the server rejected the credentials. Such failures count toward the batch's `stop_after` threshold.
+  /// Whether the server rejected the credentials. The batch pauses when such failures reach its `stop_after` threshold.
   package var isAccessDenied = false
   /// Whether the batch must pause, because none of its tasks can succeed until an operator intervenes.
   package var pausesBatch = false
-  /// The name of the directory store (a node's local destination for downloads) that failed, if `pausesBatch` is set.
-  /// Other nodes have their own disks and may still succeed.
+  /// The name of the directory store (a node's local destination for downloads) whose failure set `pausesBatch`, if
+  /// any. Other nodes have their own disks, so the task may still succeed there.
   package var failedStore: String?
-  /// Whether a response head arrived before the timeout or connection loss, which shows that the node can reach the
-  /// host.
+  /// Whether the response's status line and headers arrived before the attempt timed out or lost its connection. If so,
+  /// the node can reach the host.
   package var hadResponse = false
   /// Whether the worker process failed to load the code that was uploaded for the task (`ShippedCode`). Other nodes may
   /// have different packages installed and still succeed.
@@ -108,7 +111,8 @@ package struct AttemptError: Sendable {
     self.hasBegun = hasBegun
   }
 
-  /// Whether it is unknown if the task took effect: a request was sent, and the connection was lost before the response
-  /// was complete. An error response, a timeout set by the submitter and a crash all count as known outcomes.
+  /// Whether it is unknown if the task took effect: the attempt may have had side effects, and its connection or node
+  /// was lost (`ErrorCode.lost`). An error response, a timeout set by the submitter and a worker crash all count as
+  /// known outcomes.
   package var isOutcomeUnknown: Bool { code == .lost && mayHaveActed && hasBegun }
 }

@@ -1,6 +1,6 @@
 package import JSON
 
-/// A node's load and capabilities as of the last poll: the response body of `GET /status`.
+/// A node's load and capabilities: the response body of `GET /status`, which coordinators poll.
 package struct MemberLoad: Equatable, Sendable {
   /// The maximum number of tasks that the node runs concurrently.
   package var capacity: Int
@@ -18,8 +18,8 @@ package struct MemberLoad: Equatable, Sendable {
   /// Whether the node is draining: it accepts no new tasks.
   package var isDraining: Bool
   package var taskTypes: [String]
-  /// The number of tasks that each of the node's workers (external programs that run tasks) can run concurrently, by
-  /// worker name.
+  /// The maximum number of concurrent tasks of each worker, by worker name. A worker is an external program that runs
+  /// tasks for the node.
   package var workerSlots: [String: Int] = [:]
   /// The task types whose tasks are safe to run more than once.
   package var repeatableTypes: [String] = []
@@ -59,8 +59,8 @@ package struct MemberLoad: Equatable, Sendable {
     self.taskTypes = taskTypes
   }
 
-  /// Clamps a reported number. The limit is above any real value, yet low enough that a sum over all cluster members
-  /// cannot overflow, whatever one of them reports.
+  /// Clamps a number that a node reported to `0...limit`. The limit is above any real value, yet low enough that a sum
+  /// over all nodes cannot overflow.
   private static func clamped(_ number: Int, upTo limit: Int = 1_000_000_000) -> Int { max(0, min(number, limit)) }
   private static func clamped(_ number: Double) -> Double { number.isFinite ? max(0, min(number, 1e9)) : 0 }
 
@@ -114,8 +114,8 @@ package struct MemberLoad: Equatable, Sendable {
     return slots
   }
 
-  /// Writes the members of the `GET /status` response into an open object, except for `workers`, which has more detail
-  /// than this type holds.
+  /// Writes the members of the `GET /status` response into an open object. It omits the `workers` member, which needs
+  /// more detail than `workerSlots` holds.
   package func write(into object: inout JSONWriter) {
     writeLoad(into: &object)
     object.member(MessageVersion.name, version)

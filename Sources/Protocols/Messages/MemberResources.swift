@@ -15,16 +15,17 @@ package struct MemberResources: Equatable, Sendable {
       self.totalBytes = clamped(totalBytes)
     }
 
-    /// Whether the free space is both below 1 GiB and below 2% of the disk. The first threshold alone would flag a
-    /// small empty disk, and the second alone a large disk with plenty of space.
+    /// Whether the free space is both below 1 GiB and below 2% of the disk. The 1 GiB threshold alone would flag a
+    /// small empty disk. The 2% threshold alone would flag a large disk that still has many GiB free.
     package var isNearlyFull: Bool { freeBytes < 1 << 30 && freeBytes * 50 < totalBytes }
   }
 
   /// The number of CPU cores in use, rounded to three decimals.
   package let cpu: Double
-  /// The CPU limit in cores. It is an integer because older coordinators read a fraction as 0.
+  /// The number of cores that the member may use, as an integer, because older coordinators read a fraction as 0. See
+  /// `cpuQuota` for a fractional limit.
   package let cpuLimit: Int
-  /// The cgroup's CPU quota in cores, rounded to three decimals.
+  /// The cgroup's CPU quota in cores, rounded to three decimals; nil if there is none.
   package let cpuQuota: Double?
   package let memoryBytes: Int
   package let memoryLimitBytes: Int

@@ -1,30 +1,36 @@
 /// The version of the protocol between a coordinator and a node.
 ///
 /// A receiver ignores fields that it does not know, and a sender omits anything that an older peer would reject. The
-/// first release sends no version, which means version 1. Later versions add the following, where a shard is a group of
-/// tasks sent to one node in one request:
+/// first release sends no version, which means version 1.
 ///
-/// - 2: A node reports the tasks that it has accepted but not started, its per-worker and per-host slot limits, and its
-///   repeatable task types. It reports a newer coordinator epoch in a dedicated header.
-/// - 3: A node acknowledges each shard with a start report, and enforces rate limits under leases (`LeaseMessage`).
+/// The list below gives what each later version adds. A shard is a group of tasks sent to one node in one request, and
+/// a flow is a multi-step task. Lowercase names in backticks are mostly task arguments or their syntax.
+///
+/// - 2: A node reports the tasks that it has accepted but not started, its concurrency limits per worker and per host,
+///   and the task types that are safe to repeat. When it rejects a coordinator's stale epoch (generation number), it
+///   reports the latest epoch in a header.
+/// - 3: A node acknowledges each shard by reporting which tasks have started, and enforces rate limits under leases
+///   (`LeaseMessage`).
 /// - 4: A node substitutes secrets, and supports `start_at`, `wait_until`, `auth.oauth2` and `save`.
-/// - 5: A node fences replaced coordinators (`ClaimTable`), and identifies a coordinator process by its token.
-/// - 6: A node supports CSS selectors, the flow steps for branches, loops and links, crawls and pagination. A
+/// - 5: A node fences replaced coordinators (`ClaimTable`), and identifies a coordinator process by
+///   `ShardSender.token`.
+/// - 6: A node supports CSS selectors, crawls, pagination, and the flow steps for branches, loops and links. A
 ///   coordinator accepts the tasks that a result adds.
-/// - 7: A node combines `save` with `extract`, `next` and flows, supports a flow's `overrides`, skips action links, and
-///   reports warnings. It uploads stored files, and supports `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`,
-///   a negated `next.while` and `|raw`.
+/// - 7: A node combines `save` with `extract`, `next` and flows, supports a flow's `overrides`, skips links that may
+///   trigger an action such as logging out, and reports warnings. It uploads stored files, and supports `save.sha256`,
+///   `save.job`, OAuth 2 `params`, `next.total`, a negated `next.while` and `|raw`.
 /// - 8: A node supports `ignore_checks`, `ok_if`, and `html` in `want`.
 /// - 9: A node supports the second revision of the crawl rules, with `include` and `list_links`. A coordinator accepts
-///   `context_members`.
+///   `context_members` (see `TaskAdditions`).
 /// - 10: A node supports `each`, `follow`, `:contains()`, `::own-text`, `::html` and `::url()`.
-/// - 11: A node supports `cookies`, and keeps cookies across the pages of a listing.
+/// - 11: A node supports `cookies`, and keeps cookies across the pages of a paginated listing.
 /// - 12: A node supports `save.shared_names`.
 /// - 13: A node supports `markdown` and `::markdown`.
-/// - 14: A node parses `ShardVariant` lines. No task requires this.
+/// - 14: A node parses `ShardVariant` lines. They are only a compact encoding, so no task needs this version.
 /// - 15: A node supports `::json()`.
 /// - 16: A node supports `cache`.
-/// - 17: A node supports `crawl.check_links`. A coordinator drops the null members of an added task's limit.
+/// - 17: A node supports `crawl.check_links`. A coordinator drops the null members of `limit` in a task that a result
+///   adds.
 /// - 18: A node supports `crawl.separate_sites` and `crawl.max_pages_per_site`. A coordinator enforces a `SiteQuota`.
 package enum MessageVersion {
   package static let current = 18
@@ -38,7 +44,7 @@ package enum MessageVersion {
   package static let embeddedJSON = 15
   /// The first version that accepts tasks in a shard as variants of a template line (`ShardVariant`).
   package static let templates = 14
-  /// The first version that writes Markdown.
+  /// The first version that converts pages to Markdown.
   package static let markdown = 13
   /// The first version with `save.shared_names`, which gives distinct paths to downloads of the same name.
   package static let sharedNames = 12
@@ -46,7 +52,7 @@ package enum MessageVersion {
   package static let cookies = 11
   /// The first version that extracts items with `each` and `follow`.
   package static let items = 10
-  /// The first version with the second revision of the crawl rules.
+  /// The first version with the second revision of the crawl rules, which adds `include` and `list_links`.
   package static let crawlRevision = 9
   /// The first version whose sanity checks can be ignored by name (`ignore_checks`).
   package static let checks = 8
@@ -56,15 +62,15 @@ package enum MessageVersion {
   package static let scraping = 6
   /// The first version with `/claims`, by which a node fences replaced coordinators.
   package static let claims = 5
-  /// The first version with secrets, start times, OAuth 2 and stores.
+  /// The first version with secrets, start times, OAuth 2 and `save`.
   package static let jobs = 4
   /// The first version that reports when it starts a shard's tasks, and enforces rate limits under leases.
   package static let leases = 3
   /// The name of the query parameter and the JSON member that carry the version.
   package static let name = "messages"
 
-  /// User-facing descriptions of the task features that each version introduced. A task that uses one cannot run on an
-  /// older node.
+  /// User-facing descriptions of the task features that each version introduced. A task that uses a feature cannot run
+  /// on a node with an earlier version.
   package static let features: KeyValuePairs = [
     leases: "adaptive limits",
     jobs: "secrets, start times, OAuth 2 or save",

@@ -7,7 +7,7 @@ package import JSON
 /// coordinator that has lost the connection or restarted can re-attach and read the results.
 package struct RetainedShard: Sendable, Equatable {
   package let id: UUIDv7
-  /// The ID of the shard's batch; nil if the shard was not sent by an Ignareo coordinator.
+  /// The ID of the shard's batch; nil if the sender of the shard gave no ID, or one that is not a UUIDv7.
   package let batch: UUIDv7?
   /// The epoch (generation number) of the coordinator; see `ShardSender`.
   package let epoch: Int
@@ -66,8 +66,8 @@ package struct RetainedShard: Sendable, Equatable {
 
   /// Writes this shard as one element of the list.
   ///
-  /// - Parameter batch: The batch ID as the coordinator sent it. It is written instead of `self.batch`, which holds
-  ///   only IDs that are UUIDs.
+  /// - Parameter batch: The batch ID exactly as the shard's sender gave it. It is written instead of `self.batch`,
+  ///   which cannot hold an ID that is not a UUIDv7.
   package func write(batch: String?, coordinator: String, into writer: inout JSONWriter) {
     writer.object { object in
       object.member("id", id.text)

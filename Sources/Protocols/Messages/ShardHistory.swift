@@ -3,12 +3,12 @@ package import Clockwork
 /// A bounded record of the shards (groups of tasks) that one node process has accepted. It lets the node prove that it
 /// never accepted a given shard, so that the coordinator can resend the tasks without running them twice.
 ///
-/// A shard's ID stays recorded after the node has discarded the shard itself, and the proof needs no clock. When the
-/// record is full, the oldest ID is evicted and `floor` is raised to it; nothing can be proven about IDs at or below
-/// `floor`.
+/// A shard's ID stays recorded after the node has discarded the shard itself. When the record is full, the ID that was
+/// recorded first is evicted and `floor` is raised to it; nothing can be proven about IDs at or below `floor`. The
+/// proof compares only IDs, so it does not depend on the node's clock.
 package struct ShardHistory: Sendable {
-  /// An ID that is unique to this node process. Before a coordinator sends tasks that must not run twice, it writes
-  /// this ID to its journal, so that it can later check that a proof comes from the process that they were sent to.
+  /// An ID that is unique to this node process. A coordinator writes the ID to its journal before it sends tasks that
+  /// must not run twice. It can then check that a later proof comes from the process to which it sent the tasks.
   package let id: UInt64
   private let maxShardCount: Int
   private var recent: Set<UUIDv7> = []
@@ -31,8 +31,8 @@ package struct ShardHistory: Sendable {
     floor = max(floor ?? oldest, oldest)
   }
 
-  /// Returns `id` if this process has certainly never accepted the shard, and nil otherwise. Once it has given this
-  /// proof, the caller must reject the shard if it arrives later.
+  /// Returns `id` if this process has certainly never accepted the shard, and nil otherwise. After the caller has sent
+  /// this proof to a coordinator, it must reject the shard if it arrives late, or the tasks could run twice.
   package func proof(ofMissing shard: UUIDv7) -> UInt64? {
     !recent.contains(shard) && floor.map { shard > $0 } ?? true ? id : nil
   }

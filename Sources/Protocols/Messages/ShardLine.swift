@@ -14,8 +14,8 @@ package enum ShardLine: Sendable {
   /// The last line, sent after all results.
   case end
 
-  /// The JSON nesting limit for a line. It exceeds the limit for a task's value, because the line wraps that value in
-  /// further JSON.
+  /// The JSON nesting limit for a line. It exceeds the limit for a task's value, because a line nests that value inside
+  /// other JSON.
   private static let maxDepth = JSONLimits.depth + 8
 
   /// Parses a line. Returns nil if it matches none of the cases.
@@ -63,8 +63,8 @@ package enum ShardLine: Sendable {
     return layout.skip("}") && layout.isAtEnd ? result : nil
   }
 
-  /// Returns the task index at the start of a line, even if the rest cannot be parsed. Both coordinators and nodes
-  /// write `index` first.
+  /// Returns the task index at the start of a task line or result line, even if the rest cannot be parsed. Coordinators
+  /// write `index` first in task lines, and nodes write it first in result lines.
   package static func index(atBeginningOf line: ArraySlice<UInt8>) -> Int? {
     let prefix = Array("{\"index\":".utf8)
     guard line.starts(with: prefix) else { return nil }
@@ -78,8 +78,11 @@ package enum ShardLine: Sendable {
   /// Writes a `held` line, which lists the tasks that have not started.
   ///
   /// The line includes an empty `load` member, so that a coordinator of the first release, which does not know `held`,
-  /// treats it as a load report. The reasons why the tasks wait are in a separate member, so that a coordinator of
-  /// `MessageVersion` 2 can ignore them. They are run-length encoded as `[reason, count]` pairs in the order of `held`.
+  /// treats the line as a load report.
+  ///
+  /// The reason why each task waits is in a separate member, `reasons`, so that a coordinator of `MessageVersion` 2 can
+  /// ignore it. The reasons are run-length encoded as `[reason, count]` pairs in the order of `held`. The member is
+  /// omitted if every reason is `capacity`.
   package static func write(held tasks: [HeldTask], into writer: inout JSONWriter) {
     writer.object { line in
       line.object("load") { _ in }
@@ -213,8 +216,10 @@ package enum ShardLine: Sendable {
 }
 
 extension AttemptError {
-  /// Creates an error from a node's error object. Its `effect` member, which says whether the attempt may have had side
-  /// effects, becomes `mayHaveActed`. All other members are kept for users to see.
+  /// Creates an error from a node's error object. The object's `effect` member, which says whether the attempt may have
+  /// had side effects, is removed and sets `mayHaveActed`. All other members are kept for users to see.
+  ///
+  /// - Parameter effect: The value to use if the object has no `effect` member.
   init(parsing object: JSONValue, effect: Bool?, hasBegun: Bool) {
     var effect = effect
     var code: ErrorCode?
@@ -234,8 +239,9 @@ extension AttemptError {
         writer.value(value)
       }
     }
-    // A task that has not begun is normally sent to another node without using up an attempt. An error in the task
-    // itself would recur on every node, so it is treated as begun; otherwise the task would be passed on forever.
+    // A task that has not begun is normally sent to another node without using up an attempt. But an error in the task
+    // itself would recur on every node, and the task would be passed on forever. Such a task is therefore treated as
+    // begun.
     let isTaskError = code == .badArguments || code == .tooLarge
     self.init(
       code: code, json: visible.bytes[...], isRetryable: isRetryable, mayHaveActed: hasBegun && effect ?? true,
@@ -270,8 +276,8 @@ extension AttemptResult {
       }
       line.member("started_ms", Self.rounded(startedMilliseconds - heldMilliseconds))
       line.member("duration_ms", Self.rounded(durationMilliseconds))
-      // The wait for a connection or worker is reported as `held_ms` and excluded from `started_ms`, because that wait
-      // says nothing about how many tasks the node has the capacity to start.
+      // The wait for a connection or worker is reported as `held_ms` and excluded from `started_ms`. `started_ms` is
+      // meant to show whether the node has spare capacity for tasks, and this wait does not depend on that capacity.
       if heldMilliseconds >= 1 { line.member("held_ms", Self.rounded(heldMilliseconds)) }
       if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
       if stepRetries > 0 { line.member("step_retries", stepRetries) }
@@ -293,7 +299,7 @@ extension AttemptResult {
     var writer = JSONWriter()
     writer.bytes.reserveCapacity(256 + (additions?.byteCount ?? 0))
     envelope.write(into: &writer)
-    // Only the index and the status precede the value, so the first match is the right one.
+    // Only the index and the status precede the `value` member, so the first `"value":` is that member's name.
     let valueOffset = writer.bytes[...].firstMatch(of: Self.valueName).map { $0 + Self.valueName.count } ?? 0
     return [Array(writer.bytes[..<valueOffset])[...], value, writer.bytes[valueOffset...]]
   }
@@ -305,7 +311,7 @@ extension AttemptResult {
 }
 
 extension AttemptError {
-  /// The error object with an `effect` member appended for `mayHaveActed`. Relies on the object being non-empty.
+  /// The error object with an `effect` member appended for `mayHaveActed`. `json` must have at least one member.
   fileprivate var withEffect: [UInt8] {
     json.dropLast() + Array(",\"effect\":\(mayHaveActed)}".utf8)
   }

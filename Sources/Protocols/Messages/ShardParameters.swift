@@ -12,21 +12,25 @@ package struct ShardParameters: Sendable, Equatable {
   package let acknowledgedShards: [UUIDv7]
   /// The W3C trace context of the request that submitted the batch.
   package let trace: TraceParent?
-  /// The time from the shard's arrival until the earliest deadline of its tasks. At that point the node hands back the
-  /// tasks that have not started. It does so on its own, because the coordinator may be unavailable to cancel them.
+  /// The time from the shard's arrival until the earliest deadline of its tasks. At that deadline, the node returns the
+  /// tasks that have not started to the coordinator. The node keeps this timer itself, because the coordinator may be
+  /// unavailable to cancel the tasks.
   package let beginWithin: Duration?
   /// The coordinator's `MessageVersion`, which determines what the response may contain.
   package let version: Int
-  /// The durable length of the batch's results log. The node records it so that a coordinator that starts from a stale
-  /// copy of the journal can be detected.
+  /// The durable length of the batch's results log in the coordinator's journal. The node records it, so that a
+  /// coordinator that restarts from a stale copy of the journal can be detected.
   package var durableBytes = 0
   /// If set, only the node process whose `ShardHistory` (its record of accepted shards) has this ID may accept the
-  /// shard. The previous process of a restarted node may already have reported to the coordinator that it never
-  /// accepted this shard, and the tasks may have been resent. If the new process accepted a delayed request, they would
-  /// run twice.
+  /// shard.
+  ///
+  /// This protects against a request that is delayed until after the node restarts. The old process may have reported
+  /// that it never accepted the shard, and the coordinator may then have resent the tasks. If the new process accepted
+  /// the delayed request, the tasks would run twice.
   package var history: UInt64?
-  /// Whether another node would take over a download if this node's download store fails. If so, this node deletes the
-  /// partial file after such a failure, instead of keeping it to resume later.
+  /// Whether another node would take over a download if the receiving node's store (its destination for downloads)
+  /// fails. If so, the receiving node deletes the partial file after such a failure, instead of keeping it to resume
+  /// later.
   package var hasStorePeer = false
 
   private static let beginWithinParameter = "begin_within_ms"

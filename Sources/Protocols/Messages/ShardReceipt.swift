@@ -1,13 +1,13 @@
 package import Clockwork
 package import HTTP
 
-/// An acknowledgment of the result lines that a coordinator has stored durably, so that the node can discard them: the
-/// query of `PATCH /shards`. It covers one or more shards (groups of tasks sent to the node).
+/// The query of `PATCH /shards`, with which a coordinator acknowledges the result lines that it has stored durably. The
+/// node can then discard those lines. One receipt covers one or more shards (groups of tasks sent to the node).
 package struct ShardReceipt: Sendable, Equatable {
   /// The first `MessageVersion` in which coordinators send receipts.
   package static let version = 3
-  /// The minimum size of a task's result value that counts toward `intervalBytes`. Smaller values trigger no receipt;
-  /// they are acknowledged later with their whole shard.
+  /// The minimum size of a task's result value that counts toward `intervalBytes`. Smaller values do not trigger a
+  /// receipt, because they can wait until the coordinator acknowledges their whole shard.
   package static let largeValueBytes = 4 << 10
   /// The coordinator sends a node a receipt each time this many bytes of large values have accumulated.
   package static let intervalBytes = 2 << 20
@@ -15,8 +15,8 @@ package struct ShardReceipt: Sendable, Equatable {
   package let sender: ShardSender
   /// The number of durable result lines, by shard ID.
   package let lines: [UUIDv7: Int]
-  /// The durable length of each batch's results log, by batch ID. The node records it to detect a coordinator that
-  /// later starts from a stale copy of its journal.
+  /// The durable length of each batch's results log in the coordinator's journal, by batch ID. The node records these
+  /// lengths, so that a coordinator that restarts from a stale copy of the journal can be detected.
   package let durableBytes: [UUIDv7: Int]
 
   package init(sender: ShardSender, lines: [UUIDv7: Int], durableBytes: [UUIDv7: Int] = [:]) {
@@ -56,8 +56,8 @@ package struct ShardReceipt: Sendable, Equatable {
 }
 
 extension AttemptResult {
-  /// The size of the result's value plus the tasks that it adds to the batch, or 0 if that is below
-  /// `ShardReceipt.largeValueBytes`.
+  /// The combined size of the result's value and of the tasks that the result adds to the batch. It is 0 if the outcome
+  /// is not `ok`, or if the size is below `ShardReceipt.largeValueBytes`.
   package var largeValueBytes: Int {
     guard case .ok(let value) = outcome else { return 0 }
     let bytes = value.count + (additions?.byteCount ?? 0)

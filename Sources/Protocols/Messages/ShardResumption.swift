@@ -1,7 +1,7 @@
 package import HTTP
 
-/// A request to resume the result stream of a shard (a group of tasks sent to one node) after the last result received:
-/// the query of `GET /shards/{id}`.
+/// The query of `GET /shards/{id}`, with which a coordinator resumes reading the results of a shard (a group of tasks
+/// sent to one node). The stream continues after the last result that the coordinator received.
 package struct ShardResumption: Sendable, Equatable {
   package let sender: ShardSender
   /// The number of results that the coordinator has already received.

@@ -2,8 +2,8 @@ package import HTTP
 
 /// Identifies the coordinator process that sends a request to a node.
 ///
-/// The epoch is a generation number that is used for fencing: a node rejects requests from a process whose epoch is
-/// older than the latest that it has seen for the same `name`.
+/// The epoch is a generation number that is used for fencing. A node remembers the highest epoch for each `name` and
+/// rejects requests from other processes with a lower one; see `ClaimTable`.
 package struct ShardSender: Sendable, Hashable {
   /// The coordinator's identity, which it keeps across restarts and failovers.
   package let name: String

@@ -11,8 +11,8 @@ package struct ShardTask: Sendable {
 
   package init() {}
 
-  /// Consumes an `index` or `attempt` member. Returns false for a member of the submitter's object, which includes a
-  /// second occurrence of either name.
+  /// Consumes the first `index` member or the first `attempt` member, and returns true. Returns false for any other
+  /// member, which belongs to the submitter's object. A second `index` or `attempt` also belongs to that object.
   package mutating func consume(_ key: JSONKey, _ value: JSONValue) -> Bool {
     switch key {
     case "index" where index == nil: index = value.int.map { $0 >= 0 ? $0 : -1 } ?? -1
@@ -39,7 +39,8 @@ package struct ShardTask: Sendable {
     writer.bytes[writer.bytes.count - 1] = UInt8(ascii: ",")
     writer.bytes += task.dropFirst()
     writer.endLine()
-    // Assign last: mutating the array while both variables share it would copy all earlier lines (copy-on-write).
+    // Assign `bytes` last. If `bytes` and `writer` shared the array, the next mutation would copy all earlier lines
+    // (copy-on-write).
     bytes = writer.bytes
   }
 }

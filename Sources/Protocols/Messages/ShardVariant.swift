@@ -1,15 +1,16 @@
 package import JSON
 
 /// A compact task line in a shard (a group of tasks sent to one node as NDJSON). The task equals the shard's most
-/// recent template line except for its `args.url` and its `id`:
+/// recent template line except for its `args.url` and its `id`. This example has a template and two variants:
 ///
 ///     {"template":{"task":"http","id":"http://a/1","args":{"url":"http://a/1","want":["status"]}}}
 ///     [7,1,"http://a/2"]
 ///     [8,1,"http://a/3","third"]
 ///
-/// The numbers are the task's index in its batch and the attempt number, as in `ShardTask`. Unlike an ordinary task
-/// line, neither a template nor a variant has an `index` member. An older node that does not know these lines therefore
-/// rejects the whole shard instead of failing individual tasks.
+/// A variant lists the task's index in its batch, the attempt number, the URL and optionally the ID.
+///
+/// An older node does not support templates and variants. They lack the `index` member of an ordinary task line
+/// (`ShardTask`), so that node rejects the whole shard instead of failing individual tasks.
 package struct ShardVariant {
   private static let templateStart = Array(#"{"template":"#.utf8)
 

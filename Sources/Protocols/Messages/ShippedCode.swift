@@ -1,6 +1,6 @@
 package import JSON
 
-/// Code that a client uploads with a batch, and that the batch's tasks reference by its SHA-256.
+/// Code that a client uploads ("ships") with a batch. The batch's tasks refer to the code by its SHA-256.
 package struct ShippedCode: Sendable {
   /// The task type that runs the code. Only nodes started with `--python` support it.
   package static let taskType = "python.call"
@@ -23,8 +23,9 @@ package struct ShippedCode: Sendable {
     text.utf8.count == 64 && text.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }
   }
 
-  /// Returns the hashes of the uploaded files that the arguments of a `python.call` task refer to: `code` is the
-  /// program, and `attachment` is a pickled function that is too large to include in the task.
+  /// Returns the hashes of the uploaded files that the arguments of a `python.call` task refer to. The `code` argument
+  /// is the hash of the program. The `attachment` argument is the hash of a pickled function that is too large to
+  /// include in the task.
   package static func hashes(in arguments: JSONValue) -> [String] {
     var hashes: [String] = []
     arguments.forEachMember { key, value in

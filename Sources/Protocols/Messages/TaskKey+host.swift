@@ -5,8 +5,8 @@ extension TaskKey {
     self = host.withUTF8 { TaskKey(hostBytes: $0[...]) }
   }
 
-  /// Creates the rate limit key for a host. A trailing dot is ignored, since `example.com.` and `example.com` are the
-  /// same host.
+  /// Creates the rate limit key for a host, with the same requirements as `init(host:)`. A trailing dot is ignored,
+  /// since `example.com.` and `example.com` are the same host.
   package init(hostBytes host: Slice<UnsafeBufferPointer<UInt8>>) {
     self.init(host.last == UInt8(ascii: ".") ? host.dropLast() : host)
   }

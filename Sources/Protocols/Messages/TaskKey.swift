@@ -1,5 +1,5 @@
-/// A 64-bit hash of a task's key: the host or custom string by which the scheduler applies rate limits and node
-/// affinity. A collision is harmless, since the two keys merely share a limit and a preferred node.
+/// A 64-bit hash of a task's key. The key is a host or a custom string; tasks with the same key share a rate limit and
+/// a preferred node. A hash collision is harmless, since it only makes two keys share these as well.
 @usableFromInline package struct TaskKey: Hashable, Sendable {
   @usableFromInline package let hash: UInt64
 

@@ -49,8 +49,8 @@ extension TaskLimit {
       guard let number = value.int, number > 0 else { throw Self.invalid(key.string, "an integer from 1", value) }
       concurrency = number
     case "auto":
-      // `"auto":false` is invalid because older nodes reject any `auto` member. The scheduler keeps only tasks with an
-      // adaptive limit (`"auto":true`) away from those nodes, so a task with `false` could be sent to one and fail.
+      // `"auto":false` is invalid because older nodes reject any `auto` member. The scheduler avoids those nodes for a
+      // task with `"auto":true`. It would not avoid them for a task with `"auto":false`, which could then fail on one.
       guard value.bool == true else { throw Self.invalid(key.string, "true or omitted", value) }
       isAuto = true
     case "outage_timeout_s":

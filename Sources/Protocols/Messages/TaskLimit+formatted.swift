@@ -9,8 +9,8 @@ extension TaskLimit {
     return formatted.isEmpty ? "none" : formatted
   }
 
-  /// Formats a rate in the smallest time unit in which three decimals are exact, so that `500/min` is shown as the user
-  /// wrote it.
+  /// Formats a rate per second, minute or hour: the first unit in which the number needs at most three decimals. For
+  /// example, 8.333… per second is shown as `500/min`. If no unit qualifies, the rate per second is rounded.
   private static func formatted(rate: Double) -> String {
     for (unit, seconds) in [("s", 1.0), ("min", 60), ("h", 3_600)] {
       let thousandths = rate * seconds * 1_000

@@ -39,7 +39,8 @@ import Clockwork
     self.outageTimeout = outageTimeout
   }
 
-  /// Returns the most permissive limit that satisfies both this limit and `other`.
+  /// Returns the most permissive limit that satisfies both this limit and `other`. The result is adaptive if either one
+  /// is. If both set `outageTimeout`, this limit's value is used.
   package func intersection(_ other: TaskLimit) -> TaskLimit {
     TaskLimit(
       ratePerSecond: ratePerSecond.map { min($0, other.ratePerSecond ?? $0) } ?? other.ratePerSecond,
@@ -59,8 +60,8 @@ import Clockwork
     set { slots = newValue ?? 0 }
   }
 
-  /// How long tasks wait for a host that is down before their failures start to use up their attempts. It is rounded to
-  /// milliseconds, with a minimum of 1 ms.
+  /// How long tasks wait for a host that is down. After this time, each failure counts toward a task's maximum number
+  /// of attempts. The value is rounded to milliseconds, with a minimum of 1 ms.
   package var outageTimeout: Duration? {
     get { outageMilliseconds == 0 ? nil : .milliseconds(outageMilliseconds) }
     set { outageMilliseconds = newValue.map { UInt32(min(max($0.inMilliseconds.rounded(), 1), 4e9)) } ?? 0 }

@@ -3,8 +3,9 @@ import JSON
 
 /// The host and port of an absolute URL, extracted for rate limit keys and reports.
 ///
-/// The host is not normalized, because users refer to it as they wrote it when they change its rate limit. The URL need
-/// not be valid: the coordinator accepts a task with an invalid URL, which then fails on the node.
+/// The host keeps the spelling that it has in the URL, because a user who changes a host's rate limit names the host in
+/// that spelling. The URL need not be valid: the coordinator accepts a task with an invalid URL, and the task then
+/// fails on the node.
 package struct URLDestination {
   private static let placeholderStart = Array("{{".utf8)
 

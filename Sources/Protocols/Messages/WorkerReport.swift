@@ -1,6 +1,7 @@
 package import JSON
 
-/// Diagnostics from the worker process that ran a task, whether or not it succeeded: the `worker` member of a result.
+/// Diagnostics from the worker (an external program) that ran a task: the `worker` member of a result. Both successful
+/// and failed tasks can have a report.
 ///
 /// This is a class so that it costs only one pointer in the many results that have no report.
 package final class WorkerReport: Sendable {

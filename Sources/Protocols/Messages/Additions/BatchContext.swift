@@ -1,13 +1,13 @@
 package import JSON
 
-/// A value that one task's result sets for all later tasks of its batch, such as the robots.txt rules of a crawl. It is
-/// too large to repeat in each task, so it is sent as one line at the start of each shard (a group of tasks sent to one
-/// node as NDJSON).
+/// A value that one task's result sets for all later tasks of its batch, such as the robots.txt rules of a crawl. The
+/// value is too large to repeat in each task, so it is sent as one line at the start of each shard (a group of tasks
+/// sent to one node as NDJSON).
 package struct BatchContext: Sendable {
   private static let prefix = Array("{\"context\":".utf8)
 
   package let value: JSONValue
-  /// Whether the value contains a secret placeholder, as the start URL of a crawl may.
+  /// Whether the value contains a `{{$secret.NAME}}` placeholder, for example in the start URL of a crawl.
   package let usesSecrets: Bool
 
   package init(_ value: JSONValue) {

@@ -3,25 +3,25 @@ package import JSON
 /// A task that the result of another task (its parent) adds to the batch, such as a link found by a crawl.
 package struct ChildTask: Sendable {
   package enum Source: Sendable {
-    /// A task object. If it omits the task type or the `attempts`, `priority`, `where` or `limit` field, it inherits
-    /// that from its parent.
+    /// A task object. It inherits each of these from its parent if it omits them: the task type, `attempts`,
+    /// `priority`, `where` and `limit`.
     case task(JSONValue)
-    /// A patch that the coordinator applies to a copy of the parent task to produce the child. Only the coordinator has
-    /// the parent in the form in which it was submitted.
+    /// A patch that the coordinator applies to a copy of the parent task to produce the child. The node cannot apply
+    /// it, because only the coordinator has the parent exactly as it was submitted.
     ///
     /// Objects are merged three levels deep, as in `{"args":{"vars":{"page":2}}}`. Any other value, including null,
-    /// replaces the parent's, except that null inside `limit` removes that member. The parent's `once`, `delay_s` and
-    /// `start_at` are not inherited.
+    /// replaces the parent's value. As an exception, a null inside `limit` removes that member. The parent's `once`,
+    /// `delay_s` and `start_at` are not inherited.
     case parentPatch(JSONValue)
   }
 
   package var source: Source
   /// The deduplication key. The batch accepts only the first task with this key.
   package let once: OnceKey?
-  /// A batch-wide limit on child tasks. If set, the batch skips this child when it has already accepted this many
-  /// children; children without a `quota` are not counted.
+  /// A batch-wide limit on child tasks. The batch skips this child if it has already accepted this many children that
+  /// have a `quota`.
   package let quota: Int?
-  /// A similar limit that counts only the children of one site.
+  /// A limit like `quota` that counts only the children for one site.
   package let siteQuota: SiteQuota?
 
   package init(_ source: Source, once: OnceKey? = nil, quota: Int? = nil, siteQuota: SiteQuota? = nil) {

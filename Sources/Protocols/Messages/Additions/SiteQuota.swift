@@ -2,14 +2,15 @@ import JSON
 
 /// A limit on the number of child tasks (tasks added by results, as in a crawl) that a batch accepts for one site.
 package struct SiteQuota: Equatable, Sendable {
-  /// The skip reason under which the batch counts children that exceed the quota.
+  /// The reason that the batch records when it skips a child that exceeds the quota.
   package static let reason = "max_pages_per_site"
 
   /// The hash that identifies the site.
   package let site: OnceKey
   package let limit: Int
-  /// The key of an earlier task whose URL redirected to this child's URL. The child takes that task's place, so the
-  /// task stops counting toward the quota. Its slot is freed exactly once, even if the child is dropped as a duplicate.
+  /// The deduplication key of an earlier task whose URL redirected to this child's URL. The child replaces that task,
+  /// so the earlier task stops counting toward the quota. It is subtracted from the count exactly once, even if the
+  /// child is dropped as a duplicate.
   package let replaced: OnceKey?
 
   package init(site: OnceKey, limit: Int, replaced: OnceKey? = nil) {

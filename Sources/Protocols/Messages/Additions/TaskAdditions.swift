@@ -5,8 +5,10 @@ package import JSON
 ///
 /// This is a class so that it costs only one pointer in the many results that have no additions.
 package final class TaskAdditions: Sendable {
-  /// Tasks that the parent task found but chose not to add, all for the same reason. In its count of skipped tasks, the
-  /// batch includes each key once per reason, unless it accepts a task with that key.
+  /// Tasks that the parent task found but chose not to add, all for the same reason.
+  ///
+  /// The batch counts skipped tasks by reason. A key counts at most once for each reason, and does not count if the
+  /// batch accepts a task with that key.
   package struct Skipped: Sendable {
     /// The reason for skipping the tasks, such as `robots`.
     package let reason: String
@@ -21,7 +23,7 @@ package final class TaskAdditions: Sendable {
 
   /// The maximum number of children and skipped keys combined. A sitemap holds up to 50,000 URLs.
   package static let maxCount = 100_000
-  /// The maximum size of the children's JSON.
+  /// The maximum combined size of the children's JSON.
   package static let maxBytes = 32 << 20
   package static let maxContextBytes = 1 << 20
   /// The maximum number of distinct skip reasons that a batch counts, and also the maximum length of a reason in bytes.
@@ -31,9 +33,9 @@ package final class TaskAdditions: Sendable {
   package let skipped: [Skipped]
   /// A replacement for the batch's `BatchContext`, applied before any of the children runs.
   package let context: JSONValue?
-  /// An object whose members are merged into the context, also before any child runs. Unlike a replacement, this
-  /// preserves members that other results have set in the meantime. The batch ignores it if the context would exceed
-  /// its size limit.
+  /// An object whose members are merged into the batch's context before any of the children runs. Unlike `context`, it
+  /// preserves members that other results have set in the meantime. The batch ignores the object if the merged context
+  /// would exceed its size limit.
   package let contextMembers: JSONValue?
   /// Whether the children wait until all earlier tasks of the batch have finished. A crawl then proceeds level by
   /// level, so it first discovers each page through the shortest chain of links.
@@ -60,7 +62,7 @@ package final class TaskAdditions: Sendable {
   package var count: Int { skipped.reduce(children.count) { $0 + $1.keys.count } }
   package var isEmpty: Bool { count == 0 && context == nil && contextMembers == nil }
 
-  /// Returns nil if the JSON is malformed or exceeds the limits.
+  /// Returns nil if the JSON is malformed, or exceeds `maxCount`, `maxContextBytes` or `reasonLimit`.
   package convenience init?(json: JSONValue) {
     guard json.kind == .object else { return nil }
     var children = [ChildTask]()
@@ -92,7 +94,8 @@ package final class TaskAdditions: Sendable {
     else { return nil }
   }
 
-  /// Returns the `isBreadthFirst` flag of JSON produced by `write`, without parsing it.
+  /// Returns the `isBreadthFirst` flag of JSON produced by `write`. No parsing is needed, because `write` puts the flag
+  /// last.
   package static func isBreadthFirst(_ json: ArraySlice<UInt8>) -> Bool {
     let ending = Array(#","breadth_first":true}"#.utf8)
     return json.suffix(ending.count).elementsEqual(ending)

@@ -1,9 +1,10 @@
-/// A heuristic sanity check that rejects a job, or fails a task even though its response has an expected status.
+/// A heuristic sanity check. A failed check either rejects a job before it is submitted, or fails a task even though
+/// the response has an expected status.
 ///
-/// Every check has false positives with some servers, so the user can downgrade its failure to a warning, whose code is
-/// the check's name.
+/// Every check has false positives with some servers, so the user can ignore a check with `--ignore-check`. Its failure
+/// then becomes a warning, whose code is the check's name.
 package enum Check: String, CaseIterable, Sendable {
-  /// A request ended on a login page.
+  /// A request was redirected to a login page.
   case loginPage = "login_page"
   /// A redirect turned a POST into a GET.
   case redirectedWrite = "redirected_write"
@@ -15,21 +16,22 @@ package enum Check: String, CaseIterable, Sendable {
   case morePages = "more_pages"
   /// A paginated listing has fewer rows than the total that the server announced.
   case unmetTotal = "unmet_total"
-  /// The offset of a paginated listing has skipped rows.
+  /// A page of a listing had fewer rows than the step by which the offset advances, so rows were skipped.
   case shortPage = "short_page"
-  /// Several uploads would overwrite each other.
+  /// Several uploads have the same URL, so they would overwrite each other.
   case sharedUploadURL = "shared_upload_url"
   /// Different writes have the same idempotency key, so the server would perform only the first.
   case sharedIdempotencyKey = "shared_idempotency_key"
-  /// A file would be sent with a `{{column}}` placeholder still in it.
+  /// A file would be sent with a `{{column}}` placeholder that was not replaced with a value from the input row.
   case unfilledPlaceholder = "unfilled_placeholder"
-  /// The coordinator is so old that a crawl with credentials might follow links that trigger an action.
+  /// The coordinator is an old release that may send a crawl with credentials to an old node. Such a node follows links
+  /// that trigger an action, such as deleting data.
   case oldCoordinator = "old_coordinator"
   /// The site rejected the login that `--login` submitted.
   case loginForm = "login_form"
 
   /// The checks that the CLI runs itself, before it submits a job. Nodes never run them, so the user can ignore them
-  /// even if the nodes are too old to support `ignore_checks`.
+  /// even if the nodes are too old to support the `ignore_checks` task argument.
   package static let preflight = CheckSet(of: [
     .sharedUploadURL, .sharedIdempotencyKey, .unfilledPlaceholder, .oldCoordinator, .loginForm,
   ])

@@ -1,16 +1,18 @@
 import Clockwork
 
-/// The error message of a task that failed one or more sanity checks (`Check`).
+/// The error message for one or more failed sanity checks (`Check`). It has the form "CAUSE. If that is a false alarm,
+/// pass --ignore-check NAME".
 ///
 /// The check names are embedded in the message text, because coordinators of every release store that text unchanged.
-/// When a job is run again, the names are parsed from its stored results, so `marker` must not change.
+/// When a job is run again, the names are parsed from the messages in the job's stored results, so `marker` must not
+/// change.
 package struct CheckFailure: Equatable, Sendable {
   private static let marker = ". If that is a false alarm, pass "
 
   package let checks: CheckSet
-  /// The first part of the message: the evidence, and the fix in case the failure is real.
+  /// The first part of the message: what the check found and, usually, how to correct that problem.
   package let cause: String
-  /// The last part of the message, which lists the `--ignore-check` flags.
+  /// The last part of the message, from `marker` on. It lists the `--ignore-check` flags to pass for a false alarm.
   package private(set) var advice: String
 
   package init(_ checks: [Check], _ cause: String) {
@@ -19,10 +21,12 @@ package struct CheckFailure: Equatable, Sendable {
     advice = Self.marker + checks.map { "--ignore-check \($0.rawValue)" }.joined(separator: " ")
   }
 
-  /// Parses a task's error message. Returns nil if it is not a check failure, or names a check from a later release.
+  /// Parses a task's error message. Returns nil if the message is not a check failure, or if it names a check that this
+  /// release does not know.
   package init?(message: String) {
     guard let range = message.ranges(of: Self.marker).last else { return nil }
-    // Each check takes two words: `--ignore-check NAME`. Any text from an opening parenthesis on is ignored.
+    // Each check takes two words: `--ignore-check NAME`. A remark in parentheses may follow the flags, such as "(which
+    // replaces that file)" for `Check.htmlForFile`, so parsing stops at `(`.
     let words = message[range.upperBound...].prefix { $0 != "(" }.split(separator: " ")
     let checks = words.compactMap { Check(rawValue: String($0)) }
     guard !checks.isEmpty, words.count == 2 * checks.count else { return nil }
@@ -32,7 +36,8 @@ package struct CheckFailure: Equatable, Sendable {
 
   package var message: String { cause + advice }
 
-  /// Truncates any task's error message to `width` for display, but keeps the names of failed checks at its end.
+  /// Shortens any task's error message for display. An ordinary message is truncated to `width`. For a check failure,
+  /// only `cause` is truncated to `width` and `advice` is appended in full, so the result can be longer than `width`.
   package static func shortened(_ message: String, to width: Int) -> String {
     let failure = message.count > width ? CheckFailure(message: message) : nil
     return TextWidth.truncate((failure?.cause ?? message).printable, to: width) + (failure?.advice ?? "")

@@ -1,6 +1,7 @@
 package import JSON
 
-/// A set of sanity checks (`Check`), stored as a bit mask because every request and every input row of a job has one.
+/// A set of sanity checks (`Check`). It is stored as a compact bit mask, because every request and every input row of a
+/// job has such a set.
 package struct CheckSet: OptionSet, Sendable {
   /// The name of the argument that lists the checks to ignore. It occurs in an `http` task and in the `overrides` of a
   /// flow (a multi-step task).

@@ -4,7 +4,7 @@ import JSON
 /// The coordinator process that holds the claim on a node. Among all processes that share one coordinator identity, the
 /// node accepts requests only from the holder (fencing); see `ClaimTable`.
 package struct ClaimHolder: Sendable, Equatable {
-  /// The holder's generation number. A process needs a higher epoch to replace it.
+  /// The holder's generation number. Another process needs a higher epoch to replace the holder.
   package let epoch: Int
   /// A value that distinguishes processes with the same epoch, called `term` on the wire; nil if the coordinator or the
   /// node is an older release.

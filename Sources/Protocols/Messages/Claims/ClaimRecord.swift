@@ -3,20 +3,22 @@ import JSON
 
 /// A node's fencing state for one coordinator identity: the response body of `GET /claims`.
 ///
-/// Among the coordinator processes that share an identity, a node accepts requests from only one, the holder of the
-/// claim. A process reads this record before it tries to become the holder with a `ClaimRequest`.
+/// Several coordinator processes can share an identity, as after a restart or failover. A node accepts requests from
+/// only one of them, the holder of the claim. A process reads this record before it tries to become the holder with a
+/// `ClaimRequest`.
 package struct ClaimRecord: Sendable, Equatable {
   /// The maximum size of the response body.
   package static let maxBytes = 128 << 10
 
   /// The current holder; nil if the node has seen no process with this identity.
   package var holder: ClaimHolder?
-  /// A counter that changes whenever `holder` or `durableBytes` does. A `ClaimRequest` includes it and fails if it has
-  /// changed (compare-and-swap).
+  /// A counter that changes whenever another process becomes the holder or `durableBytes` changes. A `ClaimRequest`
+  /// includes the revision that its sender read, and fails if the revision has changed since (compare-and-swap).
   package var revision = 0
   /// The greatest length of each batch's results log that the holder has reported as durable, by batch ID.
   package var durableBytes: [UUIDv7: Int] = [:]
-  /// Whether the holder has just responded to a liveness probe.
+  /// Whether the holder responded to a liveness probe. The node sends a probe only if the request has `probe=true`;
+  /// without a probe, the value is false.
   package var isActive = false
 
   package init() {}

@@ -7,7 +7,7 @@ package struct ClaimRequest: Sendable, Equatable {
   package static let probeTimeout = Duration.seconds(2)
 
   package let sender: ShardSender
-  /// The revision of the `ClaimRecord` that the sender has checked. The claim fails if the record has changed since.
+  /// The revision of the node's `ClaimRecord` when the sender read it. The claim fails if the record has changed since.
   package let revision: Int
 
   package init(sender: ShardSender, revision: Int) {

@@ -1,10 +1,10 @@
 package import Clockwork
 
-/// A node's fencing state, which stops a coordinator process that has been replaced from sending it work.
+/// A node's fencing state, which lets the node reject work from a coordinator process that has been replaced.
 ///
-/// Several processes can share one coordinator identity, as after a restart or failover. For each identity, the table
-/// records the holder of the claim, which is the only process whose requests the node accepts, and how much of that
-/// process's journal is durable. A process with a higher epoch (generation number) replaces the holder.
+/// Several processes can share one coordinator identity, as after a restart or failover. The node accepts requests from
+/// only one of them, the holder of the claim. For each identity, the table records the holder and how much of the
+/// holder's journal is durable. A process with a higher epoch (generation number) replaces the holder.
 package struct ClaimTable: Sendable {
   private struct Entry: Sendable {
     var holder: ClaimHolder
@@ -28,8 +28,9 @@ package struct ClaimTable: Sendable {
   /// A counter of changes to any entry, which supplies the revision numbers.
   private var changeCount = 0
 
-  /// - Parameter maxIdentities: The maximum number of identities. It is exceeded only while all of them have shards
-  ///   (groups of tasks) on the node.
+  /// - Parameter maxIdentities: The number of entries at which adding an identity evicts the least recently used one.
+  ///   An identity that has shards (groups of tasks) on the node is never evicted, so the table can grow beyond this
+  ///   number.
   package init(maxIdentities: Int) { self.maxIdentities = maxIdentities }
 
   package subscript(identity: String) -> ClaimHolder? { entries[identity]?.holder }
@@ -67,8 +68,9 @@ package struct ClaimTable: Sendable {
     entries[sender.name]?.usedAt = useCount
   }
 
-  /// Tries to make the sender the holder, and returns whether it succeeded. Fails if the sender's epoch is not higher
-  /// than the holder's, or if the entry has changed since the sender read it. Repeating a successful claim succeeds.
+  /// Tries to make the sender the holder, and returns whether it succeeded. If another process is the holder, the claim
+  /// succeeds only if the sender's epoch is higher and the entry has not changed since the sender read it. In all other
+  /// cases it succeeds, so a successful claim can be repeated.
   package mutating func claim(_ request: ClaimRequest, live: @autoclosure () -> Set<String>) -> Bool {
     if let entry = entries[request.sender.name], !Self.isSameProcess(entry.holder, request.sender) {
       guard entry.revision == request.revision, request.sender.epoch > entry.holder.epoch else { return false }
@@ -77,7 +79,8 @@ package struct ClaimTable: Sendable {
     return true
   }
 
-  /// Records the durable length of a batch's results log in the holder's journal. Ignores other senders.
+  /// Records the durable length of a batch's results log in the sender's journal. Does nothing unless the sender is the
+  /// holder and the length has increased.
   package mutating func recordProgress(durableBytes: Int, of batch: UUIDv7, from sender: ShardSender) {
     guard let holder = self[sender.name], Self.isSameProcess(holder, sender),
       durableBytes > entries[sender.name]?.batches[batch]?.bytes ?? 0,

@@ -1,15 +1,18 @@
 import JSON
 
-/// The priority and rate limits that override those in a batch's tasks after `PATCH /batches/{id}`.
+/// The priority and rate limits that a user has set for a batch with `PATCH /batches/{id}`. They override the values in
+/// the batch's tasks.
 ///
-/// The coordinator sends it in a `LeaseMessage` for tasks that a node already has, and as the first line of every later
-/// shard (a group of tasks sent to one node as NDJSON).
+/// The coordinator sends the override in a `LeaseMessage`, for tasks that a node already has. It also sends it as the
+/// first line of every later shard (a group of tasks sent to one node as NDJSON).
 package struct BatchOverride: Equatable, Sendable {
   private static let linePrefix = Array(#"{"override":"#.utf8)
 
-  /// An override that changes nothing. If a shard relies on the node to enforce rate limits and has no other override,
-  /// it starts with this line as a version check. The node may have been replaced by an older release without the
-  /// coordinator noticing yet. Such a node rejects the unknown line, instead of running the tasks without limits.
+  /// An override that changes nothing and serves as a version check. A shard that relies on the node to enforce rate
+  /// limits starts with this line if it has no other override.
+  ///
+  /// The node may have been downgraded to a release that does not enforce limits, before the coordinator has noticed.
+  /// That release does not know `override` lines, so it rejects the shard instead of running the tasks without limits.
   package static let unchanged = BatchOverride(batch: "", revision: 0)
 
   /// The ID of the batch.
@@ -17,8 +20,8 @@ package struct BatchOverride: Equatable, Sendable {
   /// The version of the override. Within one coordinator epoch (generation), the highest revision wins.
   package var revision: Int
   package var priority: Int8?
-  /// The limits by rate limit key (a host or a custom string). An empty `TaskLimit` removes the limit that the tasks
-  /// with that key specify.
+  /// The limits by rate limit key (a host or a custom string). An empty `TaskLimit` makes the key unlimited, even if
+  /// its tasks specify a limit.
   package var limits: [String: TaskLimit]
 
   package init(batch: String, revision: Int, priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {

@@ -1,7 +1,8 @@
 import JSON
 
-/// The request and response body of `POST /leases`, with which a coordinator polls a node. A lease gives one node at a
-/// time the right to start tasks under the cluster-wide rate limit of a key, such as a host.
+/// The request and response body of `POST /leases`, with which a coordinator polls a node. A lease is the right to
+/// start the tasks of a key, such as a host, that has a cluster-wide rate limit. Only one node at a time holds a key's
+/// lease.
 ///
 /// Each side numbers its items (reports, orders and overrides) within a session and retransmits them until they are
 /// acknowledged, so the protocol tolerates lost, duplicated and reordered messages.
@@ -12,10 +13,11 @@ package struct LeaseMessage: Equatable, Sendable {
   package var session: Int
   /// The number of the peer's items that the sender has received: a cumulative acknowledgment.
   package var received = 0
-  /// The number of the sender's items that precede those in this message.
+  /// The number of items that the sender sent in this session before the first item in this message.
   package var offset = 0
-  /// A timestamp from the node's clock, in milliseconds; 0 until the node has responded. The coordinator echoes the
-  /// latest one that it received, which renews all of the node's leases as of that time.
+  /// A timestamp from the node's clock, in milliseconds; 0 until the node has responded. Each request echoes the latest
+  /// timestamp that the coordinator has received. The echo renews all of the node's leases, counting from that
+  /// timestamp.
   package var nodeTimestamp = 0
   /// The node's lease requests and status updates, sent to the coordinator.
   package var reports: [LeaseReport] = []

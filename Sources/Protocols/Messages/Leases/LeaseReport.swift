@@ -13,8 +13,9 @@ package struct SlotUsage: Equatable, Sendable {
 
 /// A record of when a rate limit last let a task or request through.
 ///
-/// Only the node that holds a key's lease may start tasks under its rate limit. When the lease moves to another node, a
-/// list of these records (the "debt") moves with it, so that the new holder waits for the rest of the interval.
+/// Only the node that holds a key's lease may start tasks under the key's rate limit. When the lease moves to another
+/// node, a list of these records (the "debt") moves with it. The new holder uses them to keep the required interval
+/// between the previous holder's last start and its own first start.
 package struct PaceMark: Equatable, Sendable {
   /// The step that is rate limited. At admission, a task or request gets its concurrency slot. At its start, the task
   /// begins to run or the request is sent.
@@ -23,10 +24,11 @@ package struct PaceMark: Equatable, Sendable {
   }
 
   package var point: Point
-  /// The rate of the limit, per second; nil if the record applies to all rates of the key.
+  /// The rate of the limit, per second. Tasks with the same key can have limits with different rates; nil means that
+  /// the record applies to all of them.
   package var rate: Double?
-  /// The time since the limit last let a task or request through. It is relative because members share no clock; time
-  /// in transit only makes the next holder wait longer.
+  /// The time since the limit last let a task or request through. It is a duration because nodes share no clock. The
+  /// time that the message spends in transit is not added, which is safe: the next holder only waits longer.
   package var age: Duration
 
   package init(point: Point, rate: Double?, age: Duration) {
@@ -39,13 +41,14 @@ package struct PaceMark: Equatable, Sendable {
 /// A message from a node to the coordinator about a lease. A lease gives one node at a time the right to start tasks
 /// under the cluster-wide rate limit of a key, such as a host.
 ///
-/// `interval` is the time between starts at the key's slowest rate on the node.
+/// `interval` is the time between two starts at the lowest rate among the node's limits for the key.
 package enum LeaseReport: Equatable, Sendable {
   /// The node requests the lease.
   case want(TaskKey, interval: Duration)
-  /// The node gives up the lease. It starts nothing more, but its running tasks and requests still use these slots.
+  /// The node gives up the lease and starts nothing more for the key. The `SlotUsage` counts its tasks and requests
+  /// that are still running.
   case release(TaskKey, SlotUsage, debt: [PaceMark])
-  /// The node does not hold the lease, but still uses these slots.
+  /// The node does not hold the lease, but still has running tasks or requests, which the `SlotUsage` counts.
   case usage(TaskKey, SlotUsage)
   /// The node holds the lease from an earlier session with the coordinator.
   case hold(TaskKey, interval: Duration)
@@ -56,7 +59,8 @@ package enum LeaseReport: Equatable, Sendable {
 
 /// A command from the coordinator to a node about a lease.
 package enum LeaseOrder: Equatable, Sendable {
-  /// Grants the lease. The node must account for the slots in use on other nodes and for the debt of earlier holders.
+  /// Grants the lease. The node must count the slots in use on other nodes (`elsewhere`) toward the concurrency limit,
+  /// and must pace its first starts according to `debt`; see `PaceMark`.
   case grant(TaskKey, elsewhere: SlotUsage, debt: [PaceMark])
   /// Asks the node to release the lease, because another node is waiting for it.
   case recall(TaskKey)

@@ -1,8 +1,9 @@
 import Clockwork
 import JSON
 
-/// The wire format of a `LeaseReport` or `LeaseOrder`, the messages that pass the right to use a rate limit between
-/// nodes. It is a JSON array `[kind, key, numbers…]`, with the key in hexadecimal and times in microseconds.
+/// The wire format of a `LeaseReport` or `LeaseOrder`. These messages move a lease, the right to start tasks under a
+/// key's rate limit, between nodes. A row is a JSON array `[kind, key, numbers…]`, with the key in hexadecimal and
+/// times in microseconds.
 struct LeaseRow {
   /// The upper bound to which numbers are clamped. It is far above any real count or time, yet low enough that sums
   /// cannot overflow.
@@ -54,8 +55,9 @@ struct LeaseRow {
     return SlotUsage(tasks: tasks, requests: requests)
   }
 
-  /// The most recent uses of the rate limit, which the next holder of the lease must wait out. From field 4 on, each
-  /// takes three fields: point, rate (0 for all rates) and age.
+  /// The records of when the rate limit last let a task or request through. The next holder of the lease uses them to
+  /// delay its first starts. From field 4 on, each `PaceMark` takes three fields: `point`, `rate` (0 for all rates) and
+  /// `age`.
   private var debt: [PaceMark]? {
     var marks: [PaceMark] = []
     for index in stride(from: 4, to: fields.count, by: 3) {

@@ -6,10 +6,10 @@ package enum CredentialName {
   /// The name contains a fragment such as `password` or `token`, and counts as a credential in responses too.
   case certain
 
-  /// The maximum number of bytes examined. Of a longer name, only the end is examined.
+  /// The maximum number of bytes of a name that are examined. For a longer name, the last `maxLength` bytes are used.
   static let maxLength = 64
 
-  /// The substrings that make a name `certain`, even across word boundaries.
+  /// The substrings that make a name `certain`. Case and separators are ignored, so `apikey` matches `X-API-Key`.
   private static let fragments = [
     "password", "passwd", "passphrase", "passcode", "secret", "token", "apikey", "accesskey", "privatekey", "appkey",
     "authkey", "credential", "authorization", "cookie", "signature", "sessionid", "sessid", "csrf", "xsrf",
@@ -32,7 +32,8 @@ package enum CredentialName {
   /// Returns whether the name almost always denotes a credential. This test is stricter than `certain`: `pageToken`,
   /// `token` and `signature` do not pass it, since they may hold ordinary data.
   static func isUnambiguous(_ name: some Sequence<UInt8>) -> Bool {
-    // Drop one-character words, which are left over from percent-encoded brackets as in `user%5Bpassword%5D`.
+    // Drop one-letter words. They are left over from percent-encoded brackets: `user%5Bpassword%5D` ends in the word
+    // `d`.
     let joined = String(decoding: words(of: name).filter { $0.count > 1 }.joined(), as: UTF8.self)
     return unambiguousEndings.contains(where: joined.hasSuffix)
   }

@@ -1,18 +1,19 @@
 /// A scanner that finds credentials in text by their syntax: `://user:password@`, `api_key=value` and `"password":
 /// "value"`.
 package struct CredentialScanner {
-  /// The URL prefixes of services that put the credential in the path, each with the characters that terminate it.
+  /// The URL prefixes of services that put a credential in the path. The credential follows the prefix and ends at any
+  /// of the characters in the pair's second string.
   private static let secretPaths = [
     ("hooks.slack.com/services/", "? \"<)\n"), ("discord.com/api/webhooks/", "? \"<)\n"),
     ("api.telegram.org/bot", "/? \"<)\n"),
   ]
 
   let text: [UInt8]
-  /// Whether the text is part of a request. If so, ambiguous names such as `key` match everywhere, not only in a URL's
-  /// query.
+  /// Whether the text is part of a request. In a request, ambiguous names such as `key` match everywhere, and an
+  /// unquoted credential may contain spaces. In other text, ambiguous names match only in a URL's query or fragment.
   let isRequest: Bool
-  /// Whether only names that almost always denote a credential match. A caller sets it if a false positive would do
-  /// more harm than masking a value needlessly, such as withholding a request body from a redirect.
+  /// Whether only names that almost always denote a credential match (`CredentialName.isUnambiguous`). Set it when a
+  /// false positive is costly, for example when a match stops a request body from being sent to a redirect's target.
   var needsUnambiguousNames = false
 
   package init(text: [UInt8], isRequest: Bool) {
@@ -48,7 +49,8 @@ package struct CredentialScanner {
     return authority.lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
   }
 
-  /// Returns the range of the value in `name=value`, if the name denotes a credential.
+  /// Returns the range of the value in `name=value`, if the name denotes a credential. For a multipart field with such
+  /// a name, returns the range of the name instead.
   private func parameter(at equals: Int) -> Range<Int>? {
     let name = name(before: equals)
     if needsUnambiguousNames, text[..<equals].suffix(15).elementsEqual("form-data; name".utf8) {

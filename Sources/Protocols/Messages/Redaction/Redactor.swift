@@ -1,8 +1,8 @@
 import HTTP
 package import JSON
 
-/// Masks credentials in results and messages. It detects them by field name, by syntax, and by matching known values
-/// that a server has echoed.
+/// Masks credentials in results and messages. It detects them by field name, by syntax, and by comparison with known
+/// credential values, which a server may echo in its response.
 package struct Redactor: Sendable {
   /// The text that replaces a credential.
   package static let mask = "…"
@@ -21,8 +21,7 @@ package struct Redactor: Sendable {
   /// Creates a redactor with no known values. `RedactedTask.redactor` provides one that knows a task's credentials.
   package init() {}
 
-  /// Returns whether any part of the text has been masked. The search for 0xe2, the first UTF-8 byte of `mask`, is a
-  /// fast precheck.
+  /// Returns whether the text contains `mask`. The search for 0xe2, the first UTF-8 byte of `mask`, is a fast precheck.
   package static func hasMask(_ text: String) -> Bool { text.utf8.contains(0xe2) && text.contains(mask) }
 
   /// Adds a credential to the known values, along with its percent-encoded and decoded forms. The secret parts of a
@@ -50,9 +49,10 @@ package struct Redactor: Sendable {
     return ranges.isEmpty ? text : Self.masking(ranges, in: bytes)
   }
 
-  /// Redacts the IDs, errors and values in a task result or any other JSON document. Other members are unchanged.
+  /// Redacts a task result or any other JSON document. Only the members that can hold user data, such as `id`,
+  /// `message` and `value`, are redacted, at any depth.
   ///
-  /// - Parameter keepsValue: If true, only the `url` member of a task's value is redacted.
+  /// - Parameter keepsValue: If true, a `value` member is left unchanged, except that its `url` member is redacted.
   package func document(_ document: JSONValue, keepsValue: Bool = false) -> JSONValue {
     document.mapChildren { name, child in
       switch name {
@@ -73,7 +73,8 @@ package struct Redactor: Sendable {
     }
   }
 
-  /// Returns the ranges at which known credential values occur in the text.
+  /// Returns the ranges at which known credential values occur in the text. A prefix of a value also matches if it has
+  /// `sufficientPrefixLength` bytes, or if it has `minValueLength` bytes and an ellipsis follows it.
   package func knownValues(in text: [UInt8]) -> [Range<Int>] {
     guard valueCount > 0 else { return [] }
     var found: [Range<Int>] = []
@@ -92,8 +93,9 @@ package struct Redactor: Sendable {
     return found
   }
 
-  /// Masks every string and long number in `value`, and passes each original to `found`. The structure is preserved, as
-  /// are booleans and short numbers, which are settings rather than credentials.
+  /// Masks every string in `value`, and every number of at least `minValueLength` characters, and passes each original
+  /// to `found`. The structure is preserved. Booleans and shorter numbers are kept, because they are settings rather
+  /// than credentials.
   package static func masked(_ value: JSONValue, found: (String) -> Void) -> JSONValue {
     guard value.kind == .string || value.kind == .number && value.bytes.count >= minValueLength else {
       return value.mapChildren { masked($1, found: found) }

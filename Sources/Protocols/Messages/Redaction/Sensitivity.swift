@@ -2,12 +2,12 @@ package import HTTP
 
 /// A classification of whether a request header or query parameter authenticates the client.
 ///
-/// APIs accept keys under arbitrary names, so an `unknown` item gets the same precautions as a `credential`: its value
-/// is masked, and a crawl that sends it skips links that may trigger an action, such as logging out. Only a
-/// `credential`, however, can make a task fail.
+/// APIs accept keys under arbitrary names, so an `unknown` item gets the same precautions as a `credential`. Its value
+/// is masked, and a crawl that sends it skips links that may trigger an action, such as logging out. However, only a
+/// `credential` counts as evidence for a check that can fail a task, such as `Check.loginPage`.
 ///
-/// A stored job identifies each input row by its request without the credentials. Changing what counts as a
-/// `credential` would change those identities, so it requires a migration.
+/// A stored job identifies each of its input rows by the row's request, with the credentials left out. Changing what
+/// counts as a `credential` would change those identities, so stored jobs would have to be migrated.
 package enum Sensitivity {
   case credential, unknown, `public`
 
@@ -29,8 +29,8 @@ package enum Sensitivity {
 
   /// Classifies a request header by its name.
   ///
-  /// - Parameter variesByRow: Whether each input row of the job has its own value, in which case an ambiguous name such
-  ///   as `X-Object-Key` may be ordinary data.
+  /// - Parameter variesByRow: Whether the header has a different value for each input row of the job. If so, a header
+  ///   with an ambiguous name such as `X-Object-Key` may hold ordinary data, and is `unknown`.
   package init(header: String, variesByRow: Bool = false) {
     let name = header.lowercased()
     self =

@@ -1,8 +1,8 @@
 import Digests
 import JSON
 
-/// Finds HTTP `Basic` credentials (RFC 7617) that contain a short secret. It decodes each token, because the Base64
-/// form of such a secret is too short to search for directly.
+/// Finds HTTP `Basic` credentials (RFC 7617) that contain a short secret. The Base64 form of a short secret could match
+/// unrelated text, so the matcher decodes the Base64 token after each `Basic` and searches the decoded bytes.
 struct BasicAuthMatcher: Sendable, Equatable {
   static let scheme = Array("Basic".utf8)
   private static let maxTokenLength = 1_024
@@ -48,7 +48,8 @@ struct BasicAuthMatcher: Sendable, Equatable {
     (byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 || "+/".utf8.contains(byte)
   }
 
-  /// Consumes and returns the next character, decoding an escape sequence, if it satisfies `isWanted`.
+  /// Consumes and returns the next character if it satisfies `isWanted`, and returns nil otherwise. A sequence listed
+  /// in `escapes` counts as the one character that it encodes.
   private static func consume(from text: inout ArraySlice<UInt8>, if isWanted: (UInt8) -> Bool) -> UInt8? {
     // Setting bit 0x20 lowercases a letter, so the hexadecimal digits of an escape match in either case.
     let escape = escapes.first { text.starts(with: $0.text.utf8) { $0 | 0x20 == $1 | 0x20 } }

@@ -1,14 +1,16 @@
 package import HTTP
 
-/// The policy for where a request's credentials may be sent: to the origin that the user specified, and from `http` to
-/// `https` on the same host. It applies to redirects, pagination and flows (multi-step tasks). A crawl sends
-/// credentials only to the origins of its start URLs.
+/// The policy for where a request's credentials may be sent. The scope is the origin that the user specified; if that
+/// origin is `http`, the scope also includes `https` on the same host.
+///
+/// The policy applies to redirects, pagination and flows (multi-step tasks). A crawl sends credentials only to the
+/// origins of its start URLs.
 package struct CredentialScope: Sendable {
-  /// The number of body bytes searched for credential field names. It is limited because redirects are evaluated on the
-  /// event loop.
+  /// The maximum number of body bytes searched for credential field names. The search runs on the event loop when a
+  /// redirect is evaluated, so a long one would delay other connections.
   private static let maxFieldSearchBytes = 1 << 20
-  /// The largest body that is searched for known secrets, which is faster than the search for field names. A larger
-  /// body is assumed to contain a secret.
+  /// The size of the largest body that is searched for known secrets. If there are known secrets, a larger body is
+  /// assumed to contain one. This limit is higher than `maxFieldSearchBytes` because this search is faster.
   private static let maxSecretSearchBytes = 8 << 20
 
   /// The matchers for the user's known secret values. A header or body that contains one is a credential.
@@ -16,7 +18,7 @@ package struct CredentialScope: Sendable {
   private let isStrict: Bool
 
   /// - Parameter isStrict: Whether to treat nearly every header as a credential, not only those whose name suggests
-  ///   one. It suits requests that may go to any site.
+  ///   one. Use it for requests that may go to any site.
   package init(secretMasks: [SecretMask] = [], isStrict: Bool = false) {
     self.secretMasks = secretMasks
     self.isStrict = isStrict
@@ -54,8 +56,8 @@ package struct CredentialScope: Sendable {
 
   /// Removes the headers that must not be sent outside the scope.
   ///
-  /// - Parameter hasProxy: If true, `Proxy-Authorization` is kept, because the proxy does not change and is its only
-  ///   recipient.
+  /// - Parameter hasProxy: If true, `Proxy-Authorization` is kept. Only the proxy receives that header, and the proxy
+  ///   stays the same when the destination changes.
   package func removeCredentials(from headers: inout HTTPHeaders, hasProxy: Bool) {
     for (name, value) in headers.all where confines(header: name, value: value) {
       if !hasProxy || name.lowercased() != "proxy-authorization" { headers.remove(name) }

@@ -24,7 +24,8 @@ struct EscapedSecretMatcher: Sendable, Equatable {
   /// The bytes that may directly follow the anchor; nil if the secret ends with the anchor.
   private let following: [UInt8]?
 
-  /// Returns nil if the secret has no ASCII letters or digits, or consists only of them.
+  /// Returns nil if the secret has no ASCII letters or digits, since there is then no anchor. Also returns nil if it
+  /// has no other characters, since a literal search then suffices.
   init?(_ secret: String, includesMarkdown: Bool) {
     let scalars = Array(secret.unicodeScalars)[...]
     let runs = scalars.split { !Self.isAlphanumeric($0) }
@@ -71,7 +72,8 @@ struct EscapedSecretMatcher: Sendable, Equatable {
   }
 
   private static func isAlphanumeric(_ scalar: Unicode.Scalar) -> Bool {
-    // Tests for an ASCII letter (setting bit 0x20 lowercases it) or digit. The subtractions wrap below the range.
+    // Tests for an ASCII letter (setting bit 0x20 lowercases it) or digit. A value below a range wraps around to a
+    // large number, so one comparison checks both bounds.
     (scalar.value | 0x20) &- 0x61 < 26 || scalar.value &- 0x30 < 10
   }
 

@@ -4,7 +4,8 @@ package import JSON
 
 /// Masks known secrets wherever a server echoes them: literally, escaped, or inside Base64.
 package struct SecretMask: Sendable, Equatable {
-  /// The minimum length of a secret that is searched for. Shorter values would match ordinary text.
+  /// The minimum length of a secret that is searched for as text. Shorter values would match ordinary text, so they are
+  /// masked only inside `Basic` credentials.
   private static let minLength = 4
   /// The minimum length of a secret whose Base64 forms are searched for. `basicAuthMatcher` covers shorter secrets.
   private static let minBase64Length = 8
@@ -14,7 +15,7 @@ package struct SecretMask: Sendable, Equatable {
   /// The matchers that find a secret, or one of its Base64 forms, with any of its characters escaped.
   private let escapedSecretMatchers: [EscapedSecretMatcher]
   /// The matchers for `identity(of:)`: the same as `escapedSecretMatchers`, except that they do not match Markdown
-  /// escapes. Matching more would change identities that are already stored.
+  /// escapes. See `identity(of:)` for why they must not match more.
   private let identityMatchers: [EscapedSecretMatcher]
   private let basicAuthMatcher: BasicAuthMatcher?
   /// A prefilter: JSON that contains none of these byte sequences contains no secret.
@@ -51,17 +52,17 @@ package struct SecretMask: Sendable, Equatable {
   /// Returns the sorted names of the secrets that the text contains.
   package func names(in text: String) -> [String] { named.filter { $0.value.identity(of: text) != text }.keys.sorted() }
 
-  /// Returns the text, such as a URL, with its secrets masked, so that it identifies a download regardless of their
-  /// values. Digests of the result are stored with downloaded files, so this function must never be extended to mask
-  /// more: the stored digests would no longer match.
+  /// Returns the text, such as a URL, with its secrets masked. The result identifies a download even if the values of
+  /// the secrets change. Digests of the result are stored with downloaded files, so this function must never be
+  /// extended to mask more: the stored digests would no longer match.
   package func identity(of text: String) -> String {
     masking(text, identityMatchers, mayBeTruncated: false, basicAuthMatcher: nil)
   }
 
   /// Returns the text with its secrets masked.
   ///
-  /// - Parameter mayBeTruncated: Whether the text may be truncated. If so, a prefix of a secret is also masked before
-  ///   an ellipsis or at the end of the text.
+  /// - Parameter mayBeTruncated: If true, a prefix of a secret is also masked where it precedes an ellipsis or ends the
+  ///   text. The prefix must have at least `minLength` bytes.
   package func text(_ text: String, mayBeTruncated: Bool = false) -> String {
     masking(text, escapedSecretMatchers, mayBeTruncated: mayBeTruncated, basicAuthMatcher: basicAuthMatcher)
   }
@@ -101,13 +102,14 @@ package struct SecretMask: Sendable, Equatable {
     }
   }
 
-  /// Returns the Base64 forms that a secret takes inside a longer value, such as `Basic` credentials. There is one for
-  /// each of the three byte alignments, limited to the characters that depend only on the secret.
+  /// Returns the Base64 forms that a secret takes inside a longer value, such as `Basic` credentials. There is one form
+  /// for each of the three byte alignments. Each form includes only the characters that do not depend on the
+  /// surrounding bytes.
   private static func base64Encodings(of secret: String) -> [String] {
     guard secret.utf8.count >= minBase64Length else { return [] }
     return (0..<3).map { shift in
       let bytes = Array(repeating: 0, count: shift) + secret.utf8
-      // Each Base64 character holds 6 bits. Drop those that hold bits from before or after the secret.
+      // Each Base64 character holds 6 bits. Drop the characters that hold bits from before or after the secret.
       return String(Base64.encode(bytes).prefix(bytes.count * 8 / 6).dropFirst((shift * 8 + 5) / 6))
     }
   }

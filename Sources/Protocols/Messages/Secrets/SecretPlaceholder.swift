@@ -30,8 +30,8 @@ package enum SecretPlaceholder {
     return count
   }
 
-  /// Breaks up any placeholder by inserting a space, so that it is not substituted. This is needed when an error
-  /// message that quotes input data is passed to a task as an argument.
+  /// Breaks up each placeholder by changing `$secret.` to `$secret .`. Use it on an error message that becomes a task
+  /// argument: the message may quote input data, and a node would substitute a placeholder in the quote.
   package static func escaped(_ message: String) -> String {
     String(decoding: replacing("$secret.", with: "$secret .", in: Array(message.utf8)[...]), as: UTF8.self)
   }
@@ -43,7 +43,8 @@ package enum SecretPlaceholder {
     JSONValue(trusted: replacing("{{$secret.", with: #"{{\u0024secret."#, in: value.bytes))
   }
 
-  /// Replaces substrings by comparing bytes, as a node does. `String` would miss a match next to a combining character.
+  /// Replaces each `old` with `new`, comparing bytes as a node does when it looks for placeholders. A `String` search
+  /// would miss a match next to a combining character.
   private static func replacing(_ old: String, with new: String, in text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     let old = Array(old.utf8)
     var replaced = [UInt8]()

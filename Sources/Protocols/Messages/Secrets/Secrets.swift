@@ -1,8 +1,8 @@
 import HTTP
 package import JSON
 
-/// The secrets of a batch of tasks, by name. Tasks contain only `{{$secret.NAME}}` placeholders, which the node that
-/// runs them replaces with the values.
+/// The secrets of a batch of tasks, by name. A task refers to a secret with a `{{$secret.NAME}}` placeholder and never
+/// contains the value. The node that runs the task substitutes the value.
 package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   /// A validation error. Its message never includes a secret's value.
   package struct ValidationError: Error, Equatable { package let message: String }
@@ -83,7 +83,8 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return names
   }
 
-  /// Returns the arguments with each placeholder replaced by its secret, which `{{$secret.NAME|url}}` percent-encodes.
+  /// Returns the arguments with each placeholder replaced by its secret. With the form `{{$secret.NAME|url}}`, the
+  /// secret is percent-encoded.
   ///
   /// - Parameter isTemplate: Whether the arguments belong to a flow (a multi-step task). If so, `{{` in a secret is
   ///   escaped, because the flow would otherwise treat it as the start of a variable.
@@ -103,7 +104,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     (try? replacePlaceholders(in: arguments.bytes) { _, _ in dummyValue }) ?? arguments
   }
 
-  /// Replaces each placeholder with the result of `value`. It works on the raw bytes, since in valid JSON the marker
+  /// Replaces each placeholder with the result of `value`. It works on the raw bytes, since in valid JSON `{{$secret.`
   /// can occur only inside a string.
   private static func replacePlaceholders(
     in json: ArraySlice<UInt8>, with value: (_ name: String, _ isEncoded: Bool) throws(ValidationError) -> String
@@ -120,8 +121,9 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
       }
       filled += rest[..<start]
       var text = try value(String(decoding: name, as: UTF8.self), isEncoded)
-      // In a query value, a server decodes `+` as a space, which would corrupt a Base64 key, so `+` is percent-encoded
-      // there. A secret that contains `%` is left alone, because it is assumed to be percent-encoded already.
+      // A server decodes `+` in a query value as a space, which would corrupt a Base64 key. So if the secret starts a
+      // query value, its `+` characters are percent-encoded. A secret that contains `%` is left alone, because it is
+      // assumed to be percent-encoded already.
       if endsAtQueryValue(filled), !text.contains("%") { text = text.replacing("+", with: "%2B") }
       filled += JSONValue.string(text).bytes.dropFirst().dropLast()
       guard filled.count <= json.count + 16 * maximumBytes else {
@@ -132,7 +134,8 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return JSONValue(trusted: (filled + rest)[...])
   }
 
-  /// Returns whether the JSON text ends inside a URL, at the start of a query parameter's value.
+  /// Returns whether this incomplete JSON stops inside a URL string, just after the `=` of a query parameter, as in
+  /// `{"url":"http://a/?key=`.
   private static func endsAtQueryValue(_ json: [UInt8]) -> Bool {
     guard json.last == UInt8(ascii: "="), let quote = json.lastIndex(of: UInt8(ascii: "\"")) else { return false }
     let url = json[(quote + 1)...]

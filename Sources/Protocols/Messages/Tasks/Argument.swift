@@ -82,7 +82,7 @@ package struct Argument {
     return elements.enumerated().map { Argument($1, at: "\(pointer)/\($0)") }
   }
 
-  /// Returns an error whose message is this argument's pointer followed by `reason`.
+  /// Returns an error whose message is this argument's pointer ("the arguments" for the root) followed by `reason`.
   package func invalid(_ reason: String) -> ArgumentError {
     ArgumentError("\(pointer.isEmpty ? "the arguments" : pointer) \(reason)", pointer: pointer)
   }
@@ -96,7 +96,8 @@ package struct Argument {
 }
 
 extension JSONWriter {
-  /// Writes the JSON Schema of an argument, adding a description and an example for documentation.
+  /// Writes the member `name`, whose value is the JSON Schema of a task argument with `description` and `example`
+  /// added.
   ///
   /// - Parameters:
   ///   - example: An example value, as JSON.

@@ -13,8 +13,8 @@ package enum TaskField: String, CaseIterable, Sendable {
   /// `meta` is copied to the task's result, and `once` is a deduplication key.
   case meta, once
 
-  /// Looks up a field without allocating a string, since this runs for every member of every task. A `switch` over the
-  /// key itself would copy it for each pattern.
+  /// Looks up a field without allocating a string, since this runs for every member of every task. It uses `switch
+  /// true` because `switch key` would copy the key for each case.
   package init?(_ key: borrowing JSONKey) {
     switch true {
     case key == "task": self = .task
@@ -36,7 +36,8 @@ package enum TaskField: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether only the coordinator uses the field, and removes it before sending the task to a node.
+  /// Whether only the coordinator uses the field. The coordinator removes such fields before it sends the task to a
+  /// node.
   package var isForCoordinator: Bool {
     switch self {
     case .deadline, .delay, .tags, .meta, .once: true

@@ -3,14 +3,14 @@ package import JSON
 
 /// The parsed fields of a task's JSON object. Nodes and coordinators share this parser.
 ///
-/// Every field is optional here, because the type also represents the defaults that a submission gives for all of its
-/// tasks, and those may omit any field. Null counts as absent, except for `args`.
+/// Every field is optional, because the type also represents a submission's defaults for all of its tasks, which may
+/// omit any field. A null value counts as an absent field, except for `args`.
 package struct TaskFields: Sendable {
   /// The role that parses the task, which determines how strictly fields are validated.
   package enum ParsingRole: Sendable {
     case node
-    /// A coordinator stores names, keys and tags in its tables, so it also limits their size. It tracks time in
-    /// milliseconds, so a deadline must be at least 1 ms.
+    /// Validates more strictly than `node`. A coordinator keeps task type names, keys and tags in its tables, so it
+    /// limits their size. It tracks time in milliseconds, so a deadline must be at least 1 ms.
     case coordinator
   }
 
@@ -43,8 +43,9 @@ package struct TaskFields: Sendable {
   package private(set) var meta: JSONValue?
   /// The deduplication key. A batch accepts only the first task with this key.
   package private(set) var once: OnceKey?
-  /// Whether the coordinator must remove members before it sends the task to a node, because an older node might reject
-  /// them. These are mainly the fields that only the coordinator uses.
+  /// Whether the task has members that the coordinator must remove before it sends the task to a node, because an older
+  /// node might reject them. These are the fields that only the coordinator uses, and certain null members; see
+  /// `parseMember`.
   package private(set) var hasCoordinatorFields = false
   /// The first error that `parseMember` found.
   package private(set) var error: TaskSpecError?
@@ -77,14 +78,16 @@ package struct TaskFields: Sendable {
       return error = TaskSpecError(
         at: JSONPointer(tokens: [field.rawValue]), "\(field.rawValue) appears twice; specify it once")
     }
-    // Null members can need removal too. An older node rejects `start_at` even if it is null. It also rejects a field
-    // that appears as null and then again, so any member after a null one is treated as a possible repeat.
+    // Null members can need removal too. An older node rejects `start_at` even if it is null. It also rejects a
+    // duplicate field whose first occurrence is null. `has` cannot detect such a duplicate, so any member after a null
+    // member is assumed to be one.
     if field.isForCoordinator || hasNull || field == .startAt && value.isNull { hasCoordinatorFields = true }
     guard !value.isNull || field == .args else { return hasNull = true }
     do { try read(field, value) } catch { self.error = error }
   }
 
-  /// Copies the fields that this task omits from `defaults`, except for `args`, which are merged separately.
+  /// Copies the fields that this task omits from `defaults`. It does not copy `args`, which the caller merges
+  /// separately, or `once`, which cannot have a default.
   package mutating func inherit(from defaults: TaskFields) {
     task = task ?? defaults.task
     id = id ?? defaults.id

@@ -4,7 +4,7 @@ package import JSON
 /// result has at most one warning per code.
 package struct TaskWarnings: Equatable, Sendable {
   package struct Code: Equatable, Sendable {
-    /// Data that equals a secret was masked.
+    /// Part of the result was masked because it equals a secret. A short secret can match unrelated data.
     package static let masked = Code(rawValue: "masked")
     /// Only the start of a page was parsed, or only its first URLs were listed.
     package static let truncated = Code(rawValue: "truncated")
@@ -22,7 +22,8 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let mergedURLs = Code(rawValue: "merged_urls")
     /// A page was requested without cookies that it may need.
     package static let missingCookies = Code(rawValue: "missing_cookies")
-    /// The link to a previously crawled page has gained `rel=nofollow`, as a wiki marks a deleted page.
+    /// A crawl did not follow a link to a previously crawled page, because the link now has `rel=nofollow`. Wikis mark
+    /// links to deleted pages this way.
     package static let nofollowLink = Code(rawValue: "nofollow_link")
     /// A task succeeded without saving a file.
     package static let nothingSaved = Code(rawValue: "nothing_saved")
@@ -32,7 +33,8 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let otherSource = Code(rawValue: "other_source")
     /// A link from a public site to a private address was not requested (SSRF protection).
     package static let privateAddress = Code(rawValue: "private_address")
-    /// An external link was not checked, because it redirects in a loop while it sets a cookie.
+    /// A crawl could not check an external link, because the link redirects in a loop and sets a cookie. A browser,
+    /// which sends the cookie back, may still get the page.
     package static let redirectLoop = Code(rawValue: "redirect_loop")
     /// A paginated listing ended because a page repeated an earlier one.
     package static let repeatedPage = Code(rawValue: "repeated_page")
@@ -42,11 +44,11 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let savedSubstitute = Code(rawValue: "saved_substitute")
     /// A page is built by scripts, so its HTML lacks the content.
     package static let scriptPage = Code(rawValue: "script_page")
-    /// A paginated listing may have ended early, as when the first page names a next page that turns out empty.
+    /// A paginated listing may have ended early. For example, the first page linked to a next page that was empty.
     package static let unfollowedPage = Code(rawValue: "unfollowed_page")
 
-    /// Returns the warning code for a sanity check that found a problem but does not fail the task, because the user
-    /// ignores the check, stronger evidence contradicts it, or the evidence is inconclusive.
+    /// Returns the warning code for a sanity check that found a problem but does not fail the task. That happens if the
+    /// user chose to ignore the check, or if the evidence for the problem is inconclusive or contradicted.
     package static func check(_ check: Check) -> Code { Code(rawValue: check.rawValue) }
 
     fileprivate let rawValue: String
