@@ -32,7 +32,7 @@ package struct ClusterOptions: Sendable {
   package var allowedHosts: [String] = []
   /// The credential files for TLS and tokens. If there are none, the API is unauthenticated.
   package var credentials = CredentialFiles()
-  /// The allow and deny rules for the destinations of tasks' requests.
+  /// The allow and deny rules that restrict where tasks may send requests.
   package var targets = TargetRules()
   package var logLevel = LogLevel.info
   package var logFormat = LogFormat.text
@@ -41,7 +41,7 @@ package struct ClusterOptions: Sendable {
   /// The time that running tasks have to finish after SIGTERM.
   package var drainTimeout: Duration = .seconds(30)
   /// The grace period after a node and its coordinator lose contact. For this long, the node keeps running its tasks,
-  /// and the coordinator waits for those that are not safe to run twice (non-repeatable tasks).
+  /// and the coordinator waits for the results of the tasks that are not safe to run twice (non-repeatable tasks).
   package var grace: Duration = .seconds(60)
 
   /// Creates the default options for `role`.

@@ -1,10 +1,11 @@
 import Glibc
 import Loop
 
-/// The systemd readiness notification (sd_notify(3)). systemd considers a `Type=notify` unit started only once it has
-/// sent this notification, so units that are ordered after it start only when this process is listening.
+/// The systemd readiness notification (sd_notify(3)). systemd considers a `Type=notify` unit started only once the
+/// unit's process has sent this notification. Dependent units (`After=`) therefore start only when this process is
+/// listening.
 enum ReadyNotification {
-  /// Sends `READY=1` to the socket at `path`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset or empty.
+  /// Sends `READY=1` to the socket at `path`, the value of `NOTIFY_SOCKET`. Does nothing if `path` is nil or empty.
   static func send(socket path: String?, log: Log) {
     guard let path, !path.isEmpty else { return }
     if !write("READY=1", to: path) {

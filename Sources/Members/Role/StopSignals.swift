@@ -1,13 +1,14 @@
 package import Clockwork
 
-/// Interprets repeated stop signals (SIGTERM, SIGINT). The first requests a graceful shutdown (a drain), even if one
-/// has already been started through the API. A later one requests an immediate exit.
+/// Decides how to react to each stop signal (SIGTERM, SIGINT). The first signal requests a graceful shutdown (a drain),
+/// even if the API has already started a drain. Signals within `duplicateWindow` of the first are ignored. Any signal
+/// after that requests an immediate exit.
 package struct StopSignals {
   package enum SignalAction: Equatable { case stop, ignore, exitImmediately }
 
   /// The window after the first signal in which further signals are ignored as duplicates. If a service manager runs
-  /// this process through a supervisor, both often send a signal. The window is shorter than the time a person takes to
-  /// press Ctrl-C twice.
+  /// this process through a supervisor, the process often gets the signal from both of them. The window is shorter than
+  /// the time a person takes to press Ctrl-C twice, so a deliberate second signal still counts.
   static let duplicateWindow = Duration.milliseconds(150)
 
   /// The time of the first signal.

@@ -1,13 +1,13 @@
 import Clockwork
 import Swim
 
-/// Issues and verifies the challenges that protect requests to change gossip keys from replay. A challenge is valid
-/// once, for one minute. Encryption alone does not prevent replay: a captured request stays decryptable as long as the
-/// key that encrypted it is in the keyring.
+/// Issues and verifies challenges: tokens that a request to change the gossip keys must include, so that the request
+/// cannot be replayed. A challenge is valid once, for one minute. Encryption alone does not prevent replay: a captured
+/// request stays decryptable as long as the key that encrypted it is in the keyring.
 ///
 /// A challenge is its creation time, encrypted with a per-process secret. Issuing one stores no state, so requesting
-/// many cannot exhaust memory. Used challenges are stored until they expire, but a challenge is only redeemed if its
-/// request was encrypted with a valid gossip key, so outsiders cannot fill that table.
+/// many cannot exhaust memory. Redeemed challenges are stored in `used` until they expire. An attacker without a gossip
+/// key cannot fill `used`, because callers redeem a challenge only after decrypting its request.
 struct KeyChallenge {
   /// The per-process secret. It is lazy because initializing OpenSSL adds to startup time and memory.
   private lazy var secret = GossipKey.generate()

@@ -1,12 +1,12 @@
 import Flags
 import Loop
 
-/// A member's most recent gossip keyring and the fingerprints of the keys that it has removed, stored next to its key
-/// file.
+/// A member's most recent gossip keyring and the fingerprints of the keys that the member has removed. They are stored
+/// in a history file next to the key file.
 ///
-/// To renew certificates, an operator copies a whole credentials directory over the member's. The key file in that copy
-/// may predate a key rotation, and would bring back removed keys. The copy contains no history file, so the member's
-/// history survives, and the member uses it to restore its keyring.
+/// To renew certificates, an operator copies a new credentials directory over the member's existing one. The key file
+/// in the new directory may predate a key rotation, and would then bring back removed keys. The new directory has no
+/// history file, so the existing history file survives the copy. `reconcile` restores the keyring from it at startup.
 struct KeyHistory: Sendable {
   private static let removedPrefix = "# removed "
   private static let maxRemovedKeys = 100
@@ -16,8 +16,8 @@ struct KeyHistory: Sendable {
 
   private static func path(for keyFile: String) -> String { keyFile + ".history" }
 
-  /// Reads the history file, which does not exist until the member has removed a key; returns nil until then. Blocks on
-  /// file I/O.
+  /// Reads the history file of `keyFile`. Returns nil if there is none, as is the case until the member first removes a
+  /// key. Blocks on file I/O.
   private static func reading(for keyFile: String) throws(UsageError) -> KeyHistory? {
     let path = path(for: keyFile)
     guard Directory.exists(path) else { return nil }
@@ -29,8 +29,9 @@ struct KeyHistory: Sendable {
       keyring: keyring, removed: lines.compactMap { KeyFingerprint(String($0.dropFirst(removedPrefix.count))) })
   }
 
-  /// Records a change that has already been written to the key file. A removed key that is installed again is taken off
-  /// the list of removed keys. Blocks on file I/O.
+  /// Records a change that has already been written to the key file; `keyring` is the result of that change. A removed
+  /// key that is installed again is taken off the list of removed keys. No history file is created until a key is
+  /// removed. Blocks on file I/O.
   static func record(_ change: KeyChange, _ keyring: Keyring, for keyFile: String, log: Log) {
     let earlier = try? reading(for: keyFile)
     var removed = (earlier?.removed ?? []).filter { !keyring.fingerprints.contains($0) }
@@ -39,10 +40,11 @@ struct KeyHistory: Sendable {
     KeyHistory(keyring: keyring, removed: removed.suffix(maxRemovedKeys)).write(for: keyFile, log: log)
   }
 
-  /// Returns the keyring to start with, given the keyring `found` in the key file. Blocks on file I/O.
+  /// Returns the keyring that the member should start with, given the keyring `found` in the key file, and saves the
+  /// result in the history file if one exists. Blocks on file I/O.
   ///
-  /// Normally the result is `found`. If `found` contains a removed key, the key file is stale: the result is then the
-  /// history's keyring plus the file's keys that were not removed, and the key file is rewritten.
+  /// Normally the result is `found`. If `found` contains a removed key, the key file is stale. The result is then the
+  /// history's keyring plus the keys of `found` that were never removed, and the key file is rewritten with it.
   static func reconcile(_ found: Keyring, in keyFile: String, log: Log) throws(UsageError) -> Keyring {
     guard let history = try reading(for: keyFile), history.keyring.keys != found.keys else { return found }
     let valid = found.keys.filter { !history.removed.contains($0.fingerprint) }

@@ -3,12 +3,13 @@ import HTTP
 import JSON
 
 /// A key request from one member to another: list the keyring, or change it. It is sent as a memberlist user message on
-/// an encrypted stream, which proves that the sender has a gossip key. Other memberlist implementations do not support
-/// key requests and are not sent any.
+/// an encrypted stream, and the encryption proves that the sender has a gossip key. Members that are not Ignareo do not
+/// support key requests and are not sent any.
 enum KeyRequest: Equatable {
   case list
   /// Changes the keyring. `challenge` is the anti-replay token from the receiver's last response. `expected` lists the
-  /// keys that the change was validated against; the receiver rejects the request if its keyring no longer matches.
+  /// keys that the receiver had when the sender checked that the change is safe. The receiver responds with
+  /// `KeyResponse.conflict` if its keys have changed since.
   case change(KeyChange, challenge: [UInt8], expected: [KeyFingerprint])
 
   /// Decodes a user message. Returns nil if it is not a valid key request.

@@ -78,8 +78,8 @@ package struct Keyring: Sendable {
     return seal(plain, version: EncryptionFrame.unpaddedVersion, nonce: nonce, associated: associated)
   }
 
-  /// Encrypts `plain` with the given nonce. Only tests pass a fixed nonce, since reusing a nonce with the same key
-  /// exposes both messages.
+  /// Encrypts `plain` with the primary key and `nonce`. Outside tests, the nonce must be random: reusing a nonce with
+  /// the same key exposes both messages.
   func seal(_ plain: [UInt8], version: UInt8, nonce: [UInt8], associated: [UInt8]) -> [UInt8] {
     var padded = plain
     if version == EncryptionFrame.paddedVersion {
@@ -89,8 +89,8 @@ package struct Keyring: Sendable {
     return [version] + nonce + AESGCM.seal(padded, key: keys[0].bytes, nonce: nonce[...], associated: associated)
   }
 
-  /// Encrypts a stream message and returns the stream header followed by the frame. The header and the label are
-  /// authenticated as associated data.
+  /// Encrypts a stream message and returns the stream header followed by the frame. The header and `label`, the
+  /// cluster's `--gossip-label`, are authenticated as associated data. The label is not part of the result.
   package func sealStream(_ plain: [UInt8], label: [UInt8] = []) -> [UInt8] {
     let header = EncryptionFrame.streamHeader(messageBytes: plain.count)
     return header + seal(plain, associated: header + label)
@@ -104,7 +104,7 @@ package struct Keyring: Sendable {
     try openReturningKey(frame, associated: associated).plain
   }
 
-  /// Decrypts `frame` and also returns the key that decrypted it, which is the one that the sender encrypted with.
+  /// Decrypts `frame`, and returns the plaintext together with the key that decrypted it.
   func openReturningKey(
     _ frame: [UInt8], associated: [UInt8]
   ) throws(CipherError) -> (plain: [UInt8], key: GossipKey) {

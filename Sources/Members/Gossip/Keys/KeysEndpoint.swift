@@ -3,9 +3,9 @@ import Loop
 package import Net
 
 /// The HTTP handler for `/keys`, on both nodes and coordinators. `GET` lists the fingerprints of each member's gossip
-/// keys. `POST` changes the keys cluster-wide, and requires the client to have one of the current keys.
+/// keys. `POST` changes the keys cluster-wide; its body must be encrypted with one of this member's gossip keys.
 ///
-/// Guarded by: the loop's thread, on which the server calls it.
+/// Guarded by: the loop's thread, on which the HTTP server calls `respond(to:)`.
 package final class KeysEndpoint: @unchecked Sendable {
   private let keys: ClusterKeys
   private var requestsInFlight = 0

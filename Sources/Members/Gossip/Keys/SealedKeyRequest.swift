@@ -3,18 +3,21 @@ import HTTP
 import JSON
 
 /// A request to change the gossip keys cluster-wide, as sent to `POST /keys`. It is sealed (encrypted and
-/// authenticated) with a current gossip key, which authorizes the sender and protects a new key in transit. Its
-/// challenge prevents replay.
+/// authenticated) with a current gossip key. Sealing proves that the sender has that key, and protects a new key in
+/// transit. The request includes a challenge, a single-use token from the receiver, to prevent replay.
 package struct SealedKeyRequest {
   /// Associated data for domain separation: a gossip message cannot pass as a key request, or vice versa.
   private static let domain = Array("ignareo POST /keys".utf8)
 
   package let change: KeyChange
-  /// Whether to apply the change even if some members' keys are unknown, which may cut those members off.
+  /// Whether to apply the change even if some members did not report their keys, or are dead and would miss the change.
+  /// Those members may then be cut off from the cluster.
   package let isForced: Bool
   let challenge: [UInt8]
 
-  /// - Parameter challenge: the base64 challenge from `GET /keys` on the member that will receive this request.
+  /// Returns nil if `challenge` is not valid base64.
+  ///
+  /// - Parameter challenge: the challenge from `GET /keys` on the member that will receive this request.
   package init?(_ change: KeyChange, isForced: Bool, challenge: String) {
     guard let challenge = Base64.decode(challenge) else { return nil }
     self.change = change

@@ -5,13 +5,16 @@ import Loop
 
 /// Chooses a member's advertise addresses: the gossip and HTTP addresses that it publishes for other members to use.
 struct AdvertisedHost {
-  /// The timeout for resolving a name that only helps to choose among this machine's addresses.
+  /// The timeout for optional DNS lookups, such as resolving a seed to learn which local address routes to it. Startup
+  /// continues if such a lookup fails.
   private static let hintTimeout = Duration.seconds(2)
 
   private let options: MembershipOptions
-  /// The host of `--advertise`; nil without that flag, or if it is this machine's name and resolves to loopback.
+  /// The host given to `--advertise`; nil without that flag. Also nil if the host is this machine's own name and
+  /// resolves to loopback while gossip listens on a non-loopback address.
   private let host: String?
-  /// The addresses of `host`. If `host` is nil, this machine's preferred addresses, the best first; may be empty.
+  /// The addresses that `host` resolves to. If `host` is nil, the addresses of this machine that are suitable to
+  /// advertise, best first; may be empty.
   private let candidates: [SocketAddress]
 
   /// Resolves the host names that the choice depends on. Call it before the gossip port is bound: DNS may take seconds,
@@ -25,7 +28,8 @@ struct AdvertisedHost {
       Self.warnIfLoopback(http.host, addresses ?? [], flag: "--advertise-http", listening, log)
     }
     guard let advertise = options.advertise else {
-      // `ListeningAddress` substitutes the wildcard if `--gossip` is this machine's name and resolves to loopback.
+      // If `--gossip` is this machine's name and resolves to loopback, `ListeningAddress.resolve` may have replaced it
+      // with the wildcard address. That is the case if `listening` is a wildcard although `--gossip` is a name.
       let isWildcardForOwnName = listening.isUnspecified && !options.gossip.hostIsIPAddress
       host = nil
       if isWildcardForOwnName {
@@ -73,8 +77,10 @@ struct AdvertisedHost {
       ])
   }
 
-  /// Returns the gossip address to advertise: the resolved `--advertise`, else the bound address, else, if that is a
-  /// wildcard, one of this machine's addresses.
+  /// Returns the gossip address to advertise. Its IP address is that of `host`, if set. Without `host`, it is that of
+  /// `bound`, or one of this machine's addresses if `bound` is a wildcard.
+  ///
+  /// - Throws: if `host` has no address in the family (IPv4 or IPv6) of `bound`.
   func gossip(bound: SocketAddress) throws(StartError) -> SocketAddress {
     let port = options.advertisedPort ?? bound.port
     let sameFamily = candidates.first { $0.isIPv6 == bound.isIPv6 }
@@ -91,8 +97,8 @@ struct AdvertisedHost {
     return sameFamily.with(port: port)
   }
 
-  /// Returns the HTTP address to advertise. Without `--advertise-http`, an API that is bound to loopback is advertised
-  /// with that address, since it cannot be reached at any other.
+  /// Returns the HTTP address to advertise. `--advertise-http` takes precedence. Without that flag, an API that is
+  /// bound to loopback is advertised at its loopback address, since it cannot be reached at any other.
   func http(bound: SocketAddress, gossip: SocketAddress) -> Authority {
     if let given = options.advertisedHTTP {
       return Authority(host: given.host, port: given.port == 0 ? bound.port : given.port)
@@ -101,9 +107,10 @@ struct AdvertisedHost {
     return Authority(host: host ?? (bound.isUnspecified ? gossip.ip : bound.ip), port: bound.port)
   }
 
-  /// Returns routable addresses to advertise in place of this machine's host name, which resolves to loopback. In order
-  /// of preference: the name's other addresses, the source addresses toward the seed members, and those of the default
-  /// route. Routes are consulted because the first private interface address might belong to a container bridge.
+  /// Returns routable addresses to advertise in place of this machine's host name `name`, which resolves to loopback.
+  /// In order of preference, they are the other addresses of `name`, the local source addresses of the routes to the
+  /// seed members, and the source addresses of the default route. Routes are consulted instead of the interface list,
+  /// because the first private address in that list might belong to a container bridge.
   private static func addresses(
     forOwnName name: String, _ options: MembershipOptions, on loop: EventLoop
   ) async -> [SocketAddress] {
@@ -115,11 +122,13 @@ struct AdvertisedHost {
     return (found + LocalAddresses.ofDefaultRoute).filter(\.isRoutable)
   }
 
-  /// Returns this machine's source addresses toward the first seed member that it reaches over a private network.
+  /// Returns the local source addresses of the routes to a seed member, for the first seed that has a suitable one. A
+  /// source address is suitable if it is in the family of `listening`, is private or in the shared address space (RFC
+  /// 6598), and is not on a container bridge that `InterfaceChoice` avoids. Empty if no seed has one.
   private static func privateSourceAddresses(
     to seeds: [Authority], inFamilyOf listening: SocketAddress, on loop: EventLoop
   ) async -> [SocketAddress] {
-    // All names share one deadline, or a long list would delay the start when DNS is down.
+    // All lookups share one deadline, so that a long list of seeds cannot delay startup when DNS is down.
     let deadline = loop.now + hintTimeout
     for seed in seeds where seed.hostIsIPAddress || loop.now < deadline {
       let timeout = max(deadline - loop.now, .milliseconds(1))

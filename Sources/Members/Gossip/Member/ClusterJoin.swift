@@ -2,14 +2,16 @@ import HTTP
 import Loop
 import Swim
 
-/// The I/O side of joining a cluster: it resolves the seed addresses, holds up startup until the first response, and
-/// remembers why the last attempt failed. The `Swim` state machine decides when to contact which seed.
+/// The I/O side of joining a cluster through seeds, the members whose addresses are known in advance. It resolves the
+/// seeds' names, delays startup briefly until a seed responds, and remembers why the last attempt failed. The `Swim`
+/// state machine decides when to contact which seed.
 ///
 /// Guarded by: the loop's thread.
 final class ClusterJoin: @unchecked Sendable {
   /// The result that startup waits for.
   enum Outcome {
-    /// No name conflict is known: a seed has responded, or none did in time. Joining continues in the background.
+    /// Startup may continue: either a seed's response showed no name conflict, or no response is available yet. Joining
+    /// continues in the background.
     case proceed
     /// A live member at this address already has the local member's name.
     case nameTaken(by: Swim.Address)
@@ -24,9 +26,9 @@ final class ClusterJoin: @unchecked Sendable {
   /// The continuation and timeout of the `start` call that is waiting; nil if none is.
   private var startup: (continuation: UnsafeContinuation<Outcome, Never>, timeout: LoopTimer)?
 
-  /// Whether `--join` named any seeds. Otherwise the only seeds are the peers saved before a restart.
+  /// Whether `--join` named any seeds. If false, the only seeds are the peers saved before a restart.
   let hasExplicitSeeds: Bool
-  /// How the most recent attempt ended, which explains a join that keeps failing.
+  /// The failure of the most recent attempt to join, used to explain a join that keeps failing. See `recordEnd`.
   private(set) var lastFailure: StreamFailure?
 
   init(ownAddress: SocketAddress, hasExplicitSeeds: Bool, on loop: EventLoop, log: Log) {
@@ -38,9 +40,10 @@ final class ClusterJoin: @unchecked Sendable {
 
   var isStartupWaiting: Bool { startup != nil }
 
-  /// Starts resolving the seeds, and waits for `finishStartup` or a timeout.
+  /// Starts resolving the seeds, and waits for `finishStartup` or a timeout. Returns at once if there are no seeds.
   ///
-  /// - Parameter join: called with all seed addresses whenever they change, until `stop`.
+  /// - Parameter join: called with all seed addresses as soon as any is known, and again whenever they change, until
+  ///   `stop`.
   func start(seeds names: [Authority], join: @escaping ([Swim.Address]) -> Void) async -> Outcome {
     guard !names.isEmpty else { return .proceed }
     return await withUnsafeContinuation { (continuation: UnsafeContinuation<Outcome, Never>) in
@@ -54,7 +57,7 @@ final class ClusterJoin: @unchecked Sendable {
     }
   }
 
-  /// Lets `start` return, if it still waits.
+  /// Makes a waiting `start` call return `outcome`. Does nothing if no call is waiting.
   func finishStartup(_ outcome: Outcome) {
     guard let startup else { return }
     self.startup = nil
@@ -69,8 +72,9 @@ final class ClusterJoin: @unchecked Sendable {
 
   func isAttempt(_ exchange: Swim.OutgoingExchange) -> Bool { attempts.contains(exchange) }
 
-  /// Records how a push/pull ended, if it is an attempt to join. An attempt that got a response is recorded with the
-  /// cause `joinFailed`, which is shown only if the state machine then reports that the join is failing.
+  /// Stores `failure` as `lastFailure` if `exchange` is an attempt to join. `Membership` also calls this for an attempt
+  /// that got a response, with the provisional cause `joinFailed`, because the state machine may still reject the
+  /// response. `lastFailure` is logged only if the state machine reports that the join is failing.
   func recordEnd(of exchange: Swim.OutgoingExchange, _ failure: StreamFailure) {
     if attempts.remove(exchange) != nil { lastFailure = failure }
   }
@@ -78,7 +82,8 @@ final class ClusterJoin: @unchecked Sendable {
   private func handleResolved(_ addresses: [SocketAddress], join: ([Swim.Address]) -> Void) {
     guard !addresses.isEmpty else { return }
     join(addresses.map { Swim.Address($0) })
-    // The state machine never contacts its own address, so if that is the only seed, no response will come.
+    // The state machine never contacts this member's own address. If that address is the only seed, no response will
+    // come, so there is nothing to wait for.
     if addresses == [ownAddress] { finishStartup(.proceed) }
   }
 }

@@ -1,6 +1,7 @@
 import Swim
 
-/// The kind of network that gossip timings are tuned for: one site, the internet, or one machine.
+/// The kind of network that gossip timings are tuned for: one site (`lan`), the internet (`wan`), or one machine
+/// (`local`).
 package enum GossipProfile: String, CaseIterable, Sendable {
   case lan, wan, local
 

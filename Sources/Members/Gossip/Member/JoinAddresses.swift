@@ -2,13 +2,14 @@ import Clockwork
 import HTTP
 import Loop
 
-/// Resolves the host names of `--join` periodically, since their addresses can change, and reports each change.
+/// The addresses of the seed members to join through, such as those given to `--join`. Host names are resolved
+/// periodically, since their addresses can change. After each change, `onChange` receives the complete list.
 final class JoinAddresses: @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let loop: EventLoop
   private let log: Log
   private let onChange: ([SocketAddress]) -> Void
-  /// The latest addresses of each `--join` entry, in the order of the entries; empty until its name has resolved.
+  /// The latest addresses of each seed, in the order given to `init`. A seed's list is empty until its name resolves.
   private var resolved: [[SocketAddress]]
   private var tasks: [Task<Void, any Error>] = []
 
@@ -22,7 +23,7 @@ final class JoinAddresses: @unchecked Sendable {
     }
   }
 
-  /// Every address known so far, in the order of the names, without duplicates.
+  /// Every address known so far, in the order of the seeds, without duplicates.
   var all: [SocketAddress] {
     var seen: Set<SocketAddress> = []
     return resolved.joined().filter { seen.insert($0).inserted }

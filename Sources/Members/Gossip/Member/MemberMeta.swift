@@ -7,9 +7,10 @@ import Messages
 ///
 ///     {"ignareo":"0.5.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
 ///
-/// `tags`, `draining`, `slow`, `standby`, `open` and `lost` are omitted when empty, false or zero. It is JSON because
-/// other memberlist programs display metadata as text. A member with TLS adds
-/// `"expires":{"member":1838505600,"ca":2082585600}`.
+/// `ignareo` holds the version. `tags`, `draining`, `slow`, `standby`, `open` (`isUnauthenticated`) and `lost`
+/// (`lostDirectTasks`) are omitted when empty, false or zero. A member with TLS adds
+/// `"expires":{"member":1838505600,"ca":2082585600}`. The format is JSON because other memberlist programs display
+/// metadata as text.
 package struct MemberMeta: Hashable, Sendable {
   /// memberlist's limit on a member's metadata.
   package static let maxBytes = 512
@@ -19,22 +20,22 @@ package struct MemberMeta: Hashable, Sendable {
   /// The advertised address of the member's HTTP API.
   package var http: Authority?
   package var version: String?
-  /// When the member's process started, in microseconds since 1970 by its own wall clock. It reveals restarts, and
-  /// decides name conflicts.
+  /// When the member's process started, in microseconds since 1970 by its own wall clock. A changed value reveals a
+  /// restart. `NameConflict` compares the values of two members that have the same name.
   package var started: Int64?
   package var tags: [String: String]
-  /// Whether the member is draining: it finishes its current work before shutdown, and should get no more.
+  /// Whether the member is draining: it is finishing its current work before shutdown, and should get no new work.
   package var isDraining: Bool
-  /// Whether the member's event loops lag so much that it should get no new work. Unlike a suspicion, the member
-  /// reports this itself.
+  /// Whether the member's event loops lag so much that it should get no new work. The member reports this about itself,
+  /// unlike SWIM's suspect state, which other members assign.
   package var isSlow = false
-  /// Whether the member is a standby coordinator: one of several that share a PostgreSQL database, but not the active
-  /// one.
+  /// Whether the member is a standby coordinator. Several coordinators can share a PostgreSQL database; one of them is
+  /// active, and the others are standbys.
   package var isStandby = false
   /// Whether other hosts can reach the member's API without authentication.
   package var isUnauthenticated = false
-  /// The number of tasks submitted directly to this node, bypassing the coordinators, that were unfinished when its
-  /// drain timed out.
+  /// The number of direct tasks that were unfinished when this node's drain timed out. A direct task is one that was
+  /// submitted to the node itself instead of to a coordinator.
   package var lostDirectTasks = 0
   /// The expiry times of the member's certificate and CA; empty without TLS.
   package var expiries: [CertificateExpiry] = []
@@ -54,7 +55,7 @@ package struct MemberMeta: Hashable, Sendable {
   /// `node`, `coordinator`, or `other` for a peer that is not Ignareo.
   package var roleName: String { role?.rawValue ?? "other" }
 
-  /// The metadata of a plain memberlist peer, or of another program that shares the gossip.
+  /// The placeholder metadata of a member that is not Ignareo, such as another program built on memberlist.
   package static let foreign = MemberMeta(role: nil, http: nil, version: nil)
 
   /// Decodes gossiped metadata. Anything that is not Ignareo's format becomes `foreign`.
@@ -80,8 +81,8 @@ package struct MemberMeta: Hashable, Sendable {
     }
   }
 
-  /// The encoded metadata. If long tags leave no space for the certificate expiry times, those are omitted, so that the
-  /// more important `draining` and `slow` flags still fit.
+  /// The encoded metadata. If it would exceed `maxBytes`, as with long tags, the certificate expiry times are omitted,
+  /// so that the more important `draining` and `slow` flags still fit. The result may still exceed `maxBytes`.
   package var bytes: [UInt8] {
     let all = encoded(with: expiries)
     return all.count <= Self.maxBytes ? all : encoded(with: [])
@@ -117,7 +118,8 @@ package struct MemberMeta: Hashable, Sendable {
   /// - Throws: if the tags make the metadata too long, now or once the member drains or is slow.
   package func checkFits() throws(UsageError) {
     var longest = self
-    // No space is reserved for `isUnauthenticated` (the `open` field): it is gossiped only if it fits.
+    // No space is reserved for other fields that are set later, such as `isUnauthenticated`. If setting one makes the
+    // metadata too long, `Membership.updateMeta` discards that change.
     longest.isDraining = true
     longest.isSlow = true
     let excess = longest.bytes.count - Self.maxBytes

@@ -5,11 +5,12 @@ import Swim
 
 /// This process's membership in the cluster: it runs the `Swim` state machine on an event loop's sockets and timers.
 ///
-/// Packets and timers become inputs of the state machine in `feed`, and `perform` carries out the effects that it
-/// returns. `Membership.start` binds the port, then waits briefly for a seed member's response, to detect whether
-/// another member already has this name. Joining continues in the background for as long as necessary.
+/// `feed` passes packets and timer events to the state machine, and `perform` carries out the effects that the state
+/// machine returns. `Membership.start` binds the port, then waits briefly for a seed member's response, to detect
+/// whether another member already uses this member's name. Joining continues in the background for as long as
+/// necessary.
 ///
-/// Guarded by: the loop's thread; each entry point asserts this.
+/// Guarded by: the loop's thread; most entry points assert this.
 package final class Membership: @unchecked Sendable {
   package let loop: EventLoop
   package let name: String
@@ -31,7 +32,8 @@ package final class Membership: @unchecked Sendable {
   private var timer: LoopTimer?
   /// The callback that lets `leave` return; set once leaving has begun.
   private var afterLeaving: OnceCallback?
-  /// Counts of messages that changed nothing, by reason. Most are duplicates.
+  /// Counts of gossip messages that the state machine ignored because they changed nothing, by reason. Most are
+  /// duplicates.
   private(set) var ignoredCounts: [IgnoreReason: Int] = [:]
 
   private let arrivals: ArrivalRelay
@@ -71,7 +73,8 @@ package final class Membership: @unchecked Sendable {
     if let http = meta.http { events.warnIfUnreachable(http: http) }
   }
 
-  /// Starts gossiping, and joins through the seeds and the peers that are saved in `directory`.
+  /// Starts gossiping, and joins through both `seeds` and the peers saved in `directory` by an earlier run. Waits
+  /// briefly for the first response, and returns whether it revealed a name conflict.
   func begin(joining seeds: [Authority], savingPeersIn directory: String?) async -> ClusterJoin.Outcome {
     peers = directory.map { PeerTracker(directory: $0, on: loop, log: log) }
     transport.onSecondaryKeyAccepted = { [weak self] in self?.handleKeyFallback(in: $0, with: $1, to: $2) }
@@ -82,10 +85,10 @@ package final class Membership: @unchecked Sendable {
 
   // MARK: Interface
 
-  /// All listed members, including this process, sorted by name.
+  /// All members that the state machine knows, in any state and including this process, sorted by name.
   package var members: [ClusterMember] {
     loop.assertCurrent()
-    // Sort indices, because each member is hundreds of bytes and would be expensive to move.
+    // Sort the indices rather than the members, because each member is hundreds of bytes and expensive to move.
     let members = machine.members(at: loop.now)
     let names = members.map(\.name)
     return names.indices.sorted { names[$0] < names[$1] }.map { snapshot(members[$0]) }
@@ -103,13 +106,14 @@ package final class Membership: @unchecked Sendable {
   }
 
   /// An explanation for operators of why the cluster does not list this process; nil unless another live member holds
-  /// its name.
+  /// this process's name.
   package var nameConflict: String? {
     loop.assertCurrent()
     return conflict.problem
   }
 
-  /// Whether this process lost a name conflict in its first seconds. It should then exit with `nameLostText`.
+  /// Whether this process lost its name to another member within `GossipLimits.nameConflictExitWindow` of starting. The
+  /// caller should then exit with the error message `nameLostText`.
   package var hasLostName: Bool { conflict.mustExit }
 
   /// The error message to exit with when `hasLostName` is true.
@@ -140,7 +144,8 @@ package final class Membership: @unchecked Sendable {
     return transport.traffic
   }
 
-  /// Changes this member's metadata and gossips it. A change that exceeds `MemberMeta.maxBytes` is ignored.
+  /// Changes this member's metadata and gossips it. The change is silently discarded if the encoded metadata would
+  /// exceed `MemberMeta.maxBytes`.
   package func updateMeta(_ change: (inout MemberMeta) -> Void) {
     loop.assertCurrent()
     var changed = meta
@@ -155,13 +160,15 @@ package final class Membership: @unchecked Sendable {
   package var gossipInterval: Duration { machine.configuration.gossipInterval }
   var pushPullInterval: Duration { machine.pushPullInterval }
 
-  /// Sends a suspect message to the named suspect or dead member, so that it can refute directly to this one.
+  /// Asks the named suspect or dead member to prove that it is alive. It is sent a suspect message and a ping, so that
+  /// its refutation comes back directly with the ack instead of through gossip.
   ///
-  /// - Parameter overStream: whether to also start a push/pull over TCP, for a member that UDP does not reach.
+  /// - Parameter overStream: whether to also start a push/pull over TCP, in case UDP does not reach the member.
   package func challenge(_ name: String, overStream: Bool) { feed(.challenge(name, overStream: overStream)) }
 
-  /// Leaves the cluster gracefully, and returns once the leave message has been gossiped. That usually takes about a
-  /// second, and at most `Swim.Limits.leaveTimeout`.
+  /// Leaves the cluster gracefully, and returns once the leave message has been gossiped and the saved peers have been
+  /// flushed. Gossiping usually takes about a second, and at most `Swim.Limits.leaveTimeout`. A second call does not
+  /// wait for the leave message.
   package func leave() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
@@ -190,8 +197,8 @@ package final class Membership: @unchecked Sendable {
 
   // MARK: Driving the state machine
 
-  /// Passes an input to the machine and performs its effects. An input that an effect causes is queued until the
-  /// current effects are done, so the machine is never re-entered.
+  /// Passes an input to the state machine and performs the resulting effects. If performing an effect calls `feed`
+  /// again, the new input is queued until the current effects are done, so the state machine is never re-entered.
   func feed(_ input: Swim.Input) {
     loop.assertCurrent()
     inputs.append(input)
@@ -227,7 +234,8 @@ package final class Membership: @unchecked Sendable {
     }
   }
 
-  /// Sets the state machine's timer. If it fires late, the lag is reported too, as a sign that this process is slow.
+  /// Sets the state machine's timer. If the timer fires at least `GossipLimits.lagThreshold` late, the state machine
+  /// also receives the lag, as a sign that this process is slow.
   private func wake(at deadline: Instant) {
     timer?.cancel()
     timer = loop.schedule(at: deadline) { [weak self] in
@@ -258,8 +266,8 @@ package final class Membership: @unchecked Sendable {
   /// Handles the response to a push/pull that this member started.
   private func handleResponse(_ pushPull: PushPull, in exchange: Swim.OutgoingExchange) {
     if join.isAttempt(exchange) {
-      // Record a provisional failure, because the state machine may still reject the response. It is shown only if the
-      // state machine then reports that the join is failing.
+      // Record a provisional failure, because the state machine may still reject the response. The failure is logged
+      // only if the state machine later reports that the join is failing.
       join.recordEnd(of: exchange, StreamFailure(.joinFailed, ""))
       if join.isStartupWaiting, let holder = conflict.holderPreventingStart(in: pushPull.states) {
         return join.finishStartup(.nameTaken(by: holder))
@@ -291,9 +299,9 @@ package final class Membership: @unchecked Sendable {
 
   /// Handles a peer that responded only when the request was encrypted with `key` instead of the primary key.
   ///
-  /// If this member is still joining and knows no live member, it assumes that the cluster uses `key`, and makes that
-  /// its own primary key. Otherwise the primary key works with other members, so the peer is the one that lacks a key,
-  /// and a warning is logged.
+  /// If the request was an attempt to join and this member knows no other live member, this member assumes that the
+  /// cluster uses `key`, and makes `key` its primary key. In any other case, it assumes that the peer is missing the
+  /// cluster's primary key, and logs a warning.
   private func handleKeyFallback(in exchange: Swim.OutgoingExchange, with peer: Swim.Address, to key: GossipKey) {
     if machine.reachableCount == 0, join.isAttempt(exchange) {
       keyringService.adopt(key)
@@ -341,10 +349,11 @@ package final class Membership: @unchecked Sendable {
   }
 }
 
-/// Forwards the transport's arrivals to the membership, which is created after the transport.
+/// Forwards the transport's arrivals to the `Membership`. The transport cannot call it directly, because the transport
+/// is created first.
 ///
-/// The reference is strong from `init` until `close`, so that a running member stays alive for its sockets and timers.
-/// Guarded by: the loop's thread.
+/// `membership` is a strong reference from `Membership.init` until `Membership.close`, so the `Membership` is not
+/// deallocated while its sockets and timers are active. Guarded by: the loop's thread.
 final class ArrivalRelay: @unchecked Sendable {
   fileprivate(set) var membership: Membership?
 }

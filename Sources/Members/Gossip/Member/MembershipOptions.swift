@@ -4,19 +4,20 @@ package import HTTP
 package struct MembershipOptions: Sendable {
   /// The member's name in the cluster; nil derives one from the host name and the gossip port, such as `host-7946`.
   package var name: String?
-  /// The name pattern that the member's certificate allows, with a single `*`. If `name` is nil, the derived name is
-  /// substituted for the `*`.
+  /// The pattern of member names that this member's certificate allows, with a single `*`, such as `node-*`. If `name`
+  /// is nil, the member's name is this pattern with the derived name in place of the `*`.
   package var namePattern = "*"
   /// The address that gossip listens on, for both UDP and TCP. Port 0 picks a port that is free for both.
   package var gossip: Authority
-  /// The advertise host, which other members connect to. Nil uses the bound address or, if that is a wildcard, one of
-  /// this machine's addresses.
+  /// The host that other members connect to (`--advertise`). If nil, the bound address is advertised, or one of this
+  /// machine's addresses if the bound address is a wildcard.
   package var advertise: String?
-  /// The gossip port that other members connect to, if NAT maps it; nil uses the bound port.
+  /// The gossip port that other members connect to, when NAT maps a different port to the bound one. If nil, the bound
+  /// port is advertised.
   package var advertisedPort: UInt16?
   /// The advertise address of the HTTP API; port 0 stands for the bound port. Nil derives the address automatically.
   package var advertisedHTTP: Authority?
-  /// Whether gossip is encrypted, and the API requires TLS and credentials.
+  /// Whether all of these are configured: gossip encryption, TLS on the API, and client authentication on the API.
   package var isSecured = false
   /// The gossip addresses of the seed members to join through (`--join`).
   package var join: [Authority] = []
@@ -24,8 +25,8 @@ package struct MembershipOptions: Sendable {
   /// The path of a file with one base64 key per line. The first key encrypts, and all are tried for decryption. Nil
   /// leaves gossip unencrypted.
   package var gossipKeyFile: String?
-  /// Whether to record removed gossip keys in a `KeyHistory`. Set with `--secure`, because a certificate renewal
-  /// overwrites that directory, including the key file, and could bring back a removed key.
+  /// Whether to record removed gossip keys in a `KeyHistory`. It is true with `--secure DIRECTORY`. Renewing
+  /// certificates overwrites that directory, including the key file in it, and so could bring back a removed key.
   package var keepsKeyHistory = false
   /// memberlist's label, which separates clusters on one network; empty for none. At most 255 bytes.
   package var gossipLabel = ""

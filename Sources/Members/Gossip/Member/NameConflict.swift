@@ -1,14 +1,18 @@
 import Clockwork
 import Swim
 
-/// Decides whether this process or a rival, another live member with the same name, keeps that name.
+/// Decides which process keeps a member name that two live processes use: this process or its rival.
 ///
-/// If the two started within a minute of each other, the earlier start time wins, and the lower address breaks a tie.
-/// Both reach the same verdict, whichever of them the cluster learned of first. Otherwise the one that is in the
-/// cluster's member list keeps the name, since the other one is new or was considered dead for a long time.
+/// - If the two started within a minute of each other, the earlier start time wins. With equal start times, the address
+///   that sorts first as a string wins. Both processes reach the same verdict, whichever of them the cluster learned of
+///   first.
+/// - If they started further apart, or the rival's start time is unknown, the process in the cluster's member list
+///   wins. An earlier start is no claim to the name then: the older process may have been considered dead for a long
+///   time, and the newer one may have replaced it.
 ///
-/// Every push/pull is checked, not only the join, because the join can miss a conflict: startup waits only briefly for
-/// a response, and if both members start at the same moment, the cluster does not list either of them yet.
+/// Every push/pull (an exchange of full member lists) is checked, not only the join. The join can miss a conflict for
+/// two reasons: startup waits only briefly for a response, and if both processes start at the same moment, the cluster
+/// lists neither of them yet.
 struct NameConflict {
   enum Verdict: Equatable {
     case weLose
@@ -22,10 +26,10 @@ struct NameConflict {
     case logTaken(by: Swim.Address)
     /// Log that the conflict is over.
     case logResolved
-    /// Start a push/pull with the loser at this address. While the cluster lists the loser under the name, gossip may
-    /// never inform the loser of this member.
+    /// Start a push/pull with the losing rival at this address, so that it learns of the conflict. Gossip alone may
+    /// never reveal this process to the rival, because the cluster may still list the rival under the name.
     case notifyLoser(Swim.Address)
-    /// Stop this process, which lost the name in its first seconds. Emitted at most once.
+    /// Stop this process, which lost the name before `exitDeadline`. Emitted at most once.
     case exit
   }
 
@@ -36,13 +40,15 @@ struct NameConflict {
   private let address: Swim.Address
   /// This process's wall-clock start time, as gossiped in its metadata.
   private let startMicroseconds: Int64
-  /// Losing the name before this deadline stops the process. After it, the process keeps running and reports `problem`.
+  /// If this process loses the name before this deadline, it exits. If it loses later, it keeps running and reports
+  /// `problem`.
   private let exitDeadline: Instant
   private var lastLost = Instant.zero
   private var lastLogged: Instant?
   private var lastNotified: Instant?
 
-  /// An explanation for operators of why the cluster does not list this process; nil unless it has lost a conflict.
+  /// An explanation for operators of why the cluster does not list this process. It is set when this process loses a
+  /// conflict, and reset to nil when the conflict is over.
   private(set) var problem: String?
   /// Whether `Effect.exit` was emitted.
   private(set) var mustExit = false
@@ -64,9 +70,9 @@ struct NameConflict {
     }
   }
 
-  /// Checks a push/pull that a peer started. A rival in it may be that peer itself, so the cluster does not necessarily
-  /// list the rival. If the start times do not decide, nothing is done: the peer learns of the conflict from this
-  /// member's response.
+  /// Checks a push/pull that a peer started. A rival in `states` may be that peer itself, so the cluster does not
+  /// necessarily list the rival. If the start times do not decide, nothing is done: the peer learns of the conflict
+  /// from this member's response.
   mutating func handleRequest(_ states: [PushPull.State], at now: Instant) -> [Effect] {
     guard let rival = rival(in: states) else { return [] }
     switch verdict(on: rival) {
@@ -76,8 +82,8 @@ struct NameConflict {
     }
   }
 
-  /// Returns the address of the rival in a join response, which makes startup fail. Returns nil if there is no rival,
-  /// or if the start times decide the conflict and the rival started later.
+  /// Returns the rival's address if the join response `states` must make startup fail. Any rival does so, except one
+  /// that started after this process, by at most a minute. Returns nil if startup may continue.
   func holderPreventingStart(in states: [PushPull.State]) -> Swim.Address? {
     guard let rival = rival(in: states) else { return nil }
     let startedLater = verdict(on: rival) == .weWin && MemberMeta(bytes: rival.meta).started != startMicroseconds
@@ -117,8 +123,9 @@ struct NameConflict {
     return [.notifyLoser(rival.address)]
   }
 
-  /// Ends a lost conflict once no push/pull has shown the rival for `GossipLimits.warningInterval`. A single response
-  /// without the rival proves nothing, because the responding peer may never have learned of it.
+  /// Ends a lost conflict once `GossipLimits.warningInterval` has passed since this process last lost to the rival. The
+  /// wait is needed because a single response without the rival proves nothing: the responding peer may never have
+  /// learned of the rival.
   private mutating func expire(at now: Instant) -> [Effect] {
     guard problem != nil, now - lastLost >= GossipLimits.warningInterval else { return [] }
     problem = nil

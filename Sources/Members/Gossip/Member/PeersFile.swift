@@ -15,18 +15,18 @@ struct SavedPeer: Hashable, Sendable {
 ///
 /// Each line is one peer, such as `10.0.0.7:7946 1767225600 n1`: its gossip address, when it was last known to be
 /// alive, and its name, which may contain spaces. The file is replaced atomically, so a crash leaves the old or the new
-/// version. Every call blocks.
+/// version. `open`, `read` and `write` block on file I/O.
 struct PeersFile: Sendable {
   private let directory: String
-  /// The lock on the directory, held for the life of the process. Without it, two members that share a directory would
+  /// The lock on the directory, held until `close`. Without the lock, two members that share a directory would
   /// overwrite each other's peers, and could join unrelated clusters.
   private let lock: File.DetachedLock
 
   private var path: String { "\(directory)/peers" }
 
-  /// Locks the directory, and creates it if necessary.
+  /// Creates the directory if necessary, and locks it.
   ///
-  /// - Throws: `EWOULDBLOCK` if another process uses it.
+  /// - Throws: `EWOULDBLOCK` if another process holds the lock.
   static func open(directory: String) throws(FileError) -> PeersFile {
     try Directory.createWithParents(directory)
     return PeersFile(
@@ -41,12 +41,13 @@ struct PeersFile: Sendable {
 
   func close() { lock.release() }
 
-  /// Returns the saved peers and the number of invalid lines. A missing file has no peers.
+  /// Returns up to `GossipLimits.maxSavedPeers` saved peers, and the number of invalid lines. A missing file counts as
+  /// empty.
   func read() throws(FileError) -> (peers: [SavedPeer], badLines: Int) {
     Self.parse(try File.contentsIfExists(at: path, limit: GossipLimits.maxPeersFileBytes)?[...] ?? [])
   }
 
-  /// Replaces the file. If a power failure brings back the old version, only the newest peers are lost.
+  /// Replaces the file. A power failure may bring back the previous version, which loses only the latest changes.
   func write(_ peers: [SavedPeer]) throws(FileError) { try AtomicFile.write(Self.text(of: peers), to: path) }
 
   // MARK: File format
@@ -78,8 +79,9 @@ struct PeersFile: Sendable {
     return SavedPeer(name: String(parts[2]), address: address, lastAlive: lastAlive)
   }
 
-  /// Returns whether the name can be stored on one line: it has 1 to 255 bytes and no ASCII control characters. Other
-  /// memberlist programs can choose any name, and a peer whose name fails this check is not saved.
+  /// Returns whether the name can be stored on one line: it has 1 to 255 bytes and no ASCII control characters. The
+  /// check is needed because other programs built on memberlist can join with any name. A peer whose name fails it is
+  /// not saved.
   static func canStore(_ name: String) -> Bool {
     !name.isEmpty && name.utf8.count <= 255 && name.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7f }
   }

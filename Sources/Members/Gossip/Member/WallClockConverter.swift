@@ -1,11 +1,11 @@
 import Clockwork
 import Loop
 
-/// Converts monotonic instants to wall-clock time. An instant always gives the same millisecond, unless the system
-/// clock was set in between.
+/// Converts monotonic instants to wall-clock time. It caches the offset between the two clocks, so converting the same
+/// instant twice gives the same result, unless the system clock was set in between.
 struct WallClockConverter {
-  /// The largest change in the offset between the two clocks, in milliseconds, that is ignored as jitter from reading
-  /// them one after the other. A larger change means that the system clock was set.
+  /// The largest change in the offset between the two clocks that is ignored. The measured offset jitters because the
+  /// clocks cannot be read at the same moment. A larger change means that the system clock was set.
   private static let toleranceMilliseconds: Int64 = 500
 
   /// The wall-clock time of the monotonic clock's zero, in milliseconds.

@@ -30,8 +30,8 @@ extension LoadPoller {
     }
   }
 
-  /// Returns advice for the operator on how to make the node at `authority` reachable; nil if there is none for
-  /// `error`.
+  /// Returns the remedy for `error`: what the operator can do to make the node at `authority` reachable. Returns nil if
+  /// no remedy is known.
   private static func remedy(for error: HTTPClientError, at authority: Authority) -> String? {
     switch error.code {
     case .connect, .timeout, .dns:

@@ -7,7 +7,8 @@ package import Net
 ///
 /// Guarded by: the loop's thread.
 package final class MemberRequestBuilder: @unchecked Sendable {
-  /// The mTLS credentials, as PEM text: the trusted CAs, and this member's certificate with its private key.
+  /// The mTLS credentials, as PEM text. `caBundle` holds the trusted CAs. `certificate` holds both this member's
+  /// certificate and its private key.
   package struct TLSCredentials: Sendable {
     let caBundle: String
     let certificate: String
@@ -33,8 +34,8 @@ package final class MemberRequestBuilder: @unchecked Sendable {
     _ path: String, of member: String, at http: Authority, method: String = "GET"
   ) -> HTTPClientRequest {
     var request = HTTPClientRequest("\(tlsCredentials == nil ? "http" : "https")://\(http)\(path)", method: method)
-    // Cluster-internal requests are exempt from `TargetRules`, the restrictions on which addresses may be contacted.
-    // Redirects are therefore not followed, since one could lead to any address (SSRF).
+    // Cluster-internal requests are exempt from `TargetRules`, the restrictions on which addresses may be contacted. A
+    // redirect could therefore lead to any address (SSRF), so redirects are not followed.
     request.isClusterInternal = true
     request.followsRedirects = false
     guard let tlsCredentials else { return request }

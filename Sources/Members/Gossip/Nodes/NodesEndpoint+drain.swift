@@ -7,10 +7,11 @@ extension NodesEndpoint {
   private static let drainTimeout: Duration = .seconds(10)
   private static let maxDrainResponseBytes = 64 << 10
 
-  /// Handles `POST /nodes/{name}/drain` by forwarding it to the member's own `POST /drain`.
+  /// Handles `POST /nodes/{name}/drain`, which asks the named member to finish its work and shut down. If the member is
+  /// another live node, the request is forwarded to that node's `POST /drain`.
   ///
-  /// - Parameter drainSelf: drains this process, and is called if this process is the named member. Nil if this
-  ///   process's role has no drain endpoint.
+  /// - Parameter drainSelf: called instead of forwarding if the named member is this process. It must start the drain.
+  ///   Nil if this process's role has no drain endpoint.
   package func drain(
     _ exchange: HTTPExchange, name: String, _ client: HTTPClient, _ requestBuilder: MemberRequestBuilder,
     drainSelf: (() -> Void)? = nil
@@ -66,7 +67,7 @@ extension NodesEndpoint {
 }
 
 extension Problem {
-  /// The error response of a member that is running but gets no work, because another member has its name.
+  /// Returns the error response that this process sends when it gets no work because another member has taken its name.
   package static func nameTaken(_ detail: String) -> Problem {
     Problem(
       status: 503, code: "name_taken", title: "Another member has this one's name", detail: detail + ".", retryAfter: 10

@@ -3,8 +3,9 @@ import Swim
 
 /// The member filter in the query of a `/nodes` request: `?state=alive&role=node&tag=zone=a&find=rack-7`.
 ///
-/// A member must match any of the states, any of the roles, and all of the tags. States and roles may be repeated or
-/// comma-separated.
+/// A member must have one of the states, one of the roles, and all of the tags. Its name must contain the value of
+/// `find`, ignoring case. An omitted parameter matches every member. `state` and `role` may be repeated, or hold
+/// comma-separated values.
 package struct NodesFilter: Equatable, Sendable {
   package var states: Set<String>
   package var roles: Set<String>

@@ -7,16 +7,17 @@ import Messages
 package struct NodesPaging: Equatable, Sendable {
   package enum Order: String, CaseIterable, Sendable {
     case name
-    /// Unhealthy members first. Within each condition, nodes precede coordinators and other memberlist peers.
+    /// Unhealthy members first, by condition: suspect, dead, slow, draining, alive, left. Within each condition, nodes
+    /// precede coordinators and other memberlist peers.
     case trouble
     /// Highest usage first; members that do not report usage come last.
     case cpu, memory
   }
 
-  /// The sort key of a member. The `after` parameter holds that of the last member on the previous page; a numeric
-  /// offset would shift as members join and leave.
+  /// The sort key of a member. The `after` query parameter holds the key of the last member on the previous page, as
+  /// `RANK-NAME`. A numeric offset is not used because it would shift as members join and leave.
   struct Cursor: Equatable, Sendable, Comparable {
-    /// The member's position under the requested `Order`, lowest first. Members of equal rank are sorted by name.
+    /// The value that the requested `Order` sorts by, lowest first. Members of equal rank are sorted by name.
     let rank: Int
     let name: String
 
@@ -82,7 +83,8 @@ package struct NodesPaging: Equatable, Sendable {
     }
   }
 
-  /// Returns the rank for `Order.trouble`. An alive member that has a problem ranks with the slow ones.
+  /// Returns the rank for `Order.trouble`. An alive member ranks with the slow ones if `NodesReport.problem(of:)`
+  /// reports a problem for it.
   private func troubleRank(of member: ClusterMember, in report: NodesReport) -> Int {
     let rank =
       switch report.condition(of: member) {
@@ -93,14 +95,14 @@ package struct NodesPaging: Equatable, Sendable {
       case .alive: report.problem(of: member) == nil ? 4 : 2
       case .left: 5
       }
-    // Doubling leaves a gap, so that nodes precede other members in the same condition.
+    // Each condition gets two consecutive ranks: the first for nodes, the second for all other members.
     return rank * 2 + (member.meta.role == .node ? 0 : 1)
   }
 
   struct Page {
     let members: ArraySlice<ClusterMember>
-    /// The number of members that match the filter, across all pages; nil if the request uses the default order and no
-    /// pagination.
+    /// The number of members that match the request's `NodesFilter`, across all pages; nil if the request uses the
+    /// default order and no pagination.
     let count: Int?
     /// The cursor to pass as `after` for the next page; nil on the last page.
     let next: String?

@@ -10,14 +10,15 @@ package struct NodeUnresponsiveness: Equatable, Sendable {
 }
 
 /// The recent results of polling one node process over HTTP, used to distinguish an unreachable node from a crashed
-/// one. The history is kept when gossip declares the node dead, because a node behind NAT is repeatedly declared dead
-/// and rejoins.
+/// one. The history is kept when gossip declares the node dead. A node behind NAT is repeatedly declared dead and
+/// rejoins, so its failed polls must accumulate across those cycles.
 struct PollHistory: Sendable {
   /// The number of consecutive failed polls after which a node is reported as unresponsive. A busy node may miss one or
   /// two.
   static let failureThreshold = 3
-  /// If gossip shows that a node is running, a single poll that hangs this long is enough to report it as unresponsive.
-  /// Waiting for `failureThreshold` such polls would take too long: gossip would declare the node dead first.
+  /// The duration at which a single failed poll is enough to report a node as unresponsive, provided that
+  /// `isSeenOnlyByGossip` is true. Waiting for `failureThreshold` such polls would take too long: gossip would declare
+  /// the node dead first.
   private static let hangThreshold = Duration.seconds(4)
 
   /// The number of consecutive failed polls.
@@ -42,14 +43,18 @@ struct PollHistory: Sendable {
     lastFailure = (reason, duration, now)
   }
 
-  /// Records a gossiped alive message from the node. The message counts as evidence that the node is running only if a
-  /// poll has already failed. If it came before the failure, the node could have crashed in between.
+  /// Records a gossiped alive message from the node. The message is ignored unless the latest poll has failed: a
+  /// message that precedes a failure does not rule out a crash between the two.
   mutating func recordAliveMessage() { if failures > 0 { isSeenOnlyByGossip = true } }
 
-  /// Returns the diagnosis if the node counts as unresponsive, or else nil.
+  /// Returns the diagnosis if the node counts as unresponsive; nil if it does not.
   ///
-  /// - Parameter pushPullInterval: the gossip push/pull interval. A node that can only make outbound connections
-  ///   rejoins with one of its next push/pulls, so it counts as running for three intervals after its last failed poll.
+  /// - Parameters:
+  ///   - state: the node's state according to gossip.
+  ///   - pushPullInterval: the interval between gossip's full state exchanges (push/pulls). A node that can only make
+  ///     outbound connections is declared dead, then rejoins with one of its next push/pulls. So if
+  ///     `isSeenOnlyByGossip` is true, a dead node still counts as running for three intervals after its last failed
+  ///     poll.
   func unresponsiveness(in state: MemberState, pushPullInterval: Duration, at now: Instant) -> NodeUnresponsiveness? {
     guard failures > 0, let lastFailure,
       failures >= Self.failureThreshold || isSeenOnlyByGossip && lastFailure.duration >= Self.hangThreshold

@@ -3,8 +3,8 @@ import Loop
 import Swim
 
 /// Counts dropped incoming packets and streams by reason, and logs them with a rate limit: at most one line per second
-/// overall, with exponential backoff per source. Neither a flood nor a sender that persists for days can drown out the
-/// rest of the log.
+/// overall, with exponential backoff for each combination of host and reason. Neither a flood nor a sender that
+/// persists for days can drown out the rest of the log.
 package struct DropCounter {
   /// The total drops by reason, such as `truncated` or `wrong_key`.
   package private(set) var counts: [String: Int] = [:]
@@ -29,12 +29,12 @@ package struct DropCounter {
 
   package var total: Int { counts.values.reduce(0, +) }
 
-  /// Counts one drop, and logs it unless it is rate-limited.
+  /// Counts one drop, and logs it if the rate limit allows.
   ///
   /// - Parameters:
   ///   - detail: a human-readable description. It is evaluated only if the drop is logged, since there may be thousands
-  ///     per second.
-  ///   - remedy: advice for the operator, which applies if the sender is a legitimate member.
+  ///     of drops per second.
+  ///   - remedy: what the operator should do if the sender is a legitimate member.
   mutating func record(
     _ reason: String, from source: SocketAddress, _ detail: @autoclosure () -> String, remedy: String, at now: Instant
   ) {
@@ -54,8 +54,9 @@ package struct DropCounter {
     unlogged = [:]
   }
 
-  /// Returns whether to log a drop from `source`, and updates its backoff. The delay doubles after each line, up to a
-  /// maximum, and resets once nothing has been logged for the source for twice that maximum.
+  /// Returns whether to log a drop from `source`, and updates the source's backoff. The delay doubles after each logged
+  /// line, up to `GossipLimits.maxDropLogInterval`. It resets once nothing has been logged for the source for twice
+  /// that interval.
   private mutating func shouldLog(_ source: Source, at now: Instant) -> Bool {
     let initialDelay = GossipLimits.dropLogInterval
     guard var backoff = sources[source], now - backoff.lastLogged < GossipLimits.maxDropLogInterval * 2 else {

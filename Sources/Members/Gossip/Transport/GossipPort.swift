@@ -1,9 +1,11 @@
 import Loop
 
-/// Binds the gossip port. TCP and UDP must use the same port number, because a memberlist address has only one.
+/// Binds the gossip port. TCP and UDP must use the same port number, because a member advertises only one port in the
+/// memberlist protocol.
 enum GossipPort {
-  /// Binds TCP first, then UDP on the same port. If the kernel chose the port (port 0) and it is in use for UDP,
-  /// retries with another.
+  /// Binds TCP first, then UDP on the same port. If `address` has port 0, the kernel chooses the TCP port, which may
+  /// already be in use for UDP. In that case both binds are retried, up to `GossipLimits.maxPortAttempts` attempts in
+  /// total.
   static func bind(
     _ address: SocketAddress, on loop: EventLoop,
     accepted: @escaping (TCPConnection) -> Void, received: @escaping (Span<UInt8>, SocketAddress) -> Void

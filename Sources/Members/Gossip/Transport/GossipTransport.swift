@@ -6,8 +6,8 @@ import Swim
 /// The network transport for the memberlist protocol: UDP packets and TCP streams on one port, encrypted if there is a
 /// keyring. A stream carries one request and its response, which together are called an exchange.
 ///
-/// Incoming data is decoded and delivered as an `Arrival`. Invalid data is dropped, counted, and logged at most once a
-/// second.
+/// Incoming data is decoded and passed to `onArrival` as an `Arrival`. Invalid data is dropped and counted; the drops
+/// are logged at most once a second.
 ///
 /// Guarded by: the loop's thread, on which every entry point is called.
 final class GossipTransport: @unchecked Sendable {
@@ -30,17 +30,19 @@ final class GossipTransport: @unchecked Sendable {
   private var incoming: [Swim.IncomingExchange: IncomingStream] = [:]
   private var awaitingReply: Set<Swim.IncomingExchange> = []
   private var outgoing: [Swim.OutgoingExchange: OutgoingStream] = [:]
-  /// The cache of which secondary key to use for each peer that does not accept the primary key.
+  /// For each peer that does not accept the primary key, the secondary key (another key in the keyring) that it
+  /// accepts.
   private(set) var peerKeys = PeerKeyCache()
   /// Called when an outgoing stream succeeds with a secondary key because the peer did not accept the primary key. It
   /// is called before the response is delivered.
   var onSecondaryKeyAccepted: ((Swim.OutgoingExchange, Swim.Address, GossipKey) -> Void)?
   private var lastIncomingNumber: UInt64 = 0
-  /// Limits the streams that linger after their response until the peer closes, since each holds a file descriptor.
+  /// Limits the number of lingering streams, since each holds a file descriptor. An incoming stream lingers when it has
+  /// sent its response and is waiting for the peer to close.
   private let lingerSlots = LingerSlots(limit: GossipLimits.maxLingeringStreams)
 
   /// - Parameters:
-  ///   - timeout: the maximum total duration of a stream.
+  ///   - timeout: the maximum total duration of an incoming stream, and the connect timeout of an outgoing one.
   ///   - maxBufferedBytes: the maximum number of bytes buffered across all incoming streams, including unsent
   ///     responses.
   init(
@@ -115,7 +117,7 @@ final class GossipTransport: @unchecked Sendable {
 
   private func accept(_ connection: TCPConnection) {
     // At the stream limit, evict an existing stream instead of rejecting the new one. The new stream may be a peer's
-    // TCP fallback ping, its last attempt to reach this member before suspecting it.
+    // TCP fallback ping. If that ping failed, the peer would suspect this member.
     if incoming.count >= Swim.Limits.maxIncomingExchanges,
       let stalled = StreamEviction.victimForStreamLimit(among: incoming.values)
     {
@@ -189,7 +191,8 @@ final class GossipTransport: @unchecked Sendable {
     }
   }
 
-  /// Responds to a malformed request with an error message, as memberlist does, and closes the stream.
+  /// Responds to a malformed request with an error message, as memberlist does, and closes the stream. A stream with
+  /// the wrong label is closed without a response.
   func refuse(_ stream: IncomingStream, because error: WireError) {
     drops.record(error, from: stream.connection.peer, at: loop.now)
     guard envelope.labelMismatch(stream.label) == nil else { return end(stream) }
@@ -303,7 +306,7 @@ final class GossipTransport: @unchecked Sendable {
     if case .error(let text) = message {
       let failure = StreamFailure(.refused, "refused: \(text)")
       // A peer that decrypted the request responds with the same key. An error encrypted with a different key means
-      // that the peer could not decrypt the request, so retry with the key that the peer used.
+      // that the peer could not decrypt the request, so retry with the key that encrypted the error.
       guard let key, key != stream.keys.first else { return fail(stream, failure) }
       return tryNextKey(stream, StreamFailure(.wrongKey, failure.text), preferring: key)
     }
@@ -319,9 +322,11 @@ final class GossipTransport: @unchecked Sendable {
     if key != primary { onSecondaryKeyAccepted?(stream.exchange, stream.address, key) }
   }
 
-  /// Resends the request on a new stream with `key` or, if `key` is nil, with the next untried key. Reports `failure`
-  /// if there is no such key left to try. Retrying helps with a peer that was down during a key rotation, and so has a
-  /// different primary key from the rest of the cluster.
+  /// Resends the request on a new stream with a key that has not been tried yet: `key`, or the next in order if `key`
+  /// is nil. Reports `failure` instead if `key` has been tried, or if no key is left.
+  ///
+  /// Retrying reaches a peer that was down during a key rotation, and so has a different primary key from the rest of
+  /// the cluster.
   private func tryNextKey(_ stream: OutgoingStream, _ failure: StreamFailure, preferring key: GossipKey? = nil) {
     guard outgoing[stream.exchange] === stream else { return }
     let remaining = stream.keys.dropFirst().filter { key == nil || $0 == key }

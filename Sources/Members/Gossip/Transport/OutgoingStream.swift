@@ -1,8 +1,8 @@
 import Loop
 import Swim
 
-/// A gossip stream (TCP connection) that this member opens to a peer. It carries one request and one response. The SWIM
-/// state machine requests the stream and enforces its deadline.
+/// A gossip stream (TCP connection) that this member opens to a peer. It carries one request and one response. It has
+/// only a connect timeout: the SWIM state machine enforces the deadline for the response.
 ///
 /// Guarded by: the loop's thread, like the transport that owns the stream.
 final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
@@ -15,8 +15,8 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
   let exchange: Swim.OutgoingExchange
   let address: Swim.Address
   let request: StreamMessage
-  /// The keys to try, in order. The first encrypts this attempt; the rest are fallbacks. Empty if gossip is
-  /// unencrypted.
+  /// The keys to try, in order. The first encrypts this stream's request. If the peer cannot decrypt the request,
+  /// `GossipTransport` retries on a new stream with one of the other keys. Empty if gossip is unencrypted.
   let keys: [GossipKey]
   private unowned let transport: GossipTransport
   private var decoder = StreamDecoder(readsLabel: false)

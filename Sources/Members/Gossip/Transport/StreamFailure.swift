@@ -7,14 +7,15 @@ struct StreamFailure: Error, Equatable {
     case wrongKey
     /// Only one side has a gossip key. `noLocalKey`: this member has none. `noPeerKey`: the peer has none.
     case noLocalKey, noPeerKey
-    /// The peer closed the connection without responding, as members do when the cluster label does not match.
+    /// The peer closed the connection without a complete response, as a member does if its `--gossip-label` differs.
     case closed
     /// The peer responded with an error message.
     case refused
     /// The response is not a valid memberlist message.
     case invalidResponse
-    /// The peer responded, but the join still failed: the peer's protocol versions are incompatible, or this member
-    /// considers the peer dead.
+    /// The peer responded to a join request. This cause is recorded provisionally, and is reported only if the join
+    /// still fails: because the peer's protocol versions are incompatible, or because this member considers the peer
+    /// dead.
     case joinFailed
   }
 

@@ -11,7 +11,7 @@ package struct CredentialFiles: Sendable, Equatable {
     package static let caBundle = "authorities.pem"
     package static let gossipKey = "gossip.key"
     package static let tokens = "tokens"
-    /// The CA's private key, which exists only in the CA directory.
+    /// The CA's private key. It exists only in the CA's own directory, never in a member's.
     package static let caKey = "authority.key"
   }
 

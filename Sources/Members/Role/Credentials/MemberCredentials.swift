@@ -6,8 +6,9 @@ import Loop
 package import Net
 import TLS
 
-/// The credentials of a running member. Applies them to its HTTP server (TLS and authentication) and to its requests to
-/// other members, and reloads them from their files on SIGHUP and, with TLS, once a day.
+/// The credentials of a running member. This class applies them to the member's HTTP server (TLS and authentication)
+/// and to its requests to other members. The credential files are reloaded on SIGHUP, and also once a day if TLS is in
+/// use.
 ///
 /// Guarded by: the loop's thread.
 package final class MemberCredentials: @unchecked Sendable {
@@ -21,11 +22,11 @@ package final class MemberCredentials: @unchecked Sendable {
   private var loaded: LoadedCredentials
   private weak var server: HTTPServer?
   private var isReloading = false
-  /// Whether a reload was requested during another one, and must run after it.
+  /// Whether `reload` was called while a reload was in progress, so that another must follow.
   private var isReloadPending = false
   /// The cluster membership; nil until the member has started.
   private weak var membership: Membership?
-  /// The known coordinators. If this member is a node, their certificates grant the `operate` role.
+  /// The known coordinators. A node grants the `operate` access role to a client with a coordinator's certificate.
   private let coordinators: Coordinators
   private var timer: LoopTimer?
 
@@ -37,9 +38,10 @@ package final class MemberCredentials: @unchecked Sendable {
     requestBuilder = MemberRequestBuilder(tlsCredentials: loaded.tlsCredentials)
     let coordinators = Coordinators()
     self.coordinators = coordinators
-    // The closure below maps a client certificate to an access role. A node grants `operate` to coordinators and `read`
-    // to other members. A coordinator with tokens grants only `read`. A coordinator without tokens grants `operate`,
-    // because certificates are then its only means of authentication.
+    // The closure below maps the names in a client certificate to an access role. If this member is a node, a
+    // coordinator's certificate gets `operate`, and any other certificate gets `read`. If this member is a coordinator
+    // with API tokens, every certificate gets `read`. If it is a coordinator without tokens, every certificate gets
+    // `operate`, because certificates are then the only means of authentication.
     let hasMutualTLS = loaded.tlsCredentials != nil
     let hasTokens = loaded.tokens != nil
     authenticator =
@@ -56,16 +58,17 @@ package final class MemberCredentials: @unchecked Sendable {
   package var requiresAuthentication: Bool { authenticator != nil }
   var usesTLS: Bool { loaded.tls != nil }
 
-  /// Returns the URL at which clients reach this member, given its `name` and its HTTP address. With TLS, clients
-  /// verify the URL's host against the certificate, so `name` is used as the host if the certificate does not list the
-  /// address's host.
+  /// Returns the URL at which clients reach this member, given its `name` and its HTTP address `authority`. With TLS,
+  /// clients verify the URL's host against the certificate. So if the certificate does not list `authority.host`, the
+  /// URL has `name` as its host.
   package func url(of name: String, at authority: Authority) -> String {
     guard usesTLS else { return "http://\(authority)" }
     let host = loaded.hosts.contains(authority.host) ? authority.host : name
     return "https://\(Authority(host: host, port: authority.port))"
   }
 
-  /// Enables TLS and authentication on `server`. Must be called before it accepts its first connection.
+  /// Enables TLS and authentication on `server`, as far as they are configured. Must be called before the server
+  /// accepts its first connection.
   package func secure(_ server: HTTPServer) {
     self.server = server
     server.security = ServerSecurity(tls: loaded.tls, hosts: loaded.hosts, authenticator: authenticator)
@@ -82,7 +85,8 @@ package final class MemberCredentials: @unchecked Sendable {
     if member.meta.role == .coordinator { coordinators.names.insert(member.name) }
   }
 
-  /// Reloads the credential files. Existing connections are unaffected, unless their token has been removed.
+  /// Reloads the credential files in the background. Existing connections are unaffected, unless the token that they
+  /// authenticate with has been removed. If the reload fails, the previous credentials stay in use.
   func reload() {
     isReloadPending = isReloading
     guard !isReloading, !files.isEmpty else { return }
@@ -121,7 +125,8 @@ package final class MemberCredentials: @unchecked Sendable {
     }
   }
 
-  /// Logs a warning for each certificate that expires soon, and schedules the next daily reload.
+  /// Logs a warning for each certificate that expires soon, and schedules the next daily reload. Does neither without
+  /// TLS.
   private func monitorExpiry() {
     timer?.cancel()
     guard loaded.tls != nil else { return }
