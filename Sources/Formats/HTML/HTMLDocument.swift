@@ -1,12 +1,13 @@
 package import XML
 
-/// A parsed document tree. For HTML, it is the DOM tree that a browser with scripting disabled would build, and any
-/// input parses. XML documents, such as feeds, are represented by this type too.
+/// A parsed document tree. For HTML, it is the DOM tree that a browser with scripting disabled would build, and parsing
+/// never fails. XML documents, such as feeds, are represented by this type too.
 ///
 /// The nodes are stored in an arena: node 0 is the document, and IDs are not in document order. The depth of the tree
 /// is bounded only by the length of the input. There is no doctype node, and a `template` has its contents as children.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 package struct HTMLDocument: Sendable {
   package typealias Node = Int32
 
@@ -27,10 +28,11 @@ package struct HTMLDocument: Sendable {
   /// Parses a page with the HTML parser.
   ///
   /// - Parameters:
-  ///   - isXHTML: true for XHTML. The HTML parser then honors self-closing tags and CDATA sections. Otherwise
+  ///   - isXHTML: true for XHTML, to make the HTML parser honor self-closing tags and CDATA sections. Without it,
   ///     `<script/>` would stay open and swallow the rest of the page.
-  ///   - shouldStop: called at a few checkpoints with the partial tree, to which the rest of the page could only
-  ///     append. If it returns true, parsing stops and the partial tree becomes the document.
+  ///   - shouldStop: called with the partial tree at a few checkpoints, where the rest of the page can only append
+  ///     nodes. If it returns true, parsing stops and the partial tree becomes the document. The exception is a page in
+  ///     which a later `html` or `body` tag might still add attributes; such a page is parsed in full.
   package init(
     _ utf8: [UInt8], isXHTML: Bool = false, collectsLinks: Bool = false,
     until shouldStop: ((HTMLDocument) -> Bool)? = nil
@@ -40,7 +42,8 @@ package struct HTMLDocument: Sendable {
     }
   }
 
-  /// Parses a document with the XML parser. Returns nil for XHTML, which needs HTML's rules for its scripts and tables.
+  /// Parses a document with the XML parser. Returns nil for XHTML. Use the HTML parser for that, since its scripts and
+  /// tables need HTML's rules.
   package init?(xml utf8: [UInt8]) throws(XMLError) {
     guard let built = try XMLTreeBuilder.build(utf8) else { return nil }
     self.init(built.tree)
@@ -62,7 +65,8 @@ package struct HTMLDocument: Sendable {
     self.openElement = openElement
   }
 
-  /// Returns an edited copy of the document, in which the nodes keep their IDs.
+  /// Returns an edited copy of the tree, in which the nodes keep their IDs. Of the other properties, only `xmlBases` is
+  /// copied.
   func edited(_ edit: (inout NodeArena) -> Void) -> HTMLDocument {
     var copy = tree
     edit(&copy)
@@ -84,7 +88,8 @@ package struct HTMLDocument: Sendable {
   /// Returns the element's name. For any other kind of node, returns an ID that matches no name.
   package func name(of node: Node) -> NameID { tree[node].name }
 
-  /// Returns the ID of a name. Nil means that no element or attribute of the document has this name.
+  /// Returns the ID of a name, which must be lowercase. Nil means that no element or attribute of the document has this
+  /// name. The names in `NameTable.standard` have an ID even if they do not occur.
   package func nameID(_ lowercased: String) -> NameID? { tree.names.id(of: Array(lowercased.utf8)) }
 
   package func text(of name: NameID) -> String {
@@ -98,16 +103,17 @@ package struct HTMLDocument: Sendable {
     tree.attributes[tree[node].attributes].lazy.map { [bytes = tree.bytes] in ($0.name, bytes[$0.value.range]) }
   }
 
-  /// Returns whether any element has a matching attribute. This is much faster than walking the tree.
+  /// Returns whether any element has an attribute `name` whose value satisfies `matches`. This is much faster than
+  /// walking the tree.
   func containsAttribute(_ name: NameID, where matches: (ArraySlice<UInt8>) -> Bool) -> Bool {
     tree.attributes.contains { $0.name == name && matches(tree.bytes[$0.value.range]) }
   }
 
-  /// Returns the content of a text or comment node, with character references decoded. Adjacent text is merged once the
-  /// whole page has been parsed.
+  /// Returns the content of a text or comment node, with character references decoded. Adjacent text nodes are merged
+  /// only at the end of the input, so in a partial tree one run of text may span several nodes.
   package func data(of node: Node) -> ArraySlice<UInt8> { tree.bytes[tree[node].data] }
 
-  /// The first `<base href>`. Takes time in proportion to the number of nodes.
+  /// The `href` of the first `base` element that has one. Takes time in proportion to the number of nodes.
   package var baseReference: String? {
     guard let href = nameID("href") else { return nil }
     let base = (0..<Node(nodeCount)).first { name(of: $0) == Tag.base.name && attribute(href, of: $0) != nil }
@@ -117,8 +123,11 @@ package struct HTMLDocument: Sendable {
   /// Returns the `xml:base` values that apply to an element's URLs, outermost first.
   func bases(of element: Node, work: inout Int) -> [String] { xmlBases?.values(element, in: self, work: &work) ?? [] }
 
-  /// Parses the text of a feed element as HTML. Returns nil if the text has neither tags nor character references, if
-  /// the element is a code element, or if `work` is exhausted.
+  /// Parses the text of an XML element, such as a feed item's description, as HTML. Returns nil in these cases:
+  /// - The document is not XML, or the element does not have exactly one child.
+  /// - The element holds code, as `code` and `pre` do.
+  /// - The text has neither tags nor character references.
+  /// - The `work` budget is exhausted.
   func embeddedHTML(in element: Node, work: inout Int) -> HTMLDocument? {
     guard isXML, let text = firstChild(of: element), text == lastChild(of: element),
       ![.code, .preformatted].contains(ElementRole(of: element, in: self))
@@ -147,12 +156,13 @@ package struct HTMLDocument: Sendable {
 
   func elements(in node: Node) -> some Sequence<Node> { children(of: node).lazy.filter { kind(of: $0) == .element } }
 
-  /// Returns whether the element's attribute `name` has the given value, ignoring ASCII case.
+  /// Returns whether the element's attribute `name` has the value `lowercased`, ignoring ASCII case.
   func hasAttribute(_ name: NameID, _ lowercased: StaticString, _ element: Node) -> Bool {
     attribute(name, of: element)?.equals(lowercased) == true
   }
 
-  /// Parses an attribute as a non-negative integer, reading at most ten digits.
+  /// Parses the digits at the start of an attribute's value, at most ten, after any whitespace. Returns nil if there
+  /// are none.
   func number(in name: NameID, of node: Node) -> Int? {
     let digits = attribute(name, of: node)?.drop(while: \.isSpace).prefix(10).prefix { $0 &- 0x30 < 10 } ?? []
     return digits.isEmpty ? nil : digits.reduce(0) { 10 * $0 + Int($1 - 0x30) }

@@ -1,4 +1,5 @@
-/// Collects `PageLinks` from start tags, whether or not a tree is built from the same tokens.
+/// Collects a page's `PageLinks` from its start tags. It runs either alone, in a `TagScanner`, or while the page's tree
+/// is being built.
 struct LinkCollector: TagCollector {
   private var base: String?
   private var links: [PageLinks.Link] = []
@@ -39,8 +40,8 @@ struct LinkCollector: TagCollector {
     }
   }
 
-  /// Extracts the URL from a refresh value such as `5; url='/next'`, in which `url=` and the quotes are optional.
-  /// Returns nil if the page only reloads itself.
+  /// Extracts the URL from the `content` of a `<meta http-equiv=refresh>`, such as `5; url='/next'`. The `url=` and the
+  /// quotes are optional. Returns nil if nothing follows the delay, which means that the page only reloads itself.
   private func refreshTarget(_ content: Bytes) -> Bytes? {
     var start = content.skipSpaces(from: 0)
     while start < content.count, content[start] &- 0x30 < 10 || content.has(".", at: start) { start += 1 }

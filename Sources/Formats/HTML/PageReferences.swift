@@ -3,10 +3,12 @@
 /// URLs inside a `template` are skipped, because they often contain placeholders.
 package struct PageReferences: Sendable {
   package var links: PageLinks
-  /// The URLs of images, scripts, style sheets, media and other `link` elements. They are unresolved, with character
-  /// references decoded and surrounding whitespace removed.
+  /// The URLs of the page's images, scripts, style sheets and media, and of other resources that `link` elements name.
+  /// They are not resolved against the base URL. Character references are decoded, and surrounding whitespace is
+  /// removed.
   package var assets: [String]
-  /// Each `id`, and the `name` of each `a`, with character references decoded.
+  /// The values of all `id` and `xml:id` attributes and of the `name` attribute of each `a` element, with character
+  /// references decoded.
   package let ids: [String]
   /// Whether the page redirects to another one with `<meta http-equiv=refresh>`.
   package let hasMetaRedirect: Bool
@@ -15,7 +17,7 @@ package struct PageReferences: Sendable {
 extension PageReferences {
   /// Scans a page without building a tree.
   ///
-  /// - Parameter isXHTML: true for XHTML, where `<script/>` has no content.
+  /// - Parameter isXHTML: true for XHTML, where a self-closing tag such as `<script/>` closes its element.
   package init(_ utf8: [UInt8], isXHTML: Bool = false) {
     self = TagScanner.scan(utf8, isXHTML: isXHTML, into: ReferenceCollector()).result
   }
@@ -87,8 +89,9 @@ private struct ReferenceCollector: TagCollector {
     return has("stylesheet") || !skippedRelations.contains(where: has) && !followedRelations.contains(where: has)
   }
 
-  /// Adds an asset, unless its URL is only a fragment, as in `<use href="#icon">`. The target of such a fragment is
-  /// often an SVG sprite that a script inserts later, so it may be missing from the markup.
+  /// Adds an asset, unless its URL is empty or only a fragment, as in `<use href="#icon">`. Such a fragment often names
+  /// an SVG sprite that a script inserts later. The sprite is then missing from the markup, although the reference is
+  /// not broken.
   private mutating func add(_ url: String?) {
     if let url, let first = url.utf8.first, first != UInt8(ascii: "#") { assets.append(url) }
   }

@@ -1,6 +1,6 @@
-/// A consumer of a page's start and end tags that needs no tree.
+/// A consumer of a page's start and end tags. `TagScanner` feeds it without building a tree.
 protocol TagCollector: SendableMetatype {
-  /// Returns whether `startTag` needs tags with this name.
+  /// Returns whether `startTag` must be called for tags with this name. It may be called for other tags too.
   static func needsTag(_ name: Bytes) -> Bool
   /// Whether the collector needs end tags. While this is false, the scanner may skip them.
   var awaitsEndTag: Bool { get }
@@ -20,13 +20,14 @@ extension TagCollector {
 struct TagScanner<Collector: TagCollector> {
   private var tokenizer: Tokenizer
   private var collector: Collector
-  /// How many `svg` and `math` elements are open. In them, `<title/>` and `<script/>` have no content.
+  /// The number of open `svg` and `math` elements. Inside them, a self-closing tag such as `<script/>` closes its
+  /// element. In HTML, the slash is ignored.
   private var foreignDepth = 0
   private let isXHTML: Bool
 
   /// Scans a page and returns the updated collector.
   ///
-  /// - Parameter isXHTML: true for XHTML, where `<script/>` has no content.
+  /// - Parameter isXHTML: true for XHTML, where a self-closing tag such as `<script/>` closes its element.
   static func scan(_ utf8: [UInt8], isXHTML: Bool, into collector: Collector) -> Collector {
     utf8.withUnsafeBufferPointer { source in
       var scanner = TagScanner(tokenizer: Tokenizer(source), collector: collector, isXHTML: isXHTML)

@@ -1,22 +1,25 @@
-/// The suspects in a page's main landmark (its `main` element, or else the whole page), and the rules for removing
-/// them. A suspect is an element that has a `BoilerplateSignal` signal.
+/// The elements of a page that may be boilerplate, and the rules for removing them. A candidate is an element that has
+/// a `BoilerplateSignal` and is inside the main landmark. The main landmark is the page's `main` element, or the whole
+/// page if it has none.
 ///
 /// A signal is ignored on a page where it would remove much of the text. For example, on a restaurant's site the
 /// elements with the class `menu` are the content. "Prose" is text in blocks of at least a sentence or two.
 struct BoilerplateCandidates {
-  /// The maximum fractions of the landmark's text that one signal may remove.
+  /// The maximum fractions of the landmark's text that the candidates with one signal may hold together. `widgets`
+  /// applies to the signals for small elements, and `region` to the others. `region` also limits any single candidate.
   private enum Threshold {
     static let region = 0.5
     static let widgets = 0.3
   }
 
-  /// A size in bytes with two uses. An element with more prose than this is not a small component such as a widget. And
-  /// this much text may be removed regardless of `Threshold`, if none of it is prose.
+  /// A size in bytes with two uses:
+  /// - An element with more prose than this is too large to be a component such as a widget.
+  /// - Up to this much text may be removed regardless of `Threshold`, if none of it is prose.
   private static let smallTextBytes = 300
 
-  /// The boilerplate signal of each element, by outline index.
+  /// The boilerplate signal of each element, by its index in the `PageOutline`.
   private var signals: [BoilerplateSignal?]
-  /// The landmark's statistics before any suspect was removed.
+  /// The landmark's statistics before any candidate was removed.
   private let total: PageOutline.ContentStatistics
   /// The signals that would remove too much of this page.
   private var ignored: Set<BoilerplateSignal> = []
@@ -39,15 +42,15 @@ struct BoilerplateCandidates {
     }
   }
 
-  /// Returns the outline indexes of the outermost suspects.
+  /// Returns the outline indexes of the outermost removable candidates.
   func all(in outline: PageOutline, root: Int) -> [Int] { find(in: outline, root: root) { _ in false } }
 
-  /// Returns the outline indexes of the outermost suspects that should stay removed, now that the main text has been
-  /// located.
+  /// Returns the outline indexes of the outermost candidates that are confirmed as boilerplate. The caller first
+  /// removes the result of `all` to locate the main text, and passes the extent of that text as `text`.
   ///
-  /// A suspect within the main text is kept if its class or ID is the only evidence. Other suspects with the same class
-  /// are then kept too. For example, in a list of events the first date precedes the main text, but it is content like
-  /// the other dates.
+  /// A candidate within the main text is kept if its class or ID is the only evidence against it. Such candidates
+  /// outside the main text are kept too if they have the same class as a kept one. For example, in a list of events the
+  /// first date precedes the main text, but it is content like the other dates.
   func confirmed(in outline: PageOutline, root: Int, text: TextExtent) -> [Int] {
     var classes: Set<ArraySlice<UInt8>> = []
     func classAttribute(_ index: Int) -> ArraySlice<UInt8>? {
@@ -81,7 +84,7 @@ struct BoilerplateCandidates {
     return stats.isMostlyLinksOrControls || element.hasTextField && stats.prose <= Self.smallTextBytes
   }
 
-  /// Returns the outline indexes of the outermost removable suspects for which `isKept` returns false.
+  /// Returns the outline indexes of the outermost removable candidates for which `isKept` returns false.
   private func find(in outline: PageOutline, root: Int, keeping isKept: (Int) -> Bool) -> [Int] {
     var found = [Int]()
     var tableEnd = 0
@@ -106,8 +109,8 @@ struct BoilerplateCandidates {
       !isTooMuchToRemove(stats.nonLinkText, prose: stats.prose, fraction: Threshold.region)
     else { return false }
     if signal.isForSmallElements, stats.prose > Self.smallTextBytes { return false }
-    // A visible suspect in a data table or in a sentence is kept, because a date or an author's name is content there.
-    // Up to 3 bytes of surrounding text count as a separator rather than a sentence.
+    // A visible candidate in a data table or in a sentence is kept, because a date or an author's name is content
+    // there. Up to 3 bytes of surrounding text count as a separator rather than a sentence.
     let isInSentence = !element.role.isBlock && max(outline[element.parent].ownText, outline[element.block].ownText) > 3
     return signal == .hidden || !isInTable && !isInSentence
   }

@@ -3,19 +3,21 @@
 ///
 /// Losing content is worse than keeping boilerplate. So a heuristic never removes code or the title, and a heuristic is
 /// disabled for a page if it would remove much of that page. "Prose" is text in blocks of at least a sentence or two.
+/// An "outline index" is an element's index in `outline`.
 struct ContentExtractor {
-  /// Thresholds, as fractions. Unless stated otherwise, they are fractions of the text that remains when the rule is
-  /// applied.
+  /// The thresholds of the rules. Unless stated otherwise, each is a fraction of the text that is still considered
+  /// content when its rule runs. `main`, `article` and `siblings` count only the text outside links.
   private enum Threshold {
-    /// The minimum fraction that a `main` element must hold. One with less text is either filled by scripts or was
-    /// closed too early.
+    /// The fraction that a `main` element without an `h1` must exceed to become the content's root. One with less text
+    /// is either filled by scripts or was closed too early.
     static let main = 0.1
     /// The minimum fraction that an article must hold to become the content's root.
     static let article = 0.5
-    /// The maximum fraction in the paragraphs and articles that are siblings of that article. Above it, they count as
-    /// content too, so the article does not become the root.
+    /// The maximum fraction that the paragraphs and articles among an article's siblings may hold together. If they
+    /// hold more, they count as content too, so the article does not become the root.
     static let siblings = 0.25
-    /// The maximum fraction in all link blocks together. Above it, the links are the content and none is removed.
+    /// The maximum fraction that all link blocks (see `linkDensity`) may hold together. If they hold more, the links
+    /// are the content and no link block is removed.
     static let linkBlocks = 0.2
     /// The fraction of a block's text that must be in links for it to count as a link block.
     static let linkDensity = 0.6
@@ -36,7 +38,8 @@ struct ContentExtractor {
   private(set) var outline: PageOutline
   /// The outline index of the content's root element.
   private(set) var root = 0
-  /// The outline index of the page's `h1`, if it precedes the root.
+  /// The outline index of the `h1` that is the content's title, if that `h1` precedes the root instead of being inside
+  /// it.
   private(set) var title: Int?
   /// The boilerplate signal of each descendant of the main landmark, by outline index.
   private var signals: [BoilerplateSignal?] = []
@@ -55,8 +58,8 @@ struct ContentExtractor {
       let element = outline[index]
       guard element.role != .preformatted, element.role != .code else { return false }
       signals[index] = BoilerplateSignal(element, parent: outline[element.parent], in: document)
-      // An element that holds all of the text is kept. It is probably an unclosed `nav` that encloses the rest of the
-      // page.
+      // An element that holds all of the text outside links is kept. It is probably an unclosed `nav` that encloses the
+      // rest of the page.
       guard signals[index] == .declared, element.stats.nonLinkText < total || total == 0 else { return true }
       declared.append(index)
       return false
@@ -66,7 +69,8 @@ struct ContentExtractor {
   }
 
   mutating func applyHeuristics() {
-    // Comments and sidebars contain prose too, so all suspected boilerplate is removed while the main text is located.
+    // Reader comments and sidebars contain prose too, and could be mistaken for the main text. So all candidates for
+    // boilerplate are removed while the main text is located, and the unconfirmed ones are restored afterward.
     let suspects = BoilerplateCandidates(signals, in: outline, root: root)
     let removed = suspects.all(in: outline, root: root)
     let complete = outline
@@ -126,6 +130,8 @@ struct ContentExtractor {
     if stats.h1Count == 0, let firstTitle, outline[firstTitle].end <= article { title = firstTitle }
   }
 
+  /// Returns whether narrowing to `article` would lose a code block, or too much text in its sibling paragraphs and
+  /// articles.
   private func hasContent(outside article: Int) -> Bool {
     let siblings = outline.children(of: outline[article].parent).filter {
       $0 != article && (outline[$0].tag == .article || outline[$0].role == .paragraph)
@@ -135,13 +141,14 @@ struct ContentExtractor {
         * Double(stats.nonLinkText)
   }
 
-  /// Removes the columns next to the content. Descends while one child has nearly all the prose and its siblings look
-  /// like layout rather than sections.
+  /// Removes the layout columns next to the content, such as sidebars. Starting at the root, it descends into the child
+  /// that has nearly all the prose, and removes that child's siblings. It stops where the siblings look like sections
+  /// of the text rather than columns.
   private mutating func removeOtherColumns() {
     guard stats.prose > Self.minColumnProse else { return }
     var parent = root
     var others = [Int]()
-    // On a page without an `h1`, the text before the content column may be its title, so that text is kept.
+    // If the content has no `h1`, its title may be in a sibling before the content column, so those siblings are kept.
     let hasTitle = title != nil || stats.h1Count > 0
     while outline[parent].ownText == 0, case let children = outline.children(of: parent),
       let column = children.first(where: { Double(outline[$0].stats.prose) >= Threshold.column * Double(stats.prose) }),
@@ -164,7 +171,8 @@ struct ContentExtractor {
   /// Removes the blocks that consist mostly of links, such as unmarked navigation menus.
   private mutating func removeLinkBlocks() {
     var found: [Int] = []
-    // A block of links is content if it is next to a paragraph, or is one of the text's sections, such as "See also".
+    // A block of links is kept if one of its siblings is a paragraph. It is also kept if it is a section like "See
+    // also": it has a heading, and the same `SiblingKey` as a section with prose.
     var hasParagraph = [Bool](repeating: false, count: outline[root].end)
     var sections = Set<SiblingKey>()
     outline.search(in: root) { index in

@@ -1,18 +1,21 @@
 /// The main content of a page, without navigation and other boilerplate.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 package struct MainContent {
-  /// The amount of text, in bytes, that a doubtful result must exceed to be accepted. A result is doubtful if it has no
-  /// heading and leaves out some of the page's prose.
+  /// The amount of text, in bytes, that a doubtful result of extraction must exceed to be accepted. A result is
+  /// doubtful if it has no heading and leaves out some of the page's prose (text in blocks of at least a sentence or
+  /// two).
   private static let minText = 100
 
   private let document: HTMLDocument
   private var roots: [Node] = [0]
-  /// Whether each node is omitted from the output, indexed by node ID.
+  /// Whether each node is omitted from the output, indexed by node ID. Nil if a selector chose the content.
   private var omitted: [Bool]?
 
-  /// Extracts the main content with heuristics. If that leaves too little text, it falls back to using only the ARIA
-  /// landmarks (such as `main` and `nav`), and then to the whole page. Returns nil if the `work` budget is exhausted.
+  /// Extracts the main content with heuristics. If they leave too little text, only the ARIA landmarks (such as `main`
+  /// and `nav`) decide what is content. If that also leaves too little, the whole page is used. Returns nil if the
+  /// `work` budget does not cover the extraction.
   package init?(of source: HTMLDocument, work: inout Int) {
     Self.charge(for: source, work: &work)
     guard work >= 0 else { return nil }
@@ -31,8 +34,8 @@ package struct MainContent {
     if let choice { roots = [choice.title, choice.root].compactMap { $0.map { page[$0].node } } }
   }
 
-  /// Uses the elements that a selector matched, in full. Returns nil if there are none or the `work` budget is
-  /// exhausted.
+  /// Uses the elements that a selector matched as the content, without removing boilerplate from them. Returns nil if
+  /// there are no such elements, or if the `work` budget does not cover the extraction.
   package init?(_ items: PageItems, work: inout Int) {
     guard !items.elements.isEmpty else { return nil }
     Self.charge(for: items.document, work: &work)
@@ -42,7 +45,7 @@ package struct MainContent {
     document = TabNames.moved(in: completed, below: roots, work: &work)
   }
 
-  /// Converts the content to Markdown. Charges its steps to the `work` budget, and returns nil if that is exhausted.
+  /// Converts the content to Markdown. Returns nil if the `work` budget is exhausted.
   package func markdown(work: inout Int, resolve: URLResolver) -> String? {
     let text = MarkdownWriter.markdown(of: roots, in: document, work: &work, resolve: resolve, omitting: omitted)
     return work >= 0 ? text : nil

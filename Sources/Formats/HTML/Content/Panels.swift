@@ -1,26 +1,29 @@
-/// Finds collapsible panels (accordions, tabs and `details`) and their labels, which a user clicks to reveal them.
+/// Finds collapsible panels (accordions, tabs and `details`) and their labels. A label is the element that a user
+/// clicks to reveal a panel.
 ///
-/// Panels and labels look like boilerplate, because they are hidden, are buttons, or have the class of a widget. Their
-/// structure shows that they are content, so this type clears their `BoilerplateSignal` signals.
+/// Panels and labels look like boilerplate, because they are hidden, are buttons, or have the class of a widget. But
+/// their structure shows that they are content, so this type clears the `BoilerplateSignal` of each.
 struct Panels {
-  /// The maximum size, in bytes, of a text that is only an expansion marker after a heading, such as a `+` or an arrow.
+  /// The maximum size, in bytes, of an expand/collapse marker after a heading, such as a `+` or an arrow. Longer text
+  /// is treated as content.
   private static let maxMarkerBytes = 3
 
   private let outline: PageOutline
-  /// The boilerplate signal of each element, by outline index.
+  /// The boilerplate signal of each element, by its index in `outline`.
   private var signals: [BoilerplateSignal?]
-  /// The elements that contain a panel or its label.
+  /// The outline indexes of the elements that contain a panel or a label.
   private var wrappers: Set<Int> = []
-  /// The outline indexes of the labels seen so far, keyed by the ID in their `aria-controls`. A label must precede its
-  /// panel, so a "Show less" button after the text is never paired with it.
+  /// The outline indexes of the labels seen so far, keyed by the ID in their `aria-controls`. A label is paired only
+  /// with a panel that follows it, so a "Show less" button after a panel is not taken for its label.
   private var labels: [ArraySlice<UInt8>: Int] = [:]
   /// The outline index after the latest label's last descendant. Labels nested in that label are ignored, so that
   /// clearing the signals of labels' descendants takes linear time.
   private var labelEnd = 0
-  /// The latest heading, and the index at which its panel could begin. Nil once visible text has followed the heading.
+  /// The outline index of the latest heading, and the lowest index at which that heading's panel can begin. It is reset
+  /// to nil when visible text follows the heading, or when a container such as `div` is found to hold the whole panel.
   private var section: (heading: Int, start: Int)?
 
-  /// Returns `signals` without the signals of panels, their labels and their wrappers.
+  /// Returns `signals` with the signals of panels and labels cleared, and the `widget` signals of their ancestors too.
   static func clearing(_ signals: [BoilerplateSignal?], in outline: PageOutline, root: Int) -> [BoilerplateSignal?] {
     var panels = Panels(outline: outline, signals: signals)
     outline.search(in: root) { index in
@@ -61,9 +64,10 @@ struct Panels {
     for part in label..<outline[label].end where signals[part] == .widget { signals[part] = nil }
   }
 
-  /// Returns the heading directly before the element at `index`, if that element is a hidden block.
+  /// Updates `section` for the element at `index`. If that element is a hidden block that directly follows a heading,
+  /// returns the heading's outline index.
   ///
-  /// - Parameter isToggle: whether the element is a button that expands something, which counts as a heading.
+  /// - Parameter isToggle: whether the element is a button that may expand a panel. Such a button counts as a heading.
   private mutating func heading(before index: Int, isToggle: Bool) -> Int? {
     let element = outline[index]
     let isHeading = element.role == .heading && element.tag != .h1 || element.tag == .dt
@@ -93,7 +97,8 @@ struct Panels {
     outline.document.attribute(.ariaHasPopup, of: element.node)?.equals("false") == false
   }
 
-  /// Returns whether the element is text rather than a menu, form or dialog, which are revealed in the same ways.
+  /// Returns whether the element holds text for reading. Menus, forms and dialogs are revealed in the same ways as
+  /// panels, and this test excludes them.
   private func isText(_ index: Int) -> Bool {
     if case .overlay = signals[index] { return false }
     let stats = outline[index].stats

@@ -1,11 +1,13 @@
 /// Moves the name of each tab of a tabbed interface into its panel, as a bold first paragraph.
 ///
-/// A page lists all tab names before the first panel. In that order, a reader of the extracted text could not tell
-/// which panel belongs to which tab.
+/// A page usually lists all tab names before the first panel. If the extracted text kept that order, a reader could not
+/// tell which panel belongs to which tab.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 struct TabNames {
-  /// The maximum number of wrapper elements between a tab list and its panels.
+  /// The maximum number of wrapper elements that `pairByPosition` looks through around a tab list, and again around its
+  /// panels.
   private static let maxWrappers = 2
 
   private let document: HTMLDocument
@@ -20,8 +22,8 @@ struct TabNames {
   /// The latest `tablist` element.
   private var list: Node?
 
-  /// Returns the document with the tab names moved. A tab is moved only if its panel is below the same root. The result
-  /// is incomplete if `work` becomes negative.
+  /// Returns the document with the tab names moved. A name is moved only if the tab and its panel are descendants of
+  /// the same node in `roots`. If `work` becomes negative, some names may not be moved.
   static func moved(in document: HTMLDocument, below roots: [Node], work: inout Int) -> HTMLDocument {
     let hasRadioOrCheckbox = document.containsAttribute(Tag.type.name) { $0.equals("radio") || $0.equals("checkbox") }
     guard hasRadioOrCheckbox || document.containsAttribute(.role, where: { $0.equals("tab") }) else { return document }
@@ -33,7 +35,7 @@ struct TabNames {
     }
     guard !panels.isEmpty else { return document }
     return document.edited { tree in
-      // An empty panel has no text to label: a script fills it only when its tab is clicked.
+      // An empty panel is skipped, since it has no text to label. A script would fill it when its tab is clicked.
       for (tab, panel) in panels where tree[panel].firstChild >= 0 {
         let paragraph = tree.makeElement(Tag.p.name, attributes: 0..<0)
         let name = tree.makeElement(Tag.strong.name, attributes: 0..<0)
@@ -90,8 +92,9 @@ struct TabNames {
     return ElementRole(of: element, in: document) != .hidden
   }
 
-  /// Pairs tabs that have no IDs with panels by position. The counts must match, or a name could end up in the wrong
-  /// panel.
+  /// Pairs the tabs of `list` with the panels that follow it, first with first and so on. This covers tabs that no ID
+  /// links to a panel. Nothing is paired unless there are as many panels as tabs, because a name could end up in the
+  /// wrong panel.
   private mutating func pairByPosition(after list: Node, root: Node, work: inout Int) {
     let outer = sequence(first: list, next: document.parent).prefix(1 + Self.maxWrappers).prefix { $0 != root }
     var first = outer.lazy.compactMap(document.nextElement).first
@@ -105,8 +108,9 @@ struct TabNames {
 
   private func isPanel(_ element: Node) -> Bool { document.hasAttribute(.role, "tabpanel", element) }
 
-  /// Pairs CSS-only tabs, which are the labels of radio buttons or checkboxes. Either each panel follows its label, or
-  /// the labels share one wrapper and the panels another.
+  /// Pairs `label` with its panel if it is a CSS-only tab, which is the label of a radio button or checkbox. Two
+  /// layouts are recognized. In the first, each panel directly follows its label. In the second, the labels share one
+  /// wrapper and the panels share the next; all of them are paired when `label` is the last element of its wrapper.
   private mutating func pair(label: Node, root: Node, work: inout Int) {
     guard document.attribute(.for, of: label) != nil, let parent = document.parent(of: label) else { return }
     if let next = document.nextElement(after: label) {

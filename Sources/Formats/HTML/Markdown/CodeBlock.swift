@@ -1,6 +1,7 @@
 /// A fenced code block: the text of a preformatted element and the language given to its syntax highlighter.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 package struct CodeBlock {
   private static let languagePrefixes = ["language-", "lang-", "highlight-source-", "highlight-"].map { Array($0.utf8) }
   /// The values that highlighters use in place of a language when there is none.
@@ -9,14 +10,14 @@ package struct CodeBlock {
   private static let gutters = ["gutter", "line-number", "lineno", "linenos", "linenumber", "ln", "lnt"].map {
     ArraySlice($0.utf8)
   }
-  /// The maximum number of ancestors to search. Highlighters put the language on `pre`, on its `code`, or on one of two
-  /// wrapper elements.
+  /// The number of ancestors of `pre` to search for a language or a gutter class. Highlighters put the language on
+  /// `pre`, on the `code` inside it, or on one of its two nearest ancestors.
   private static let wrappers = 2
   /// The maximum number of attributes, and of bytes per value, that are read from an element. Many code blocks can
-  /// share one wrapper, so reading all its attributes for each of them could take quadratic time.
+  /// share one ancestor, so reading all of that ancestor's attributes for every block could take quadratic time.
   private static let attributeLimit = (count: 16, bytes: 200)
 
-  /// The code, without leading and trailing blank lines.
+  /// The code. If it comes from an HTML element, its leading and trailing blank lines are removed.
   private(set) var text: ArraySlice<UInt8>
   private var language: ArraySlice<UInt8> = []
 
@@ -33,8 +34,8 @@ package struct CodeBlock {
       if role == .lineBreak && visit == .start || role.isBlock && text.last ?? 0x0A != 0x0A { text.append(0x0A) }
       return role != .text
     }
-    // Carriage returns become spaces. A Markdown parser would start a new line at one, and that line would lack the
-    // prefix of the enclosing block quote or list item.
+    // Carriage returns become spaces. A Markdown parser treats a carriage return as a line break, and the new line
+    // would lack the prefix of the enclosing block quote or list item.
     for index in text.indices where text[index] == 0x0D { text[index] = 0x20 }
     let first = text.firstIndex { !$0.isSpace } ?? 0
     let last = text.lastIndex { !$0.isSpace }
@@ -60,8 +61,8 @@ package struct CodeBlock {
     return (1...8).contains(text.count) && text.allSatisfy(\.isDigitOrSpace) && isGutter(node, in: document)
   }
 
-  /// Returns whether the element has the class of a line number gutter. Some highlighters give the same class to the
-  /// numbered code, so callers must check the text too.
+  /// Returns whether the element has the class of a line number gutter. Some highlighters give that class to the code
+  /// as well, so callers must also check that the text is only digits and whitespace.
   private static func isGutter(_ node: Node, in document: HTMLDocument) -> Bool {
     document.attributes(of: node).prefix(attributeLimit.count).contains { name, value in
       name == .class

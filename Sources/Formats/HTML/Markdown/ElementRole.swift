@@ -2,10 +2,11 @@
 /// role.
 enum ElementRole: UInt8 {
   case text
-  /// A node with no visible text.
+  /// A node that is left out of the text, such as a comment, a `script` or an `svg`.
   case hidden
   case inline, strong, emphasis, strikethrough, superscript, `subscript`, code, link, image, math, lineBreak
-  /// An inline element with its own box, which separates words: a form control or a MathML token.
+  /// An inline element that is rendered as a box of its own, so it separates the words around it: a form control or a
+  /// MathML token.
   case control
   /// A block with no semantics of its own, such as `div`.
   case division
@@ -23,7 +24,7 @@ enum ElementRole: UInt8 {
     .caption: "caption", .tableSection: "tbody tfoot thead", .row: "tr", .cell: "td th",
   ]
 
-  /// The role of each standard name, indexed by `NameID.index`.
+  /// The role of each name in `NameTable.standard`, indexed by `NameID.index`.
   private static let roles = {
     var roles = [ElementRole](repeating: .inline, count: NameTable.standard.count)
     for (role, names) in names {
@@ -32,7 +33,7 @@ enum ElementRole: UInt8 {
     return roles
   }()
 
-  /// Classifies a node. Without `borrowing`, the initializer would retain each of the document's arrays on every call.
+  /// Classifies a node. `document` is `borrowing` for speed: without that, every call would retain each of its arrays.
   init(of node: Node, in document: borrowing HTMLDocument) {
     switch document.kind(of: node) {
     case .text: self = .text

@@ -1,10 +1,11 @@
-/// Produces text for a table cell that contains only icons. Otherwise a check mark would become an empty cell and read
-/// as "no".
+/// Produces text for a table cell that contains only icons. Without this text, a cell with a check mark would be empty
+/// in Markdown, and a reader would take it for "no".
 ///
-/// An icon's accessible name is used if it has one. Otherwise its meaning is not guessed: it is described by its class,
-/// and distinct SVG drawings are numbered, so that a reader can still see which cells are alike.
+/// An icon's accessible name is used if it has one. An icon without a name is described by its classes, and its meaning
+/// is not guessed. Distinct SVG drawings are also numbered, so that a reader can see which cells are alike.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 struct IconNames {
   /// The maximum number of bytes that are read from a `class` attribute.
   private static let maxClassBytes = 60
@@ -28,8 +29,8 @@ struct IconNames {
     return text
   }
 
-  /// Returns the element's accessible name, a symbol for a checkbox, or the text of a glyph. Returns nil if it has
-  /// none.
+  /// Returns the first of these that the element has, or nil: its accessible name, a symbol for its state if it is a
+  /// checkbox, or its text if it is a glyph.
   private static func name(of element: Node, in document: HTMLDocument, work: inout Int) -> [UInt8]? {
     for name in [NameID.ariaLabel, .alt, Tag.title.name] {
       if let value = document.attribute(name, of: element), !value.allSatisfy(\.isSpace) { return Array(value) }
@@ -38,8 +39,8 @@ struct IconNames {
     if tag == .input, document.hasAttribute(Tag.type.name, "checkbox", element) {
       return Array((document.attribute(.checked, of: element) == nil ? "☐" : "☑").utf8)
     }
-    // An element with `aria-hidden` and no child elements is still visible. Its text is a glyph, or the name of a glyph
-    // in an icon font.
+    // `aria-hidden` hides an element only from screen readers. If such an element has no child elements, its text is
+    // taken to be a glyph, or the name of a glyph in an icon font.
     let isGlyph = document.hasAttribute(.ariaHidden, "true", element) && document.firstElement(in: element) == nil
     let title = tag == .svg ? document.elements(in: element).first { document.name(of: $0) == Tag.title.name } : nil
     guard let source = title ?? (isGlyph ? element : nil) else { return nil }
@@ -47,6 +48,8 @@ struct IconNames {
     return text.isEmpty ? nil : Array(text.utf8)
   }
 
+  /// Returns a placeholder for an icon without a name, such as `(icon: bi-check)`, or `(icon 1)` for an SVG drawing.
+  /// Returns nil if the element is not recognized as an icon.
   private mutating func description(of element: Node, in document: HTMLDocument, work: inout Int) -> [UInt8]? {
     let tag = Tag(document.name(of: element))
     guard tag == .svg || (tag == .i || tag == .span) && document.firstChild(of: element) == nil else { return nil }
@@ -65,7 +68,8 @@ struct IconNames {
     return Array("(icon \(number)\(classes.isEmpty ? "" : ": ")\(classes))".utf8)
   }
 
-  /// Returns the element's classes without the name of the icon set, such as the first word of `bi bi-check`.
+  /// Returns the element's classes, except those that are a prefix of another one. This drops the name of the icon set:
+  /// `bi bi-check` becomes `bi-check`.
   private static func classes(of element: Node, in document: HTMLDocument) -> String {
     let words = document.attribute(.class, of: element)?.prefix(maxClassBytes).split(whereSeparator: \.isSpace) ?? []
     let specific = words.filter { word in !words.contains { $0.count > word.count && $0.starts(with: word) } }

@@ -1,7 +1,9 @@
-/// Collects the text of one paragraph, heading or cell, with collapsed whitespace and properly nested spans.
+/// Collects the text of one paragraph, heading or cell, with collapsed whitespace and properly nested spans. A span is
+/// a range of the text that has one `Style`.
 ///
-/// A span opens at its first character and closes after its last, so no span is empty or has leading or trailing
-/// whitespace. The active styles persist across `clear()`, because an HTML link may contain several paragraphs.
+/// A span opens at its first character and closes after its last, so it has no leading or trailing whitespace. Only the
+/// span of an image can be empty. The active styles persist across `clear()`, because an HTML link may contain several
+/// paragraphs.
 struct InlineText {
   enum Style: Equatable {
     case strong, emphasis, strikethrough, superscript, `subscript`, code
@@ -19,7 +21,7 @@ struct InlineText {
     let offset: Int
     /// The index of the matching start mark; nil if this is a start mark.
     let startMarkIndex: Int?
-    /// Whether the span's delimiters must not be written. It is set only on a start mark.
+    /// Whether the span's Markdown delimiters, such as `**`, must not be written. It is set only on a start mark.
     var isSuppressed = false
   }
 
@@ -31,23 +33,25 @@ struct InlineText {
   private(set) var marks: [Mark] = []
   /// The pending whitespace, which is written only if more content follows.
   private(set) var gap = Gap.none
-  /// The active styles, outermost first. Code is last, because it cannot contain markup.
+  /// The active styles, outermost first. `.code` is always last, because a Markdown code span cannot contain markup.
   private var styles: [Style] = []
   /// The indexes in `marks` of the open spans' start marks, outermost first.
   private var open: [Int] = []
-  /// How many of the open spans belong to elements that have not ended since the last content.
+  /// The number of open spans, counted from the outermost, whose HTML elements have not ended since content was last
+  /// appended. Only these spans may extend across whitespace.
   private var continuingSpanCount = 0
 
   var isEmpty: Bool { text.isEmpty && marks.isEmpty }
 
-  /// Activates a style. Returns false if it has no effect here; otherwise the caller must call `end`.
+  /// Activates a style and returns true, in which case the caller must call `end` later. Returns false if the style
+  /// would have no effect: it is already active, is a link inside a link, or is cosmetic inside code.
   mutating func begin(_ style: Style) -> Bool {
     let isCode = styles.last == .code
     if styles.contains(where: { $0 == style || $0.isLink && style.isLink }) || isCode && style.isCosmetic {
       return false
     }
-    // The style of an open span is reused if it is equal. The two link URLs then share their storage, so comparing them
-    // for each text node takes constant time.
+    // If an open span has an equal style, its value is reused. Equal link URLs then share their storage, so comparing
+    // them for each text node takes constant time.
     let style = open.lazy.map { [marks] in marks[$0].style }.first { $0 == style } ?? style
     styles.insert(style, at: styles.count - (isCode ? 1 : 0))
     return true
@@ -59,6 +63,7 @@ struct InlineText {
     continuingSpanCount = min(continuingSpanCount, index)
   }
 
+  /// Requests whitespace before the next content. Of several requests, the largest gap wins.
   mutating func separate(by gap: Gap) { self.gap = max(self.gap, gap) }
 
   mutating func append(_ source: Bytes) {
@@ -109,12 +114,14 @@ struct InlineText {
     continuingSpanCount = open.count
   }
 
-  /// Extends the open code span instead of starting an adjacent one. If only emphasis delimiters separated two code
-  /// spans and those were omitted, the backticks of the two spans would merge. The extended span loses any emphasis
-  /// that does not cover all of it.
+  /// Extends the open code span to the new content, instead of starting a second code span directly after it. The
+  /// extended span loses any emphasis that does not cover all of it.
   ///
-  /// - Returns: false if the span was not extended, because the new content is not code or differs in more than
-  ///   emphasis.
+  /// Two adjacent code spans would be separated only by emphasis delimiters. Those may be omitted from the output, and
+  /// the backticks of the two spans would then merge.
+  ///
+  /// - Returns: false if the span was not extended, because the new content is not code, or because its styles differ
+  ///   from those of the open spans in more than emphasis.
   private mutating func continueCode(_ wanted: [Style]) -> Bool {
     let current = open.map { marks[$0].style }
     guard wanted.last == .code, current.filter({ !$0.isCosmetic }) == wanted.filter({ !$0.isCosmetic }) else {

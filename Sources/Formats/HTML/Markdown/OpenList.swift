@@ -1,12 +1,12 @@
 /// The state of an HTML list that is being converted to Markdown. It numbers the items as a browser does.
 struct OpenList {
-  /// The highest item number, since a Markdown list marker has at most nine digits. A marker has no sign either, so the
-  /// lowest is 0.
+  /// The highest item number, since a Markdown list marker has at most nine digits. The lowest is 0, since a marker
+  /// cannot have a sign.
   private static let maxNumber = 999_999_999
 
   let element: Node
-  /// Whether an item is open. An item stays open until the next one starts, because some pages put a nested list after
-  /// the `li` that it belongs to instead of inside it.
+  /// Whether an item is open. An item stays open until the next one starts, even past its `</li>`. Some pages put a
+  /// nested list after its parent `li` instead of inside it, and that list must still become part of the item.
   var hasOpenItem = false
   /// The next item's number; nil for bullets.
   private var number: Int?
@@ -20,6 +20,7 @@ struct OpenList {
     number = document.number(in: .start, of: element) ?? first
   }
 
+  /// Advances the numbering, and returns the container for `item`, which is the list's next `li`.
   mutating func next(_ item: Node, in document: HTMLDocument) -> BlockWriter.Container {
     let itemNumber = number.map { min(max(0, document.number(in: .value, of: item) ?? $0), Self.maxNumber) }
     number = itemNumber.map { $0 + step }

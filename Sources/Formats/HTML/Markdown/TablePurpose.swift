@@ -1,11 +1,14 @@
-/// Distinguishes a data table from a layout table, whose block content would not fit in a Markdown table cell.
+/// Whether an HTML table presents data or only lays out the page. A layout table cannot become a Markdown table,
+/// because a Markdown cell cannot hold blocks such as headings.
 enum TablePurpose {
   case data, layout
 
-  /// The maximum text size of a data cell. A cell with more text is a column of the page layout.
+  /// The maximum number of non-whitespace bytes of text in a simple cell. More text counts as block content, since such
+  /// a cell is probably a column of the page layout.
   private static let maxCellBytes = 1_000
 
-  /// Classifies a table. Nested tables are skipped, so that classifying all tables of a page takes linear time.
+  /// Classifies a table. The contents of nested tables are not visited, so that classifying all tables of a page takes
+  /// linear time.
   init(of table: Node, in document: HTMLDocument) {
     var cells = 0
     var columns = 0
@@ -43,9 +46,9 @@ enum TablePurpose {
       return true
     }
     let isPresentational = document.attribute(.role, of: table).map { $0.equals("presentation") || $0.equals("none") }
-    // A table with block content is a data table only if it has column headers. If it contains code, a header cell
-    // alone in its row does not count: highlighters use one for the code's title, above a column of line numbers and a
-    // column of code.
+    // A table with block content is a data table only if it has a header cell and several columns. If the table
+    // contains code, the header row itself must have several cells. This excludes a layout of syntax highlighters: a
+    // single header cell with the code's title, above a column of line numbers and a column of code.
     let hasUsableHeaders = hasCode ? hasColumnHeader : hasHeader && columns > 1
     self = isPresentational == true || cells < 2 || hasBlocks && !hasUsableHeaders ? .layout : .data
   }

@@ -1,7 +1,8 @@
 /// The operator and value of a CSS attribute selector, such as `[href^="/"]`. `#id` and `.class` are represented this
 /// way too.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 struct AttributeTest: Sendable {
   /// A matching operator. The raw value is the character before the `=`, or `=` itself for an exact match.
   enum Operator: Unicode.Scalar, Sendable {
@@ -13,7 +14,8 @@ struct AttributeTest: Sendable {
     case substring = "*"
   }
 
-  /// The attributes whose values selectors match case-insensitively (HTML standard, section 4.16.2).
+  /// The names of the attributes whose values are compared case-insensitively by default (HTML standard, section
+  /// 4.16.2).
   static let caseInsensitiveNames = Set(
     """
     accept accept-charset align alink axis bgcolor charset checked clear codetype color compact declare defer dir \
@@ -50,6 +52,7 @@ struct AttributeTest: Sendable {
     }
   }
 
+  /// Returns whether `expected` is one of the whitespace-separated words of `value`.
   private func isWord(of value: ArraySlice<UInt8>, _ work: inout Int) -> Bool {
     work -= value.count / 4
     var start = value.startIndex

@@ -1,6 +1,8 @@
-/// Serializes an element as HTML, including its own tags (HTML standard, section 13.3). Names are lowercase.
+/// Serializes an element as HTML, including its own tags (HTML standard, section 13.3). Element and attribute names are
+/// written in lowercase.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 struct ElementMarkup {
   private static let voidTags: Set<Tag> = [
     .area, .base, .basefont, .bgsound, .br, .col, .embed, .frame, .hr, .img, .input, .keygen, .link, .meta, .param,
@@ -32,7 +34,8 @@ struct ElementMarkup {
     case .element where visit == .end: markup += "</\(document.text(of: document.name(of: node)))>".utf8
     case .element:
       writeStartTag(of: node)
-      // A void element has no end tag, unless it has children, like `link` in an XML feed, or is inside SVG or MathML.
+      // An element with a void name gets an end tag in only two cases: it has children, like `link` in an XML feed, or
+      // it is inside SVG or MathML.
       return !Self.voidTags.contains(Tag(document.name(of: node))) || document.firstChild(of: node) != nil
         || isForeign(node, work: &work)
     case .text where isRawText(node, work: &work): markup += document.data(of: node)
@@ -73,7 +76,10 @@ struct ElementMarkup {
   }
 
   /// Returns whether the element is inside SVG or MathML, where the text of `style` is escaped and `link` has an end
-  /// tag. The tree stores no namespaces, so this checks the ancestors.
+  /// tag.
+  ///
+  /// The tree stores no namespaces, so this checks the ancestors. The search stops at an ancestor whose content is
+  /// HTML, such as `foreignObject` or `div`.
   private func isForeign(_ element: HTMLDocument.Node, work: inout Int) -> Bool {
     // These names are parsed as HTML void elements even inside SVG or MathML.
     guard ![.br, .embed, .hr, .img, .meta].contains(Tag(document.name(of: element))) else { return false }

@@ -1,10 +1,12 @@
 /// The values extracted from a page's items (repeated elements, such as products or feed entries), with one row per
 /// item and one column per field.
 ///
-/// If an XML item has no match for a field, its CDATA sections are searched as HTML. Each item is parsed separately,
-/// because a tag that one item leaves open would otherwise enclose the later items and capture their values.
+/// If a field has no value in an XML item that contains CDATA sections, the item is parsed again as HTML, without the
+/// CDATA delimiters, and searched again. Each item is parsed separately. In a shared tree, a tag that one item leaves
+/// open would enclose the later items and capture their values.
 ///
-/// `work` is the remaining work budget, which bounds the CPU time per page. Functions subtract their cost from it.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 package struct ItemRows {
   package struct Field {
     let selector: ItemSelector
@@ -17,9 +19,9 @@ package struct ItemRows {
     }
   }
 
-  /// The element names that both feeds and HTML use. When an item is parsed as HTML, these names are erased from all
-  /// its descendants except its children. Otherwise a `title` field could match the `title` of an SVG icon in the
-  /// embedded HTML and return it as the title of the feed item.
+  /// The element names that both feeds and HTML use. When an item is parsed as HTML, only the item and its direct
+  /// children keep these names; deeper elements lose them. This stops a `title` field from matching the `title` of an
+  /// SVG icon in the embedded HTML and returning that as the title of the feed item.
   private static let sharedNames = ["link", "source", "summary", "title"]
   private static let cdataStart = Array("<![CDATA[".utf8)
   private static let cdataEnd = Array("]]>".utf8)
@@ -28,7 +30,8 @@ package struct ItemRows {
   private let fields: [Field]
   /// The XML source; nil unless the items are in the XML parser's tree.
   private let source: [UInt8]?
-  /// For each field, its search and the item elements of the tree that it searches.
+  /// For each field, its search and the item elements to search, one per row. Different fields may search different
+  /// trees; see `search(field:in:)`.
   private var columns: [(search: ItemSearch, elements: [HTMLDocument.Node])]
   /// The last item that was parsed separately, cached for the other fields of its row.
   private var parsed: (row: Int, item: PageItems?)?
@@ -42,7 +45,8 @@ package struct ItemRows {
 
   package var count: Int { items.elements.count }
 
-  /// Makes a field search `htmlItems`, which are the same items in the tree that the HTML parser built from the XML.
+  /// Switches a field to searching `htmlItems`. These must be the same items as `items`, but in the tree that the HTML
+  /// parser built from the whole XML source.
   mutating func search(field: Int, in htmlItems: PageItems) {
     columns[field] = (ItemSearch(fields[field].selector, in: htmlItems, limit: fields[field].limit), htmlItems.elements)
   }
@@ -55,6 +59,8 @@ package struct ItemRows {
     return valuesInCDATA(field: field, row: row, work: &work, resolve)
   }
 
+  /// Returns whether the field has a value when the item's CDATA sections are read as HTML. Also returns true if the
+  /// `work` budget runs out.
   mutating func hasMatchInCDATA(field: Int, row: Int, work: inout Int) -> Bool {
     valuesInCDATA(field: field, row: row, work: &work) { reference, _ in reference } != []
   }
@@ -71,7 +77,8 @@ package struct ItemRows {
     return search.values(of: item.elements[0], work: &work, resolve: resolve)
   }
 
-  /// Parses one XML item as HTML. Returns nil if the HTML parser drops an element of that name, such as a stray `tr`.
+  /// Parses one XML item as HTML. Returns nil if the HTML parser drops the item's own element, as it does with a `tr`
+  /// outside a table.
   private func parse(_ markup: ArraySlice<UInt8>, of element: HTMLDocument.Node, work: inout Int) -> PageItems? {
     let xml = items.document
     // This is the HTML parser in XHTML mode, so that an empty element such as `<author/>` does not enclose its

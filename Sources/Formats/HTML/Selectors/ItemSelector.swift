@@ -1,9 +1,11 @@
-/// A list of CSS selectors that are relative to an item, which is one of a page's repeated elements, such as a product
-/// in a list.
+/// A list of CSS selectors that are relative to an item. An item is one of a page's repeated elements, such as a
+/// product in a list.
 ///
-/// As in Scrapy, a selector starts matching at the item or at any of its descendants. It is anchored to the item itself
-/// if it starts with `:scope`, a combinator or a pseudo-element. Only an anchored selector can match outside the item.
-/// Without that rule, `div + div` applied to a `div` item that has no such pair inside would return the next item.
+/// As in Scrapy, a selector starts matching at the item or at any of its descendants. A selector that starts with
+/// `:scope`, a combinator or a pseudo-element is "anchored": it starts matching only at the item.
+///
+/// Only an anchored selector, such as `+ dd`, can match outside the item. Without this restriction, `div + div` would
+/// match a `div` item and the next item, and return the wrong item's value.
 package struct ItemSelector: Sendable {
   /// A bit set of steps, where a step is one compound selector. The steps of one selector have consecutive bits.
   typealias Steps = UInt64
@@ -11,10 +13,11 @@ package struct ItemSelector: Sendable {
   /// One selector of the list, from left to right.
   struct Path {
     /// The compound selectors, each with the axis that leads to it from the previous one. The first axis is nil if the
-    /// selector is anchored to the item.
+    /// selector is anchored, and `.descendant` if it is not.
     var steps: [(axis: SelectorProgram.Axis?, compound: SelectorProgram.Compound)]
     let output: SelectorOutput
-    /// Whether the last step is only a descendant combinator before the pseudo-element, as in `a ::attr(href)`.
+    /// Whether a descendant combinator (a space) directly precedes the pseudo-element, as in `a ::attr(href)`. The last
+    /// step is then an implied `*`.
     var endsInSpace = false
   }
 
@@ -35,7 +38,8 @@ package struct ItemSelector: Sendable {
   private(set) var childSteps: Steps = 0
   private(set) var nextSiblingSteps: Steps = 0
   private(set) var laterSiblingSteps: Steps = 0
-  /// The last steps, grouped by output. An element that matches several steps of a group counts once.
+  /// The last steps, grouped by output. An element that matches several steps of one group yields that output only
+  /// once.
   private(set) var outputs: [(output: SelectorOutput, steps: Steps)] = []
 
   package init(_ text: String) throws(SelectorError) {
@@ -57,7 +61,7 @@ package struct ItemSelector: Sendable {
   /// Whether any selector has `::json()`. If so, every value is JSON text, including those of other pseudo-elements.
   package var yieldsJSON: Bool { outputs.contains(where: \.output.isJSON) }
 
-  /// Adds the steps of `path` and returns the first one.
+  /// Adds the steps of `path` and returns the bit of its first step.
   private mutating func add(_ path: Path) -> Steps {
     let first: Steps = 1 << compounds.count
     for (axis, compound) in path.steps {

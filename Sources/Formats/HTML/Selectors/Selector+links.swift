@@ -1,8 +1,13 @@
 extension Selector {
   private static let nofollow = AttributeTest(.word, Array("nofollow".utf8), ignoresCase: true)
 
-  /// Returns the selected links in document order: the attribute named by `::attr()` or `::url()`, or else the `href`
-  /// of a matching element and the links inside it.
+  /// Returns the links that the selector selects, in document order.
+  ///
+  /// A selector that ends in `::attr(name)` or `::url(name)` yields that attribute of each matching element. Any other
+  /// selector yields the matching element's own `href` (`src` for a frame), and the links inside that element: the
+  /// `href` of each `a` and `area`, and the `src` of each `frame` and `iframe`.
+  ///
+  /// If no link is found, the search is repeated with `fallback`, in which `a ::attr(href)` matches the `a` itself.
   ///
   /// - Parameter work: the remaining work budget, from which the cost of matching is subtracted.
   /// - Returns: nil if the budget is exhausted.
@@ -17,7 +22,8 @@ extension Selector {
     let src = document.nameID("src")
     let rel = document.nameID("rel")
     var links: [PageLinks.Link] = []
-    /// The outermost matching element that contains the current node.
+    /// The outermost element that is or contains the current node, and was matched by a selector that names no
+    /// attribute.
     var container: HTMLDocument.Node?
 
     func add(_ value: ArraySlice<UInt8>?, of element: HTMLDocument.Node) {

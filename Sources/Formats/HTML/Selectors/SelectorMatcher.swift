@@ -12,9 +12,10 @@ struct SelectorMatcher {
   var work: Int
   let document: HTMLDocument
   private let compounds: [[SelectorProgram.Condition]]
-  /// The ID of each of the program's names; nil for a name that does not occur in the document.
+  /// The document's ID for each entry of `SelectorProgram.names`. Nil means that the name does not occur in the
+  /// document.
   private let names: [NameID?]
-  /// The type selector of each compound, if any, which rejects most nodes cheaply.
+  /// The element name that each compound requires, if any. Checking it first rejects most nodes cheaply.
   private let types: [NameID?]
   private let template: NameID?
   /// The cached search results, indexed by the compound that is searched for and then by node ID. Each compound is
@@ -34,11 +35,14 @@ struct SelectorMatcher {
     searchResults = Array(repeating: [], count: compounds.count)
   }
 
-  /// Returns the node's first child, or nil for a `template`: as in browsers, selectors do not see its contents.
+  /// Returns the node's first child, or nil if the node is a `template`. As in browsers, selectors do not see the
+  /// contents of a template.
   func firstChild(of node: Node) -> Node? { document.name(of: node) == template ? nil : document.firstChild(of: node) }
 
   /// Looks up an attribute and charges the cost to `work`. The parser may clone an unclosed formatting element, such as
   /// `a`, many times with all its attributes, so the page size alone does not bound the cost of these lookups.
+  ///
+  /// - Parameter name: an index into `names`.
   mutating func attribute(_ name: Int, of element: Node) -> ArraySlice<UInt8>? {
     guard let name = names[name] else { return nil }
     work -= document.attributes(of: element).count / 4
@@ -110,7 +114,8 @@ struct SelectorMatcher {
     }
   }
 
-  /// Returns the first non-nil result of `decide` for `first` or a later node on the axis, or false if there is none.
+  /// Calls `decide` for `first` and then for each further node along the axis, until it returns a non-nil result.
+  /// Returns that result, or false if there is none. The result is cached under `compound` for every node visited.
   private mutating func search(
     from first: Node?, along axis: SelectorProgram.Axis, for compound: Compound,
     decide: (inout SelectorMatcher, Node) -> Bool?
@@ -134,7 +139,8 @@ struct SelectorMatcher {
     return result
   }
 
-  /// Searches depth first for a matching descendant of `root`. The cache records whether each node has one.
+  /// Searches depth first for a descendant of `root` that matches `compound`. Caches, for the nodes searched, whether
+  /// they have such a descendant.
   private mutating func hasMatch(_ compound: Compound, below root: Node) -> Bool {
     guard allocateCache(for: compound) else { return false }
     var node = root
@@ -160,8 +166,8 @@ struct SelectorMatcher {
     return true
   }
 
-  /// Allocates the compound's cache if necessary, and returns false if `work` does not cover that. Charging for the
-  /// cache makes `work` a bound on memory too.
+  /// Allocates the compound's cache if necessary. Returns false if `work` does not cover the allocation. Charging for
+  /// the cache makes `work` a bound on memory too.
   private mutating func allocateCache(for compound: Compound) -> Bool {
     guard searchResults[compound].isEmpty else { return true }
     work -= document.nodeCount / 2

@@ -6,7 +6,8 @@ struct SelectorParser {
   private typealias Compound = SelectorProgram.Compound
   private typealias Condition = SelectorProgram.Condition
   private typealias Position = SelectorProgram.Position
-  /// A combinator as two axes: from its right compound selector to its left one, and the reverse.
+  /// A combinator, as the axes that cross it. In `a > b`, `backward` leads from `b` to `a` (parent), and `forward`
+  /// leads from `a` to `b` (child).
   private typealias Combinator = (backward: SelectorProgram.Axis, forward: SelectorProgram.Axis)
 
   private(set) var program = SelectorProgram()
@@ -16,8 +17,10 @@ struct SelectorParser {
 
   init(_ text: String) { scanner = SelectorScanner(text) }
 
-  /// Parses a selector list into groups, and into the fallback groups for a page where those yield no value (see
-  /// `Selector.fallback`).
+  /// Parses a selector list. The selectors with the same output, such as `::text`, form one group.
+  ///
+  /// `fallback` is tried on a page where `groups` yield no value. It contains `a::attr(href)` for each selector of the
+  /// form `a ::attr(href)`; see `Selector.fallback`.
   mutating func groups() throws(SelectorError) -> (groups: [Selector.Group], fallback: [Selector.Group]) {
     var groups = [Selector.Group]()
     var fallback = [Selector.Group]()
@@ -100,9 +103,11 @@ struct SelectorParser {
 
   // MARK: Combinators
 
-  /// Parses a complex selector and returns its subject, the rightmost compound selector. If it ends in a descendant
-  /// combinator and a pseudo-element, as in `a ::attr(href)`, `beforeSpace` is the compound selector before that
-  /// combinator.
+  /// Parses a complex selector: compound selectors joined by combinators.
+  ///
+  /// - Returns: `subject` is the rightmost compound selector. `beforeSpace` is nil unless a descendant combinator
+  ///   directly precedes the pseudo-element. In `a ::attr(href)`, `subject` is an implied `*` and `beforeSpace` is the
+  ///   `a`.
   private mutating func complex() throws(SelectorError) -> (subject: Compound, beforeSpace: Compound?) {
     scanner.skipWhitespace()
     var subject = try add(compound())
@@ -130,7 +135,8 @@ struct SelectorParser {
     return ItemSelector.Path(steps: steps, output: try output(), endsInSpace: endsInSpace)
   }
 
-  /// Parses a relative selector, the argument of `:has`, which is matched from left to right.
+  /// Parses one relative selector in the argument of `:has`. Unlike other selectors, it is matched from left to right,
+  /// starting at the element that `:has` tests.
   private mutating func relative() throws(SelectorError) -> Compound {
     var steps: [(axis: SelectorProgram.Axis, conditions: [Condition])] = []
     var next: Combinator? = combinator() ?? (.ancestor, .descendant)
@@ -150,8 +156,8 @@ struct SelectorParser {
     if scanner.skip("+") { return (.previousSibling, .nextSibling) }
     if scanner.skip("~") { return (.earlierSibling, .laterSibling) }
     guard hasWhitespace, scanner.next != nil, scanner.next != ",", scanner.next != ")" else { return nil }
-    // Scrapy users write `p ::text` for all the text in a `p`. Here `p::text` means that, so the space is ignored.
-    // `::text` is the only pseudo-element that starts with "t".
+    // Scrapy users write `p ::text` for all the text in a `p`. In this parser `p::text` already selects all that text,
+    // so the space is ignored. One character identifies `::text`, since no other pseudo-element starts with "t".
     return isAtPseudoElement && scanner.peek(2) == "t" ? nil : (.ancestor, .descendant)
   }
 
@@ -196,7 +202,8 @@ struct SelectorParser {
     return conditions
   }
 
-  /// Parses the name in `#id` or `.class`. Unlike in browsers, it may start with a digit, since `#2024` is unambiguous.
+  /// Parses the name in `#id` or `.class`. Browsers reject a name that starts with a digit, but it is accepted here,
+  /// since `#2024` is unambiguous.
   private mutating func shorthand(for name: String, _ kind: AttributeTest.Operator) throws(SelectorError) -> Condition {
     let value = scanner.word()
     guard !value.isEmpty else { throw scanner.expected("the \(name)") }
@@ -317,7 +324,8 @@ struct SelectorParser {
 
   private mutating func sign() -> Int? { scanner.skip("-") ? -1 : scanner.skip("+") ? 1 : nil }
 
-  /// Returns the equivalent selector for a pseudo-class that depends only on markup (HTML standard, section 4.16.3).
+  /// Returns a selector that is equivalent to the pseudo-class `name`, such as `checked` (HTML standard, section
+  /// 4.16.3). Returns nil for a pseudo-class that is not implemented this way.
   private static func definition(of name: String) -> String? {
     let control = ":is(button,input,select,textarea,fieldset)"
     return switch name {

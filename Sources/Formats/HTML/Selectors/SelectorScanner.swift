@@ -7,7 +7,8 @@ struct SelectorScanner {
 
   var count: Int { bytes.count }
 
-  /// The next byte, as a character to compare with ASCII.
+  /// The next byte, or nil at the end. It is a `Unicode.Scalar` only for comparison with ASCII literals; UTF-8 is not
+  /// decoded.
   var next: Unicode.Scalar? { peek(0) }
 
   func peek(_ distance: Int) -> Unicode.Scalar? {
@@ -27,7 +28,8 @@ struct SelectorScanner {
 
   /// Skips whitespace and comments.
   ///
-  /// - Returns: whether there was whitespace. A comment alone is not a descendant combinator.
+  /// - Returns: whether any whitespace was skipped. Comments do not count, because only whitespace is a descendant
+  ///   combinator.
   @discardableResult
   mutating func skipWhitespace() -> Bool {
     var found = false
@@ -104,7 +106,8 @@ struct SelectorScanner {
     return Array(text)
   }
 
-  /// Reads an unsigned integer. It saturates at a value that no sibling position can reach.
+  /// Reads an unsigned integer, or returns nil if no digit follows. To prevent overflow, the value is capped at 2^40,
+  /// which exceeds any position that `:nth-child()` could match.
   mutating func integer() -> Int? {
     var number: Int?
     while let digit = next, ("0"..."9").contains(digit) {

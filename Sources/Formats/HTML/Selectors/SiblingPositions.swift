@@ -1,7 +1,7 @@
 /// A cache of each element's position among its siblings, so that a parent's children are counted only once.
 struct SiblingPositions {
-  /// One table for each of the four `:nth-*` pseudo-classes, indexed by node ID; 0 until counted. Allocated on first
-  /// use.
+  /// One table of positions for each of the four `:nth-*` pseudo-classes, indexed by node ID. An entry is 0 until the
+  /// element has been counted. Each table is allocated on first use.
   private var tables: [[Int32]] = [[], [], [], []]
 
   /// Returns the element's 1-based position among its siblings.

@@ -10,7 +10,7 @@ extension UInt8 {
   var isLetter: Bool { (self | 0x20) &- 0x61 < 26 }
   var isAlphanumeric: Bool { isLetter || self &- 0x30 < 10 }
   var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
-  /// Whether the byte is whitespace, `/` or `>`. The constant is a bit set: bit n is set if byte n is one of those.
+  /// Whether the byte is whitespace, `/` or `>`. The constant is a bit set with bit n set for each such byte value n.
   var endsTagName: Bool { self <= 0x3E && (UInt64(0x4000_8001_0000_3600) &>> UInt64(self)) & 1 != 0 }
 
   /// Lets a character literal match a byte, as in `case "<":` or `"<" ~= byte`.
@@ -18,7 +18,7 @@ extension UInt8 {
 }
 
 extension Collection<UInt8> {
-  /// Compares with a lowercase string, ignoring ASCII case.
+  /// Returns whether the bytes equal `lowercased`, ignoring ASCII case. The argument must be lowercase.
   func equals(_ lowercased: StaticString) -> Bool {
     lazy.map(\.lowercased).elementsEqual(Bytes(start: lowercased.utf8Start, count: lowercased.utf8CodeUnitCount))
   }
@@ -31,7 +31,8 @@ extension UnsafeBufferPointer<UInt8> {
 
   func has(_ character: Unicode.Scalar, at index: Int) -> Bool { index < count && character ~= self[index] }
 
-  /// Returns whether the lowercase string occurs at `index`, ignoring ASCII case.
+  /// Returns whether `lowercased` occurs at `index`, ignoring ASCII case and word boundaries. The argument must be
+  /// lowercase.
   @inline(__always)
   func has(word lowercased: StaticString, at index: Int) -> Bool {
     let length = lowercased.utf8CodeUnitCount
@@ -40,13 +41,14 @@ extension UnsafeBufferPointer<UInt8> {
     return true
   }
 
-  /// Compares with a lowercase string, ignoring ASCII case.
+  /// Returns whether the bytes equal `lowercased`, ignoring ASCII case. The argument must be lowercase.
   @inline(__always)
   func equals(_ lowercased: StaticString) -> Bool {
     count == lowercased.utf8CodeUnitCount && has(word: lowercased, at: 0)
   }
 
-  /// Returns whether the lowercase string occurs anywhere, ignoring ASCII case.
+  /// Returns whether `lowercased` occurs anywhere, ignoring ASCII case and word boundaries. The argument must be
+  /// lowercase.
   func contains(word lowercased: StaticString) -> Bool { indices.contains { has(word: lowercased, at: $0) } }
 
   @inline(__always)
@@ -81,7 +83,7 @@ extension UnsafeBufferPointer<UInt8> {
     return index
   }
 
-  /// A tag's or an attribute's name in lowercase, with U+FFFD for NUL.
+  /// The bytes as a normalized tag or attribute name: ASCII letters are lowercased, and NUL is replaced by U+FFFD.
   var normalizedName: [UInt8] {
     contains(0) ? flatMap { $0 == 0 ? [0xEF, 0xBF, 0xBD] : [$0.lowercased] } : map(\.lowercased)
   }

@@ -1,7 +1,7 @@
-/// The named character references, such as `&amp;`.
+/// Looks up HTML's named character references, such as `&amp;`, in the text of `NamedReferences.table`.
 enum NamedReferences {
   private struct Entry {
-    /// The range of the name in `table`.
+    /// The byte range of the name in `table`. It includes the name's semicolon, if there is one.
     let name: Range<Int>
     let utf8: [UInt8]
   }
@@ -23,7 +23,8 @@ enum NamedReferences {
     return Entry(name: entry.startIndex..<equals, utf8: scalars.flatMap(\.utf8))
   }
 
-  /// Matches the longest name that begins at `start`, just after the ampersand.
+  /// Matches the longest name that begins at `start`, just after the ampersand. Returns the offset after the name and
+  /// the characters that it stands for, or nil if no name matches.
   static func match(_ source: Bytes, at start: Int) -> (end: Int, utf8: [UInt8])? {
     var end = start
     while end < source.count, end - start < maxNameLength, source[end].isAlphanumeric { end += 1 }

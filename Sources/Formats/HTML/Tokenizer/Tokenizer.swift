@@ -3,7 +3,8 @@
 struct Tokenizer {
   enum Token {
     case text(Range<Int>)
-    /// The content of an element such as `script` or `title`, or of a CDATA section.
+    /// The content of an element such as `script` or `title`, or of a CDATA section. `hasReferences` is whether
+    /// character references in it must be decoded.
     case rawText(Range<Int>, hasReferences: Bool)
     /// A start tag. Its attributes are in `attributes` until the next token is read.
     case startTag(name: Range<Int>, isSelfClosing: Bool)
@@ -14,9 +15,12 @@ struct Tokenizer {
     case end
   }
 
-  /// The standard's states for reading an element's content: ordinary markup (`data`), text with character references
-  /// as in `title` (`rcdata`), text without them as in `style` (`rawText`), a script, or all remaining input
-  /// (`plainText`).
+  /// The standard's states for reading an element's content:
+  /// - `data`: ordinary markup.
+  /// - `rcdata`: text with character references, as in `title`.
+  /// - `rawText`: text without character references, as in `style`.
+  /// - `script`: the text of a `script`.
+  /// - `plainText`: all remaining input, as text.
   enum State { case data, rcdata, rawText, script, plainText }
 
   struct Attribute {
@@ -24,7 +28,7 @@ struct Tokenizer {
     let value: Range<Int>
   }
 
-  /// The input. The caller owns the memory, and keeps it valid for as long as it uses the tokenizer.
+  /// The input. The caller owns the memory, and must keep it valid while the tokenizer is in use.
   let source: Bytes
   /// The tokenizer state. The caller sets it after a start tag, to select how that element's content is read.
   var state = State.data
@@ -52,10 +56,11 @@ struct Tokenizer {
     return .end
   }
 
-  /// Skips text and unwanted tags without creating tokens or attributes for them. It also stops at any `<` that does
-  /// not begin a tag, such as that of a comment, and leaves it to `next`.
+  /// Skips text, end tags and unwanted start tags without creating tokens or attributes for them. Skipping stops before
+  /// a wanted start tag, and before any `<` that does not begin a tag, such as that of a comment. `next` continues
+  /// there.
   ///
-  /// - Parameter isWanted: Called with the name of each start tag. If it returns true, skipping stops before that tag.
+  /// - Parameter isWanted: Called with the name of each start tag. Returns true to stop before that tag.
   @inline(__always)
   mutating func skipTags(unless isWanted: (Bytes) -> Bool) {
     guard state == .data else { return }
@@ -98,7 +103,7 @@ struct Tokenizer {
     return index
   }
 
-  /// The raw value of the last start tag's first attribute of this name.
+  /// Returns the undecoded value of the first entry of `attributes` that is named `name`, which must be lowercase.
   @inline(__always)
   func attribute(_ name: StaticString) -> Bytes? {
     for attribute in attributes where source.part(attribute.name).equals(name) { return source.part(attribute.value) }
@@ -241,8 +246,8 @@ struct Tokenizer {
     return .rawText(start..<position, hasReferences: state == .rcdata)
   }
 
-  /// Returns the offset at which a script's content ends. Between `<!--` and `-->`, a nested `<script>` consumes the
-  /// next `</script>` (the "script data double escaped" state).
+  /// Returns the offset at which a script's content ends. If the content has a `<script>` between `<!--` and `-->`, the
+  /// next `</script>` in that range does not end the content (the standard's "script data double escaped" state).
   private func scriptEnd(from start: Int) -> Int {
     enum Escape { case none, single, double }
     var escape = Escape.none

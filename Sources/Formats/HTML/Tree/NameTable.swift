@@ -1,4 +1,5 @@
-/// An interned, lowercased element or attribute name. It has a meaning only in the document that it came from.
+/// The ID of an interned, lowercased element or attribute name. An ID is valid only in the document that it came from,
+/// except for the IDs of `NameTable.standard`, which all documents share.
 package struct NameID: Hashable, Sendable {
   let index: Int32
 }
@@ -56,8 +57,8 @@ struct NameTable: Sendable {
   /// dictionary lookup.
   private var cache = [Int32](repeating: 0, count: 1024)
 
-  /// The names that `standard` contains in addition to those of `Tag`. Documents share that table's storage until they
-  /// intern a name that it lacks, which copies it.
+  /// The names that `standard` contains in addition to those of `Tag`. A document shares the storage of `standard`
+  /// until it interns a new name, which makes it copy the table. Listing the common names here often avoids that copy.
   private static let commonNames = """
     alt alttext annotation aria-controls aria-expanded aria-haspopup aria-hidden aria-label aria-labelledby aria-live
     aria-modal aria-selected charset checked class colspan content data-lang data-language data-lazy-src data-original
@@ -70,7 +71,7 @@ struct NameTable: Sendable {
     var table = NameTable()
     for name in "\(Tag.names) \(commonNames)".utf8.split(whereSeparator: { $0 <= 0x20 }) {
       _ = table.intern(Array(name))
-      // Interning the name again through this overload also puts it in `cache`.
+      // Interning the name again with `intern(source:)` also puts it in `cache`.
       _ = Array(name).withUnsafeBufferPointer { table.intern(source: $0) }
     }
     return table

@@ -14,8 +14,9 @@ struct OpenElement {
     static let htmlIntegrationPoint = Traits(rawValue: 4)
     /// A MathML text element, whose text and most start tags are parsed as HTML.
     static let textIntegrationPoint = Traits(rawValue: 8)
-    // The standard's four kinds of scope. A search of the stack for an element "in button scope", for example, stops at
-    // the first element that has the `buttonScope` trait.
+    // The standard's four kinds of scope. Each trait marks the elements that bound that scope. For example, a search
+    // for an element "in button scope" starts at the innermost open element and stops at the first one with
+    // `buttonScope`.
     static let scope = Traits(rawValue: 16)
     static let listItemScope = Traits(rawValue: 32)
     static let buttonScope = Traits(rawValue: 64)
@@ -27,7 +28,7 @@ struct OpenElement {
 
   var node: Node
   let name: NameID
-  /// The tag, or `.other` outside the HTML namespace, so that no rule for an HTML element applies to a foreign one.
+  /// The element's tag. It is `.other` for an SVG or MathML element, so that no rule for an HTML element applies to it.
   let tag: Tag
   let namespace: Namespace
   var traits: Traits

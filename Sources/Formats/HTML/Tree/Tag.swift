@@ -1,5 +1,6 @@
-/// The element and attribute names that HTML tree construction has rules for. Each raw value is also the index of the
-/// name's `NameID`. `other` stands for every other name.
+/// The element and attribute names that HTML tree construction has rules for. `other` stands for every other name.
+///
+/// `NameTable` interns these names first, so a case's raw value equals the `NameID.index` of its name.
 enum Tag: UInt8 {
   case a, address, annotationXML, applet, area, article, aside, b, base, basefont, bgsound, big, blockquote, body
   case br, button, caption, center, code, col, colgroup, color, dd, desc, details, dialog, dir, div, dl, dt, em
@@ -22,7 +23,8 @@ enum Tag: UInt8 {
     tfoot th thead title tr track tt type u ul var wbr xmp
     """
 
-  /// Returns the tag for `name`, or `other`. The comparison is unsigned, so an index of -1 (no name) is also `other`.
+  /// Creates the tag for `name`, which is `other` if the name has no case. The comparison is unsigned, so that the
+  /// index -1 of a node without a name also gives `other`.
   init(_ name: NameID) {
     self = UInt32(bitPattern: name.index) < Tag.other.rawValue ? Tag(rawValue: UInt8(name.index))! : .other
   }
@@ -56,7 +58,8 @@ extension Tag {
     }
   }
 
-  /// Whether the start tag closes an open `p` and has no other rule.
+  /// Whether the start tag's only special rule in the "in body" insertion mode is to close an open `p`. This excludes
+  /// some block-level elements, such as `pre` and `table`.
   var isBlock: Bool {
     switch self {
     case .address, .article, .aside, .blockquote, .center, .details, .dialog, .dir, .div, .dl, .fieldset, .figcaption,

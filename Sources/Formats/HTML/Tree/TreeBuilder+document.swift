@@ -1,7 +1,7 @@
 /// The HTML Standard's insertion modes before and after the body, and those for templates and framesets.
 ///
-/// A method that is named after a mode processes one token. It returns nil if it consumed the token, or else the token
-/// to reprocess in the new `mode`.
+/// A method that is named after a mode processes one token. It returns nil if it consumed the token. A token that it
+/// returns must be processed again, in the insertion mode that `mode` then holds.
 extension TreeBuilder {
   mutating func initial(_ token: TreeToken) -> TreeToken? {
     guard let token = consumeSpaces(of: token, inserting: false) else { return nil }
@@ -159,7 +159,8 @@ extension TreeBuilder {
     return true
   }
 
-  /// Returns whether the token is an end tag that is ignored before the body.
+  /// Returns whether the token is an end tag other than `</head>`, `</body>`, `</html>` and `</br>`. Such a tag is
+  /// ignored before the body, unless the current mode has a rule for it.
   private func isStrayEndTag(_ token: TreeToken) -> Bool {
     guard case .end(let kind, _) = token else { return false }
     return kind != .head && kind != .body && kind != .html && kind != .br

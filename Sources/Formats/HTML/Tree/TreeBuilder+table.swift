@@ -1,7 +1,7 @@
 /// The HTML Standard's insertion modes for tables.
 ///
-/// A method that is named after a mode processes one token. It returns nil if it consumed the token, or else the token
-/// to reprocess in the new `mode`.
+/// A method that is named after a mode processes one token. It returns nil if it consumed the token. A token that it
+/// returns must be processed again, in the insertion mode that `mode` then holds.
 extension TreeBuilder {
   mutating func inTable(_ token: TreeToken) -> TreeToken? {
     let current = editor.open.current.tag
@@ -109,7 +109,8 @@ extension TreeBuilder {
   private mutating func closeRow() -> Bool { close({ $0 == .tr }, hasMarker: false, then: .inTableBody) }
   private mutating func closeCell() -> Bool { close(\.isCell, hasMarker: true, then: .inRow) }
 
-  /// Closes the innermost matching element and switches to the mode `next`. Returns false if none is in table scope.
+  /// Closes the innermost matching element and switches to the mode `next`. Does nothing and returns false if no
+  /// matching element is in table scope.
   ///
   /// - Parameter hasMarker: Whether opening the element added a marker to the list of active formatting elements. If
   ///   so, the list is cleared up to that marker.

@@ -28,7 +28,7 @@ struct TreeEditor {
     return element.node
   }
 
-  /// Inserts an element without opening it.
+  /// Inserts an element without pushing it onto the stack of open elements, so later nodes do not become its children.
   @discardableResult
   mutating func insertEmpty(_ tag: StartTag) -> Node {
     let node = tree.makeElement(tag.name, attributes: tag.attributes)
@@ -42,8 +42,8 @@ struct TreeEditor {
   mutating func insertFormatting(_ tag: StartTag) {
     var signature: UInt64 = 0
     // The signature lets the list detect repeated elements with equal attributes. It is the sum of an FNV-style hash of
-    // each attribute, so their order does not matter. An `a` needs none: its start tag closes the previous `a`, so it
-    // never repeats in the list.
+    // each attribute, so the order of the attributes does not matter. An `a` element needs no signature: a new `a`
+    // closes the previous one, so it never repeats in the list.
     for index in tag.attributes where Tag(tag.name) != .a {
       let attribute = tree.attributes[index]
       let seed = UInt64(attribute.name.index + 1) &* 0x9E37_79B9_7F4A_7C15
@@ -52,12 +52,13 @@ struct TreeEditor {
     formatting.push(.init(node: insert(tag), tag: Tag(tag.name), signature: signature))
   }
 
-  /// Returns whether `tag` has `attribute` with the lowercase `value`, ignoring ASCII case.
+  /// Returns whether `tag` has `attribute` with the given value, ignoring ASCII case. `value` must be lowercase.
   func hasAttribute(_ attribute: Tag, _ value: StaticString, _ tag: StartTag) -> Bool {
     tree.attribute(attribute.name, in: tag.attributes)?.withUnsafeBufferPointer { $0.equals(value) } ?? false
   }
 
-  /// The standard's "reconstruct the active formatting elements".
+  /// Opens a clone of each active formatting element that is no longer open, such as the `b` in `<p><b>x</p>y`. The
+  /// standard calls this "reconstruct the active formatting elements".
   mutating func reopenFormatting() {
     let indices = formatting.indices
     var first = indices.upperBound
@@ -96,9 +97,9 @@ struct TreeEditor {
     }
   }
 
-  /// Moves the "furthest block" out of the formatting element, and wraps the block's children in a clone of that
-  /// element. The furthest block is the standard's term for the outermost open special element inside the formatting
-  /// element.
+  /// Moves the "furthest block" out of the formatting element, and wraps the block's children in a clone of the
+  /// formatting element. The furthest block is the standard's term for the outermost open element that is inside the
+  /// formatting element and has the `special` trait.
   ///
   /// - Parameters:
   ///   - blockIndex: The index of the furthest block in `open`.
@@ -141,7 +142,8 @@ struct TreeEditor {
     return tree.makeElement(tree[node].name, attributes: tree[node].attributes)
   }
 
-  /// The standard's "appropriate place for inserting a node".
+  /// Returns the standard's "appropriate place for inserting a node". This is the end of `target`, unless foster
+  /// parenting applies.
   private func position(in target: OpenElement) -> NodeArena.Position {
     guard isFosterParenting, target.tag == .table || target.tag == .tr || target.tag.isTableSection else {
       return .init(parent: target.node)

@@ -1,7 +1,8 @@
-/// Finds the `xml:base` attributes that apply to an element of an XML document, or of a fragment of that document that
-/// was parsed again with the HTML parser.
+/// Finds the `xml:base` attributes that apply to an element. The element is either in an XML document's own tree, or in
+/// a tree that the HTML parser built from all or part of that document.
 ///
-/// The methods subtract their cost from `work`, the remaining budget of steps that limits the caller's CPU time.
+/// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
+/// cost from that budget.
 struct XMLBases: Sendable {
   private static let attribute = "xml:base"
 
@@ -9,7 +10,7 @@ struct XMLBases: Sendable {
   /// set: the HTML parser leaves an empty element such as `<summary/>` open, so its later siblings wrongly appear to be
   /// its descendants.
   private let basesOfParents: Set<ArraySlice<UInt8>>
-  /// The values inherited from outside the tree, if it was built from a fragment of the XML.
+  /// The values that applied around the fragment in the XML document. Empty unless the tree was built from a fragment.
   private var inheritedBases: [String] = []
 
   /// Returns nil if the document has no `xml:base` attribute.
@@ -26,7 +27,8 @@ struct XMLBases: Sendable {
     return inner
   }
 
-  /// Returns the `xml:base` values of the element's ancestors and of the element itself, outermost first.
+  /// Returns the `xml:base` values that apply to the element, outermost first: `inheritedBases`, then those of its
+  /// ancestors, then its own.
   func values(_ element: Node, in document: HTMLDocument, work: inout Int) -> [String] {
     var bases = inheritedBases
     if let name = document.nameID(Self.attribute) {
@@ -38,8 +40,8 @@ struct XMLBases: Sendable {
         }
       }
     }
-    // Charge for the caller's resolution of these URLs too. That cost is quadratic, because each base is parsed
-    // together with all the previous ones.
+    // The caller resolves these URLs, and that cost is charged here too. It is quadratic, because each base is resolved
+    // against the result of all the previous ones.
     work -= bases.count * bases.reduce(SelectorOutput.urlSteps) { $0 + $1.utf8.count }
     return bases
   }
