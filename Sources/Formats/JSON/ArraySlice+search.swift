@@ -10,8 +10,8 @@ extension ArraySlice<UInt8> {
     prefix.withUnsafeBufferPointer { StringScan.has($0, at: 0, in: span) }
   }
 
-  /// Returns the index of the first occurrence of `needle`, which must not be empty, or nil if there is none. Much
-  /// faster than `firstRange(of:)`.
+  /// Returns the slice index of the first occurrence of `needle`, or nil if there is none. `needle` must not be empty.
+  /// Much faster than `firstRange(of:)`.
   package func firstMatch(of needle: [UInt8]) -> Int? {
     guard count >= needle.count else { return nil }
     let offset = withUnsafeBufferPointer { jsonscan_find($0.baseAddress, $0.count, needle, needle.count) }

@@ -35,8 +35,9 @@ struct Decimal: Equatable {
     }
   }
 
-  /// Parses the exponent that begins at `start`. Its magnitude is clamped to about 2 * 10^17 to avoid overflow. No
-  /// input has enough digits to bring a number with such an exponent back into the range of an integer type.
+  /// Parses the exponent that begins at `start`. Its magnitude is clamped to about 2 * 10^17 to avoid overflow.
+  /// Clamping cannot change the result of `integer()`, because no input has enough digits to offset so large an
+  /// exponent.
   private static func exponent(_ span: Span<UInt8>, from start: Int) -> Int {
     var value = 0
     for offset in start..<span.count where ASCII.isDigit(span[offset]) {
@@ -47,7 +48,7 @@ struct Decimal: Equatable {
 
   /// Returns the value as an `Integer`, or nil if it has a fractional part or is out of range.
   func integer<Integer: FixedWidthInteger>() -> Integer? {
-    // 10 to the power of `Integer.bitWidth` overflows any integer type, so larger exponents are rejected early.
+    // 10 to the power of `Integer.bitWidth` already overflows `Integer`, so larger exponents are rejected early.
     guard exponent >= 0, exponent <= Integer.bitWidth, !negative || Integer.isSigned else { return nil }
     var value: Integer = 0
     for step in 0..<digits.count + exponent {

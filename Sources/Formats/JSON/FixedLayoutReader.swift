@@ -32,8 +32,8 @@ package struct FixedLayoutReader {
     return JSONValue(trusted: bytes[offsets: exchange(&offset, with: end + 1)..<end + 1])
   }
 
-  /// Reads a non-negative integer of up to 18 digits, which always fits in an `Int`. Returns nil if there is no digit
-  /// or there is a leading zero.
+  /// Reads a non-negative integer. It consumes at most 18 digits, so that the result fits in an `Int`, and leaves any
+  /// further digits unread. Returns nil if no digit comes next, or if the number has a leading zero, as `01` does.
   package mutating func nonNegativeInteger() -> Int? {
     let bytes = bytes
     let span = bytes.span
@@ -54,7 +54,8 @@ package struct FixedLayoutReader {
     return JSONValue(trusted: bytes[offsets: range]).double
   }
 
-  /// Reads and validates a value of any type. Returns nil if it is not valid.
+  /// Reads and validates a JSON value of any type. Returns nil if the value is invalid or is nested more than
+  /// `depthLimit` levels deep.
   package mutating func value(depthLimit: Int) -> JSONValue? {
     guard let end = try? Grammar.value(bytes.span, from: offset, remainingDepth: depthLimit) else { return nil }
     defer { offset = end }

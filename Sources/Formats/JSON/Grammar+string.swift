@@ -8,7 +8,8 @@ extension Grammar {
     return stop < bytes.count && bytes[stop] == ASCII.quote ? stop &+ 1 : try restOfString(bytes, from: stop)
   }
 
-  /// The slow path of `string`, which continues from the first byte that is not plain ASCII text.
+  /// The slow path of `string`. It continues from `start`, where the fast path stopped at a backslash, a control
+  /// character, a non-ASCII byte or the end of the input.
   @inline(never)
   private static func restOfString(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     var offset = start
@@ -21,7 +22,7 @@ extension Grammar {
       case 0..<0x20: throw JSONError(.controlCharacter, at: offset)
       default: offset = try multibyte(bytes, from: offset)
       }
-      // Validate as much as possible with SIMD. This loop handles whatever that stops at.
+      // Validate as much as possible with SIMD. The next iteration continues from wherever the SIMD scan stops.
       offset = StringScan.validate(bytes, from: offset)
     }
   }
@@ -35,8 +36,8 @@ extension Grammar {
       return start + 2
     case UInt8(ascii: "u"):
       let unit = try codeUnit(bytes, from: start)
-      // A code unit outside D800-DFFF is a whole character. Otherwise it must be a high surrogate (D800-DBFF), followed
-      // by a second six-byte escape with a low surrogate (DC00-DFFF).
+      // A code unit outside D800-DFFF is a whole character. One inside that range must be a high surrogate (D800-DBFF),
+      // followed by a second six-byte escape with a low surrogate (DC00-DFFF).
       if unit & 0xf800 != 0xd800 { return start + 6 }
       guard unit < 0xdc00 else { throw JSONError(.loneSurrogate, at: start) }
       guard start + 6 < bytes.count else { throw JSONError(.unexpectedEnd, at: start + 6) }

@@ -1,6 +1,7 @@
 /// A recursive descent validator for the JSON grammar of RFC 8259. It makes one pass and builds no tree.
 ///
-/// Each function takes the offset of a production's first byte and returns the offset after its last byte.
+/// A function for a production, such as `value`, `object` or `number`, takes the offset of the production's first byte
+/// and returns the offset after its last byte.
 enum Grammar {
   /// Validates a complete JSON text and returns the range of its value, without the surrounding whitespace.
   static func document(_ bytes: Span<UInt8>, depthLimit: Int) throws(JSONError) -> Range<Int> {
@@ -36,8 +37,8 @@ enum Grammar {
     }
   }
 
-  /// Returns the offset of the first byte after a UTF-8 byte order mark, if any, and leading whitespace. Windows
-  /// editors write the mark, and RFC 8259, section 8.1, allows a parser to ignore it.
+  /// Skips a UTF-8 byte order mark, if any, and leading whitespace, and returns the offset of the next byte. Some
+  /// Windows editors write the mark, and RFC 8259, section 8.1, allows a parser to ignore it.
   @inline(__always)
   static func valueStart(_ bytes: Span<UInt8>) -> Int {
     let hasByteOrderMark = bytes.count > 2 && bytes[0] == 0xef && bytes[1] == 0xbb && bytes[2] == 0xbf

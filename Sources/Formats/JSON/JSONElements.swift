@@ -8,13 +8,13 @@ package struct JSONElements: Sendable {
 
   package init(_ bytes: [UInt8]) { self.bytes = bytes[...] }
 
-  /// Whether the text starts with `[`. The rest of it is not validated.
+  /// Whether the text starts with `[`, after any byte order mark and whitespace. The rest of the text is not validated.
   package var isArray: Bool {
     let start = Grammar.valueStart(bytes.span)
     return start < bytes.count && bytes.span[start] == ASCII.openBracket
   }
 
-  /// Returns the next element, or nil after the closing bracket, which only whitespace may follow.
+  /// Returns the next element, or nil at the end of the array. Anything but whitespace after the array is an error.
   ///
   /// - Throws: The first syntax error, with its offset in the whole text. Do not call `next` again after an error.
   package mutating func next() throws(JSONError) -> JSONValue? {
@@ -41,7 +41,8 @@ package struct JSONElements: Sendable {
     return JSONValue(trusted: bytes[bytes.startIndex + start..<bytes.startIndex + offset])
   }
 
-  /// Consumes the closing bracket and checks that only whitespace follows. Always returns nil, for `next` to return.
+  /// Consumes the closing bracket and checks that only whitespace follows. Always returns nil, so that `next` can write
+  /// `return try end()`.
   private mutating func end() throws(JSONError) -> JSONValue? {
     state = .end
     offset = Grammar.skipWhitespace(bytes.span, from: offset + 1)

@@ -54,8 +54,8 @@ package struct JSONPosition: Equatable, Sendable, CustomStringConvertible {
 
   /// Computes the position of the byte at `offset`.
   ///
-  /// `bytes` is an array rather than a generic collection, because the unspecialized generic code that another module
-  /// would call is about 100 times slower, and a document can be as large as 64 MiB.
+  /// `bytes` is an array rather than a generic collection for speed. A caller in another module would get unspecialized
+  /// generic code, which is about 100 times slower. That matters because a document can be as large as 64 MiB.
   package init(offset: Int, in bytes: [UInt8]) {
     var line = 1
     var start = 0

@@ -20,8 +20,8 @@
     self.raw = raw
   }
 
-  /// Whether `raw` contains an escape sequence. The lengths show this, since an escape is always longer than the
-  /// character it encodes.
+  /// Whether `raw` contains an escape sequence. An escape is always longer than the character it encodes, so `count`
+  /// differs from `raw.count` exactly when there is one.
   package var hasEscape: Bool { count != raw.count }
 
   package var string: String { Self.string(raw.span, hasEscape: hasEscape) }
@@ -31,7 +31,8 @@
     return raw.withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// The name for use in error messages, truncated to `maxDisplayBytes` because a name can be megabytes long.
+  /// The name for use in error messages. A name can be megabytes long, so one that exceeds `maxDisplayBytes` is cut to
+  /// at most that length and followed by `…`. Escape sequences in a cut name are not decoded.
   package var truncated: String {
     guard raw.count > Self.maxDisplayBytes else { return string }
     var end = raw.startIndex + Self.maxDisplayBytes
@@ -102,8 +103,8 @@
     }
   }
 
-  /// Decodes the escape sequence at `start`, combining a surrogate pair into one code point. Also returns the offset
-  /// after it.
+  /// Decodes the escape sequence at `start`, combining a surrogate pair into one code point. Returns the code point and
+  /// the offset after the escape or pair.
   private static func unescape(_ span: Span<UInt8>, at start: Int) -> (scalar: UInt32, next: Int) {
     switch span[start + 1] {
     case UInt8(ascii: "b"): return (0x08, start + 2)

@@ -1,7 +1,7 @@
 /// A JSON Pointer (RFC 6901), which identifies a value inside a JSON document.
 ///
-/// The empty pointer refers to the whole document. Otherwise, each reference token follows a `/`, with `/` escaped as
-/// `~1` and `~` as `~0`.
+/// The empty pointer refers to the whole document. Any other pointer is a sequence of reference tokens (member names or
+/// array indices), each preceded by `/`, as in `/items/0`. Inside a token, `/` is escaped as `~1` and `~` as `~0`.
 package struct JSONPointer: Hashable, Sendable, CustomStringConvertible {
   /// The reference tokens, unescaped.
   package private(set) var tokens: [String]
@@ -70,8 +70,8 @@ extension JSONValue {
     return at(pointer)
   }
 
-  /// Returns the array element at the index `token`, which must be `0` or digits without a leading zero (RFC 6901,
-  /// section 4).
+  /// Returns the array element at the index `token`. Returns nil if the index is out of range, or if `token` is neither
+  /// `0` nor digits without a leading zero (RFC 6901, section 4).
   private func element(_ token: String) -> JSONValue? {
     guard token.utf8.allSatisfy(ASCII.isDigit), token == "0" || token.utf8.first != ASCII.zero,
       let index = Int(token)

@@ -1,6 +1,6 @@
 extension JSONValue: Equatable {
-  /// Compares two values semantically, in time linear in the length of their texts. If an object has duplicate member
-  /// names, the last one wins.
+  /// Compares two values semantically: numbers by value, strings after unescaping, and objects regardless of member
+  /// order. If an object has duplicate member names, the last one wins. The time is linear in the length of the texts.
   @usableFromInline package static func == (left: JSONValue, right: JSONValue) -> Bool {
     if left.isIdentical(to: right) { return true }
     let left = ComparedText(left.bytes)
@@ -18,11 +18,12 @@ extension JSONValue: Equatable {
 /// One operand of a semantic comparison: a JSON text with an index of where each array and object ends.
 ///
 /// Both operands are traversed together, each value is compared once, and the first difference ends the traversal.
-/// Members can be in any order, so an object's members are matched by name before they are compared. The index lets
-/// that step skip an array or object in constant time; without it, a value would be scanned once for each enclosing
-/// object.
+/// Members can be in any order, so the members of two objects are first paired by name, which requires skipping over
+/// their values. The index makes skipping an array or object take constant time. Without it, a nested value would be
+/// scanned once for each enclosing object.
 private struct ComparedText {
-  /// The byte offset of a value, and the number of arrays and objects that were opened before it.
+  /// A position in the text. `offset` is in bytes. `opened` counts the arrays and objects that start before `offset`,
+  /// including those already closed. If an array or object starts at `offset`, `opened` is thus its index in `ends`.
   struct Cursor {
     var offset: Int
     var opened: Int
@@ -60,8 +61,10 @@ private struct ComparedText {
     return ends
   }
 
-  /// Compares the value at `start` with the value at `otherStart` in `other`. Returns nil if they differ. Otherwise,
-  /// returns the position after the value in this text (`here`) and in `other` (`there`).
+  /// Compares the value at `start` with the value at `otherStart` in `other`.
+  ///
+  /// - Returns: nil if the values differ. If they are equal, the positions just after them: `here` in this text and
+  ///   `there` in `other`.
   func isEqual(
     at start: Cursor, to other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
@@ -87,7 +90,8 @@ private struct ComparedText {
     }
   }
 
-  /// Returns the position of the next element or member, or of the closing bracket or brace if there is none.
+  /// Skips whitespace and a comma from `cursor`, which is just after a value. Returns the position of the next element
+  /// or member, or of the closing bracket or brace if there is none.
   private func next(after cursor: Cursor) -> Cursor {
     let span = bytes.span
     let offset = Grammar.skipWhitespace(span, from: cursor.offset)
@@ -176,8 +180,8 @@ private struct ComparedText {
   }
 }
 
-/// An unescaped member name that is compared byte by byte. `String` would compare by Unicode canonical equivalence,
-/// which does not apply to JSON.
+/// An unescaped member name that is compared byte by byte. `String` is unsuitable because it compares by Unicode
+/// canonical equivalence, whereas in JSON a precomposed and a decomposed `é` are different names.
 private struct MemberName: Hashable {
   private let bytes: ArraySlice<UInt8>
 

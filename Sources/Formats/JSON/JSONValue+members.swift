@@ -1,6 +1,6 @@
 extension JSONValue {
-  /// Returns this object with the members of `other` appended. It only concatenates bytes, so duplicate names are not
-  /// detected.
+  /// Returns this object with the members of the object `other` appended. The texts are only concatenated, so a name
+  /// that is in both objects occurs twice in the result.
   package func appending(membersOf other: JSONValue) -> JSONValue {
     guard other.hasMembers else { return self }
     guard hasMembers else { return other }
@@ -12,8 +12,8 @@ extension JSONValue {
     return JSONValue(trusted: joined[...])
   }
 
-  /// Returns this object with the member `name` set to `value`. A new member is added at the end, and nil removes the
-  /// member.
+  /// Returns this object with the member `name` set to `value`, or removed if `value` is nil. An existing member keeps
+  /// its position, and a new member is added at the end.
   package func setting(_ name: String, to value: JSONValue?) -> JSONValue {
     var pendingValue = value
     return .object { object in
@@ -22,6 +22,7 @@ extension JSONValue {
     }
   }
 
-  /// Whether this is a non-empty object. Between tokens, only whitespace bytes are 0x20 or lower.
+  /// Whether this is a non-empty object, that is, whether the first byte after `{` and any whitespace is not `}`.
+  /// Outside strings, every byte up to 0x20 in valid JSON is whitespace.
   private var hasMembers: Bool { kind == .object && bytes.dropFirst().first { $0 > 0x20 } != UInt8(ascii: "}") }
 }

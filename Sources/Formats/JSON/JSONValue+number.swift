@@ -9,8 +9,8 @@ extension JSONValue {
     return Self.plainInteger(bytes.span) ?? Decimal(bytes.span).integer()
   }
 
-  /// The nearest `Double`, or nil if the value is not a number or overflows, as `1e400` does. `bytes` still holds the
-  /// original text of such a number.
+  /// The nearest `Double`, or nil if the value is not a number or overflows a `Double`, as `1e400` does. The text of a
+  /// number that overflows is still available in `bytes`.
   package var double: Double? {
     guard kind == .number else { return nil }
     if let exact = Self.exactDouble(bytes.span) { return exact }
@@ -19,7 +19,8 @@ extension JSONValue {
     return value
   }
 
-  /// The fast path for a number without a fraction or exponent. Returns nil for any other form and on overflow.
+  /// The fast path for a number without a fraction or exponent. Returns nil for any other form, on overflow, and for a
+  /// minus sign if `Integer` is unsigned.
   private static func plainInteger<Integer: FixedWidthInteger>(_ span: Span<UInt8>) -> Integer? {
     let negative = span[0] == ASCII.minus
     guard !negative || Integer.isSigned else { return nil }
@@ -36,9 +37,11 @@ extension JSONValue {
     return value
   }
 
-  /// Converts a number with Clinger's fast path. A mantissa of at most 2^53 is divided by a power of ten that a
-  /// `Double` represents exactly, so the result is rounded only once and is therefore correct. Returns nil if the
-  /// number has an exponent or too many digits.
+  /// Converts a number to the nearest `Double` with Clinger's fast path. Returns nil if the number has an exponent or
+  /// more than 19 digits, or if its mantissa (its digits read as one integer) exceeds 2^53.
+  ///
+  /// The mantissa is divided by a power of ten. A `Double` represents both operands exactly, so only the division
+  /// rounds, and the result is correctly rounded.
   static func exactDouble(_ span: Span<UInt8>) -> Double? {
     var mantissa: UInt64 = 0
     var digits = 0

@@ -24,8 +24,8 @@ extension JSONValue {
     }
   }
 
-  /// The members as a dictionary. Use it for repeated lookups, because each subscript on the value scans the whole
-  /// object.
+  /// The members as a dictionary, which is empty if the value is not an object. Each access builds it anew. For
+  /// repeated lookups, keep the dictionary, because each `value[key]` scans the whole object.
   package var fields: [String: JSONValue] {
     var fields: [String: JSONValue] = [:]
     forEachMember { fields[$0.string] = $1 }
@@ -67,7 +67,7 @@ extension JSONValue {
     return found.map { self[offsets: $0] }
   }
 
-  /// Returns the nested value at `range`, given as offsets from this value's first byte, as `MemberCursor` reports
-  /// them.
+  /// Returns the nested value at `range`, given as offsets from this value's first byte. The range must cover exactly
+  /// one JSON value, as `MemberCursor.Member.value` does.
   package subscript(offsets range: Range<Int>) -> JSONValue { JSONValue(trusted: bytes[offsets: range]) }
 }

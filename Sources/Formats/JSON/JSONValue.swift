@@ -1,4 +1,4 @@
-/// A JSON value (RFC 8259), stored as a zero-copy slice of its source text, which is validated once.
+/// A JSON value (RFC 8259), stored as a zero-copy slice of its source text. The text is validated once, by `parse`.
 ///
 /// Decoding is lazy: a lookup scans the bytes and returns a nested value as a slice of the same buffer. A slice keeps
 /// the whole buffer alive, so use `detached` for a value that is stored for a long time. If an object has duplicate
@@ -22,10 +22,11 @@
     return JSONValue(trusted: bytes[offsets: range])
   }
 
-  /// Parses `bytes` and, if the value is an object, reports its members during validation, which saves a second pass.
+  /// Parses `bytes` and, if the value is an object, passes its members to `member` during validation. This saves the
+  /// caller a second pass over the object.
   ///
-  /// - Parameter member: Called for each top-level member. If parsing throws, it may already have been called for some
-  ///   members, and the caller must discard those.
+  /// - Parameter member: Called for each top-level member. If parsing throws, the caller must discard any members that
+  ///   it has already received.
   package static func parse(
     _ bytes: ArraySlice<UInt8>, depthLimit: Int = JSONLimits.depth, eachMember member: (JSONKey, JSONValue) -> Void
   ) throws(JSONError) -> JSONValue {
@@ -105,7 +106,8 @@
   /// Whether the text contains no line break. In valid JSON, a line break can only be whitespace between tokens.
   package var isOneLine: Bool { !StringScan.hasLineBreak(bytes.span) }
 
-  /// The JSON text of the value as a `String`, for use in messages.
+  /// The JSON text of the value as a `String`, for example for an error message. A string value keeps its quotes and
+  /// escapes.
   package var text: String { String(decoding: bytes, as: UTF8.self) }
 }
 

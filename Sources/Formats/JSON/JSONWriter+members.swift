@@ -28,7 +28,8 @@ extension JSONWriter {
     self.value(value)
   }
 
-  /// Writes a member whose name comes from parsed JSON. Escape sequences in the name are normalized.
+  /// Writes a member whose name comes from parsed JSON. A name with escape sequences is decoded and escaped again, so
+  /// `\u0041` becomes `A`.
   package mutating func member(_ name: JSONKey, _ value: JSONValue) {
     guard !name.hasEscape else { return member(name.string, value) }
     name.raw.withUnsafeBufferPointer { self.value(value, named: $0) }
@@ -39,7 +40,7 @@ extension JSONWriter {
     array { for value in values { $0.string(value) } }
   }
 
-  /// Writes a member whose `value` is already serialized. It must be exactly one valid JSON value.
+  /// Writes a member whose value is already serialized. `value` must be exactly one valid JSON value.
   @_disfavoredOverload
   package mutating func member(_ name: String, raw value: some Collection<UInt8>) {
     key(name)
@@ -88,7 +89,8 @@ extension JSONWriter {
   }
 }
 
-/// Fast paths for members with a string literal as their name and a value of a common type. The name is not escaped.
+/// Fast paths for members with a string literal as their name and a value of a common type. The name is written
+/// verbatim, so it must not contain characters that need escaping.
 extension JSONWriter {
   package mutating func member(_ name: StaticString, _ value: String) { string(value, named: name.bytes) }
   package mutating func member(_ name: StaticString, _ value: Int) { int(value, named: name.bytes) }

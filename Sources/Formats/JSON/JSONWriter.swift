@@ -8,8 +8,8 @@
 ///
 /// The writer emits no line breaks within a value, so a value followed by `endLine()` is one line of NDJSON.
 package struct JSONWriter: Sendable {
-  /// The bytes of a member name that needs no escaping. A method with a `named:` parameter writes that name, unless it
-  /// is nil, before the value.
+  /// The bytes of a member name that needs no escaping. A method with a `named:` parameter writes `"name":` before the
+  /// value, or only the value if the argument is nil.
   typealias Name = UnsafeBufferPointer<UInt8>
 
   package var bytes: [UInt8] = []
@@ -45,8 +45,8 @@ package struct JSONWriter: Sendable {
 
   /// Writes a member name. Exactly one value must follow.
   ///
-  /// This overload is disfavored so that a string literal selects the `StaticString` overload, which skips the scan for
-  /// characters to escape.
+  /// This overload is disfavored so that a string literal selects the `StaticString` overload, which is faster because
+  /// it does no escaping.
   @_disfavoredOverload
   package mutating func key(_ name: String) {
     string(name)
@@ -86,7 +86,7 @@ package struct JSONWriter: Sendable {
     }
   }
 
-  /// Whether a text is pure ASCII or also contains other Unicode characters.
+  /// The character repertoire of a text: `ascii` if all its characters are ASCII, and `unicode` if any is not.
   package enum Repertoire: Sendable { case ascii, unicode }
 
   /// Writes `text` as a string, validating its UTF-8 and escaping it in one pass.
@@ -123,14 +123,15 @@ package struct JSONWriter: Sendable {
   package mutating func double(_ value: Double) { double(value, named: nil) }
 
   mutating func double(_ value: Double, named name: Name?) {
-    // A value that `millionths(of:)` accepts is formatted with integer arithmetic, which is faster. For any other
-    // value, `write` emits only the comma and name, and `appendFloatingPoint` appends the number.
+    // A value with at most six decimal places is usually accepted by `millionths(of:)` and formatted with integer
+    // arithmetic, which is faster. If `millionths` is nil, `write` emits only the comma and name, and
+    // `appendFloatingPoint` appends the number.
     let millionths = TokenBuffer.millionths(of: value)
     write(named: name, capacity: TokenBuffer.maxNumberBytes) { if let millionths { $0.append(millionths: millionths) } }
     if millionths == nil { appendFloatingPoint(value) }
   }
 
-  /// Writes a `Float` like `double`, but with only as many digits as a `Float` needs to round-trip.
+  /// Writes `value` as `double(_:)` does, but with only as many digits as a `Float` needs to round-trip.
   package mutating func float(_ value: Float) {
     writePendingComma()
     appendFloatingPoint(value)
@@ -140,7 +141,8 @@ package struct JSONWriter: Sendable {
 
   package mutating func null() { raw("null") }
 
-  /// Writes the text of `value` with its line breaks removed. In valid JSON, they can only be insignificant whitespace.
+  /// Writes the text of `value` with its line breaks removed. Removing them is safe, because in valid JSON a literal
+  /// line break can only be whitespace between tokens.
   package mutating func value(_ value: JSONValue) { self.value(value, named: nil) }
 
   mutating func value(_ value: JSONValue, named name: Name?) {
@@ -181,7 +183,8 @@ package struct JSONWriter: Sendable {
     isCommaPending = true
   }
 
-  /// Appends a comma if one is needed, the member name if there is one, and a value of at most `capacity` bytes.
+  /// Appends a comma if one is needed, then `name` unless it is nil, then the bytes that the `value` closure writes.
+  /// The closure must write at most `capacity` bytes.
   @inline(__always)
   private mutating func write(named name: Name?, capacity: Int, _ value: (inout TokenBuffer) -> Void) {
     let needsComma = exchange(&isCommaPending, with: true)

@@ -1,5 +1,5 @@
-/// An iterator over the members of a validated JSON object. It yields byte offsets, which unlike slices need no
-/// reference counting.
+/// An iterator over the members of a validated JSON object. It yields byte ranges rather than slices, which avoids
+/// reference counting. It does not store the text, so every call must pass the same `bytes`.
 package struct MemberCursor {
   package struct Member {
     /// The range of the name, without the quotes.

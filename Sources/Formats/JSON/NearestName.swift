@@ -1,7 +1,7 @@
 /// Spelling suggestions for "did you mean" hints in error messages.
 package enum NearestName {
-  /// Returns the entry of `names` that `name` is probably a misspelling of. Returns nil if none is close, because a
-  /// wrong hint is worse than no hint.
+  /// Returns the entry of `names` that `name` is probably a misspelling or a prefix of. Returns nil if no entry is
+  /// close, because a wrong hint is worse than no hint.
   package static func of(_ name: String, among names: [String]) -> String? {
     let bytes = Array(name.utf8.prefix(40))
     let nearest = names.map { ($0, distance(bytes, Array($0.utf8))) }.min { $0.1 < $1.1 }

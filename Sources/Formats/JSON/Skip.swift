@@ -1,6 +1,7 @@
-/// Functions that skip over JSON that `Grammar` has already validated, and return the offset after it.
+/// Functions that each skip one piece of JSON, such as a value or a string, and return the offset after that piece.
 ///
-/// On invalid input they may trap, but they never read out of bounds.
+/// `Grammar` must already have validated the input. On invalid input the functions may trap, but they never read out of
+/// bounds.
 enum Skip {
   @inline(__always)
   static func value(_ bytes: Span<UInt8>, from start: Int) -> Int {
@@ -24,8 +25,8 @@ enum Skip {
     bytes[stop] == ASCII.quote ? stop &+ 1 : escapes(bytes, from: stop)
   }
 
-  /// Skips the whitespace and comma after a member or element. Returns the offset of the next one, or of the closing
-  /// bracket or brace.
+  /// Skips the whitespace and the comma, if any, after a member or element that ends at `end`. Returns the offset of
+  /// the next member or element, or of the closing bracket or brace if none follows.
   @inline(__always)
   static func comma(_ bytes: Span<UInt8>, from end: Int) -> Int {
     let offset = Grammar.skipWhitespace(bytes, from: end)

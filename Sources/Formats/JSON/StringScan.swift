@@ -1,8 +1,9 @@
 import JSONScan
 
-/// Swift wrappers for the SIMD string scanning functions in `JSONScan.h`, which documents their contracts.
+/// Swift wrappers for the SIMD functions that scan and escape JSON strings. `JSONScan.h` documents the C functions.
 enum StringScan {
-  /// The minimum number of remaining bytes for `validate` and `skip` to use SIMD. Shorter input is left to scalar code.
+  /// The minimum number of remaining bytes for `validate` and `skip` to use SIMD. With fewer, they return `start` and
+  /// leave the work to the caller.
   private static let minSIMDBytes = 64
   /// The size of the stack buffer that `escape` uses for short text.
   private static let stackBytes = 1_024
@@ -10,7 +11,8 @@ enum StringScan {
   /// Returns the offset of the first quote, backslash, control character or non-ASCII byte at or after `start`, or
   /// `bytes.count` if there is none.
   ///
-  /// - Parameter isUTF8: Whether the text is known to be valid UTF-8, in which case non-ASCII bytes are skipped.
+  /// - Parameter isUTF8: Whether the text is known to be valid UTF-8. If true, the scan does not stop at non-ASCII
+  ///   bytes.
   @inline(__always)
   static func endOfPlainText(_ bytes: Span<UInt8>, from start: Int, isUTF8: Bool = false) -> Int {
     bytes.withUnsafeBufferPointer { jsonscan_plain_run($0.baseAddress, $0.count, start, !isUTF8) }
@@ -29,16 +31,19 @@ enum StringScan {
     bytes.withUnsafeBufferPointer { jsonscan_has_line_break($0.baseAddress, $0.count) }
   }
 
-  /// Validates the contents of a string from `start`, and returns the offset up to which they are valid. It stops no
-  /// later than at the closing quote, a surrogate escape or an error, and may make no progress at all. The caller's
-  /// scalar code continues from there.
+  /// Validates the contents of a JSON string from `start`, and returns the offset up to which they are known to be
+  /// valid.
+  ///
+  /// The scan never passes the closing quote, a `\u` escape of a surrogate or an error. It may also stop earlier, even
+  /// at `start`. The caller must continue from the returned offset with non-SIMD code.
   @inline(__always)
   static func validate(_ bytes: Span<UInt8>, from start: Int) -> Int {
     guard bytes.count - start >= minSIMDBytes else { return start }
     return bytes.withUnsafeBufferPointer { jsonscan_validate($0.baseAddress, $0.count, start) }
   }
 
-  /// Like `validate`, but only skips, for a string that is already known to be valid.
+  /// Skips part of a JSON string that is known to be valid, and returns the offset reached. The scan never passes the
+  /// closing quote, but may stop earlier, even at `start`. It never stops inside a two-byte escape such as `\"`.
   @inline(__always)
   static func skip(_ bytes: Span<UInt8>, from start: Int) -> Int {
     guard bytes.count - start >= minSIMDBytes else { return start }
@@ -47,17 +52,18 @@ enum StringScan {
 
   /// Appends `text` to `bytes` with JSON escaping and without surrounding quotes.
   ///
-  /// - Returns: The repertoire of the text, or nil if it is not valid UTF-8, in which case part of it may already have
-  ///   been appended.
+  /// - Returns: `.ascii` if `text` is all ASCII, `.unicode` if it is other valid UTF-8, or nil if it is not valid
+  ///   UTF-8. After nil, `bytes` may end with part of the text.
   @discardableResult
   static func escape(_ text: UnsafeBufferPointer<UInt8>, into bytes: inout [UInt8]) -> JSONWriter.Repertoire? {
     var state = jsonscan_escaping()
     while !state.is_done {
       let remaining = text.count - state.consumed
-      // One eighth of extra capacity covers the escapes of most web pages.
+      // Escaping lengthens the text. One eighth of extra capacity is enough for a typical web page. If it is not, the
+      // loop runs again for the rest.
       let capacity = remaining + remaining / 8 + Int(jsonscan_escape_capacity)
       if capacity <= stackBytes {
-        // Reserving the estimate in `bytes` would leave unused capacity there, which adds up when millions of short
+        // Growing `bytes` by `capacity` would leave most of that space unused, which adds up when millions of short
         // values stay in memory. So short text is escaped on the stack, and only the result is appended.
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: stackBytes) { buffer in
           bytes += buffer[..<jsonscan_escape(text.baseAddress, text.count, buffer.baseAddress, buffer.count, &state)]
@@ -75,7 +81,8 @@ enum StringScan {
 }
 
 extension JSONWriter.Repertoire {
-  /// Classifies `bytes`. Returns nil if they are not valid UTF-8.
+  /// Classifies `bytes` as `.ascii` if all are ASCII, and as `.unicode` if they are other valid UTF-8. Returns nil if
+  /// they are not valid UTF-8.
   package init?(of bytes: Span<UInt8>) {
     var hasNonASCII = false
     guard bytes.withUnsafeBufferPointer({ jsonscan_is_utf8($0.baseAddress, $0.count, &hasNonASCII) }) else {

@@ -1,12 +1,12 @@
 /// A write cursor over capacity reserved at the end of a `JSONWriter`'s byte array.
 ///
-/// An array checks its uniqueness and capacity on every append, so the tokens of a member are written here and appended
-/// in one step.
+/// `Array` checks its uniqueness and capacity on every append. To pay for those checks only once, the writer reserves
+/// capacity for several tokens, such as a comma, a name and a value, and fills it through this type.
 struct TokenBuffer {
-  /// The capacity in bytes that is enough for any number written to this buffer.
+  /// The maximum number of bytes that one number written to this buffer takes. `Int.min` has 20 characters.
   static var maxNumberBytes: Int { 20 }
 
-  /// The reserved capacity. The writer owns the memory, and keeps it valid for as long as this value is used.
+  /// The reserved capacity. The `JSONWriter` owns the memory, and keeps it valid for as long as this buffer is used.
   private let space: UnsafeMutableBufferPointer<UInt8>
   private(set) var count = 0
 
@@ -32,13 +32,13 @@ struct TokenBuffer {
     append(digitsOf: integer.magnitude)
   }
 
-  /// Returns `value` as an exact number of millionths, for fast formatting. Returns nil if it has more than six decimal
-  /// places, has a magnitude of 10^9 or more, or is negative zero. Such a value needs the general shortest round-trip
-  /// algorithm.
+  /// Returns `value` as an exact number of millionths, for fast formatting. Returns nil if `value` has more than six
+  /// decimal places, has a magnitude of 10^9 or more, is NaN or is negative zero. The caller must then format it with
+  /// the general shortest round-trip algorithm.
   static func millionths(of value: Double) -> Int? {
     guard abs(value) < 1e9, value != 0 || value.sign == .plus else { return nil }
-    // Distinct decimals of up to 15 significant digits map to distinct doubles. So if `scaled` converts back to
-    // `value`, its digits are the shortest representation.
+    // `scaled` has at most 15 significant digits, and distinct decimals of that length map to distinct doubles. So if
+    // `scaled / 1e6` equals `value`, no shorter decimal does.
     let scaled = Int(value * 1e6 + (value < 0 ? -0.5 : 0.5))
     return Double(scaled) / 1e6 == value ? scaled : nil
   }
@@ -55,7 +55,8 @@ struct TokenBuffer {
     }
   }
 
-  /// Appends the decimal digits of `value`, which must be at most 2^63 so that the next power of ten does not overflow.
+  /// Appends the decimal digits of `value`. `value` must be at most 2^63, so that the smallest power of ten above it
+  /// fits in a `UInt`.
   @inline(__always)
   private mutating func append(digitsOf value: UInt) {
     var length = 1

@@ -1,6 +1,7 @@
 /// The keyed decoding container of `ValueDecoder`. It collects the members of a JSON object once, on creation.
 struct KeyedValueDecodingContainer<Key: CodingKey>: KeyedDecodingContainerProtocol {
-  /// The maximum number of members for which a linear search is cheaper than creating and hashing a `String` per name.
+  /// The maximum number of members that are searched linearly. Up to this count, a linear search is cheaper than
+  /// building `index`, which creates and hashes a `String` per name.
   private static var maxLinearSearchCount: Int { 16 }
 
   private let members: [(key: JSONKey, value: JSONValue)]
@@ -55,7 +56,8 @@ struct KeyedValueDecodingContainer<Key: CodingKey>: KeyedDecodingContainerProtoc
     try child(key).unkeyedContainer()
   }
 
-  /// Returns a decoder for the superclass's data: the member `super`, or `null` if it is missing.
+  /// Returns a decoder for the superclass's data, which is the member `super`. If that member is missing, the decoder
+  /// reads a JSON `null`.
   func superDecoder() throws -> any Decoder {
     decoder(find("super") ?? .null, PathKey(stringValue: "super"))
   }

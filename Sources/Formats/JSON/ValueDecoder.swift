@@ -46,7 +46,7 @@ struct ValueDecoder: Decoder {
   func singleValueContainer() throws -> any SingleValueDecodingContainer { self }
 
   func unbox<Value: Decodable>(_ type: Value.Type) throws -> Value {
-    // A `JSONValue` is returned directly. `Value(from:)` would give the same result, but through four more generic
+    // This is a fast path for `JSONValue`. `Value(from:)` would give the same result, but through four more generic
     // calls.
     if type == JSONValue.self, let value = value as? Value { return value }
     return try Value(from: self)

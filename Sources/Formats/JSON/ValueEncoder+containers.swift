@@ -52,7 +52,7 @@ struct KeyedValueEncodingContainer<Key: CodingKey>: KeyedEncodingContainerProtoc
     ValueEncoder(node: add(key, .nothing), codingPath: codingPath + [key], userInfo: userInfo)
   }
 
-  /// Appends a member and returns its node. Scalars are added directly, because they need no encoder of their own.
+  /// Appends a member with the given content to the object, and returns the member's node.
   @discardableResult
   private func add(_ key: any CodingKey, _ content: EncodedNode.Content) -> EncodedNode {
     let child = EncodedNode(content)

@@ -32,11 +32,11 @@ extension JSONValue: Encodable {
   }
 }
 
-/// A node in the tree of values being encoded. The output cannot be streamed, because `Encodable` lets a type
-/// interleave writes to several nested containers.
+/// A node in the tree of values being encoded. The tree is built first and serialized afterward, because `Encodable`
+/// lets a type interleave writes to several nested containers.
 final class EncodedNode {
   enum Content {
-    /// Nothing was encoded. This is written as `{}`, because an empty `encode(to:)` means a value without members.
+    /// Nothing was encoded, as when a type's `encode(to:)` is empty. The node is written as the empty object `{}`.
     case nothing
     /// JSON that is already serialized.
     case value(JSONValue)
@@ -86,7 +86,8 @@ struct ValueEncoder: Encoder {
   let userInfo: [CodingUserInfoKey: Any]
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-    // Keep an existing object, because a subclass that shares its superclass's container requests it a second time.
+    // Keep an existing object. A subclass that passes its encoder to `super.encode(to:)` requests the container a
+    // second time, and a new object would lose the members encoded so far.
     if case .object = node.content {} else { node.content = .object([]) }
     return KeyedEncodingContainer(KeyedValueEncodingContainer<Key>(encoder: self))
   }
@@ -120,7 +121,7 @@ extension ValueEncoder: SingleValueEncodingContainer {
   func encode(_ value: Float) throws { node.content = try Self.content(value, codingPath) }
   func encode<Value: Encodable>(_ value: Value) throws { try value.encode(to: self) }
 
-  /// Returns the node content for `value`. Throws an error with the coding path `path` if it is infinite or NaN.
+  /// Returns the node content for `value`. If `value` is infinite or NaN, throws an error with the coding path `path`.
   static func content(_ value: Double, _ path: @autoclosure () -> [any CodingKey]) throws -> EncodedNode.Content {
     guard value.isFinite else { throw nonFiniteError(value, path()) }
     return .double(value)

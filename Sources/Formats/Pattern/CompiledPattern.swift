@@ -38,8 +38,8 @@ struct CompiledPattern: Sendable {
   let instructions: [Instruction]
   /// The character classes of the pattern.
   let sets: [ScalarSet]
-  /// The ASCII bitmap of each entry in `sets`. These decide almost every lookup, and are much cheaper to access than
-  /// the full sets.
+  /// The ASCII bitmap of each entry in `sets`, at the same index. Almost all input is ASCII, and a bitmap is much
+  /// cheaper to access than the full set.
   let asciiSets: [ASCIISet]
   /// The number of instructions plus the number of ranges in all character classes, as a measure of memory use.
   let size: Int
@@ -48,11 +48,13 @@ struct CompiledPattern: Sendable {
   let foldsCase: Bool
   /// Whether matching needs to know which Perl classes (`\d`, `\w`, `\s`) each input character belongs to.
   let needsPerlClasses: Bool
-  /// The number of instructions at which a thread can wait for input, which is also the maximum number of threads.
+  /// The maximum number of threads at one input offset. It equals the number of instructions at which a thread can
+  /// stop: those that consume a scalar, and `match`.
   let maxThreadCount: Int
   /// Whether a match can begin only at the start of the text.
   private(set) var isAnchored = false
-  /// The bytes that a match can begin with, or nil if it can begin with any byte or be empty.
+  /// A set that includes every byte that a match can begin with, or nil if a match can be empty. `PikeVM` uses it to
+  /// skip offsets at which no match can begin.
   private(set) var firstBytes: ByteSet?
 
   /// Compiles a syntax tree.

@@ -42,8 +42,8 @@ struct Compiler {
     }
   }
 
-  /// Emits `a|b|c`. Each branch but the last is preceded by a split that leads to the next branch, and followed by a
-  /// jump past the last one.
+  /// Emits an alternation such as `a|b|c`. Each branch but the last is preceded by a split, which tries that branch
+  /// first and the next branch second. It is followed by a jump to the end of the alternation.
   private mutating func emitAlternation(_ branches: [PatternNode]) throws(PatternError) {
     var exitJumps: [Int] = []
     for branch in branches.dropLast() {
@@ -77,8 +77,9 @@ struct Compiler {
 
   /// Emits one copy of a repeated subexpression.
   ///
-  /// The first call compiles `content` and records the range of its instructions in `block`; later calls copy that
-  /// range. A subexpression is thus compiled once regardless of the counts around it, and the copies share its sets.
+  /// If `block` is nil, compiles `content` and stores the range of its instructions in `block`. If `block` is set,
+  /// copies the instructions in that range. A subexpression is thus compiled only once, however often it repeats, and
+  /// all copies use the same entries of `sets`.
   private mutating func emitCopy(_ content: PatternNode, _ block: inout Range<Int>?) throws(PatternError) {
     guard let block else {
       let start = instructions.count
@@ -86,7 +87,8 @@ struct Compiler {
       block = start..<instructions.count
       return
     }
-    // All jumps in the block target the block itself or the instruction after it, so one shift relocates them.
+    // Every jump or split in the block targets an instruction inside the block or right after it, so all targets move
+    // by the same distance as the block.
     let shift = nextPC - Int32(block.lowerBound)
     for pc in block { try emit(instructions[pc].relocated(by: shift)) }
   }
@@ -109,8 +111,9 @@ struct Compiler {
   /// The program counter (index) of the next instruction to be emitted.
   private var nextPC: Int32 { Int32(instructions.count) }
 
-  /// Returns the split instruction to store at the reserved index `split`. One branch enters the code right after that
-  /// index, and the other skips everything emitted since. A greedy split prefers to enter.
+  /// Returns the split instruction to store at the reserved index `split`. Its two targets are the instruction right
+  /// after that index and `nextPC`, which skips everything emitted since the reservation. A greedy split prefers the
+  /// former target, a lazy split the latter.
   private func splitInstruction(_ split: Int, isGreedy: Bool) -> CompiledPattern.Instruction {
     isGreedy ? .split(Int32(split + 1), nextPC) : .split(nextPC, Int32(split + 1))
   }

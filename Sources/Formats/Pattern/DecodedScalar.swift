@@ -9,14 +9,14 @@ struct DecodedScalar {
   let scalar: UInt32
   let length: Int
 
-  /// Decodes the scalar that starts at the offset `offset`, which must be less than `bytes.count`.
+  /// Decodes the scalar that starts at `offset`, which must be less than `bytes.count`.
   @inline(__always)
   static func after(_ offset: Int, in bytes: Span<UInt8>) -> DecodedScalar {
     let first = bytes[offset]
     return first < 0x80 ? DecodedScalar(scalar: UInt32(first), length: 1) : multibyte(offset, bytes)
   }
 
-  /// Returns the scalar that ends at the offset `offset`, or nil at the start of the text.
+  /// Returns the scalar whose last byte is just before `offset`, or nil if `offset` is 0.
   static func before(_ offset: Int, in bytes: Span<UInt8>) -> UInt32? {
     guard offset > 0 else { return nil }
     // Search backward for the first byte of the sequence, skipping continuation bytes (`10xxxxxx`).

@@ -21,10 +21,10 @@ struct ByteSet: Sendable {
 /// An analysis of the bytes that a match of a regular expression can begin with. When no partial match is in progress,
 /// `PikeVM` skips ahead to the next such byte.
 enum FirstBytes {
-  /// Follows all paths from the start of `program` that consume no input.
+  /// Computes how a match can begin, by following all paths from the start of `program` that consume no input.
   ///
-  /// - Returns: The possible first bytes (nil if a match can begin with any byte or be empty), and whether a match can
-  ///   begin only at the start of the text.
+  /// - Returns: `bytes` includes every byte that a match can begin with, and is nil if a match can be empty.
+  ///   `isAnchored` is true if a match can begin only at the start of the text.
   static func of(_ program: CompiledPattern) -> (bytes: ByteSet?, isAnchored: Bool) {
     var bytes: ByteSet? = ByteSet()
     var isAnchored = true
@@ -54,11 +54,13 @@ enum FirstBytes {
     return (bytes, isAnchored)
   }
 
-  /// Adds to `bytes` the first UTF-8 byte of each character that `instruction` can match.
+  /// Adds to `bytes` the first UTF-8 byte of each character that `instruction` can match. The result may include
+  /// non-ASCII bytes that cannot match.
   private static func add(
     _ instruction: CompiledPattern.Instruction, of program: CompiledPattern, to bytes: inout ByteSet?
   ) {
-    // A literal has exactly one first byte. U+FFFD is the exception, because it also matches any invalid byte.
+    // A case-sensitive literal has exactly one first byte. U+FFFD is the exception, because it also matches any invalid
+    // byte.
     if case .scalar(let scalar) = instruction, scalar != DecodedScalar.replacement {
       if let first = Unicode.Scalar(scalar).flatMap({ UTF8.encode($0) })?.first { bytes?.insert(first) }
       return

@@ -24,7 +24,7 @@ struct InputCharacter {
   /// - Parameters:
   ///   - foldsCase: Whether to look up the case mappings.
   ///   - needsPerlClasses: Whether to look up the Perl classes. The lookup is always skipped for an ASCII character,
-  ///     because `ScalarSet` tests those against a precomputed bitmap.
+  ///     because `ScalarSet` tests ASCII characters against a precomputed bitmap.
   @inline(__always)
   init(_ scalar: UInt32, foldsCase: Bool, needsPerlClasses: Bool) {
     self.scalar = scalar
@@ -42,7 +42,8 @@ struct InputCharacter {
   }
 }
 
-/// One-to-one Unicode case mapping. A scalar that would map to several, such as `ß` in uppercase, maps to itself.
+/// One-to-one Unicode case mapping. A scalar whose full mapping is several scalars maps to itself. For example, `upper`
+/// returns `ß` for `ß`, not `SS`.
 enum CaseMapping {
   static func lower(_ scalar: UInt32) -> UInt32 {
     // The ASCII capitals are the 26 codes from 0x41. Setting bit 0x20 makes them lowercase.

@@ -1,5 +1,5 @@
-/// A compiled regular expression. A search takes time linear in the length of the text, so no pattern or input can
-/// stall an event loop.
+/// A compiled regular expression. A search takes time linear in the length of the text and is limited by a work budget,
+/// so no pattern or input can stall an event loop.
 ///
 /// The syntax is `.`, `[a-z]`, `[^…]`, `\d \w \s \b` and their negations, `^ $ \A \z`, `(…)`, `(?:…)`, `(?<name>…)`,
 /// `|`, `* + ? {m,n}` and their non-greedy forms, `(?i)`, `(?m)`, `(?s)` and `\n \t \r \f \v \xhh \uhhhh \u{…}`.
@@ -7,7 +7,8 @@
 /// Matching operates on Unicode scalars and has Perl's leftmost-first semantics, with two differences:
 /// - Perl leaves a loop as soon as an iteration matches the empty string. This engine stays in the loop if the body has
 ///   other alternatives to try.
-/// - As in Python, `\Z` matches only at the very end of the text, while `$` also matches before a final line feed.
+/// - `\Z` matches only at the very end of the text, as in Python. In Perl it also matches before a final line feed, as
+///   `$` does in both Perl and this engine.
 package struct Pattern: Sendable {
   /// The source text of the pattern.
   package let text: String
@@ -18,8 +19,8 @@ package struct Pattern: Sendable {
   /// Parses and compiles `text`.
   ///
   /// - Parameter sizeLimit: The maximum allowed `size`.
-  /// - Throws: `PatternError`, with the offset in the pattern, if the syntax is invalid, the pattern exceeds
-  ///   `PatternLimits`, or it uses backreferences or lookaround, which this linear-time engine cannot match.
+  /// - Throws: `PatternError` if the syntax is invalid, if the pattern exceeds `sizeLimit` or `PatternLimits`, or if it
+  ///   uses a feature that this linear-time engine lacks, such as backreferences or lookaround.
   package init(_ text: String, sizeLimit: Int = PatternLimits.maxProgramSize) throws(PatternError) {
     let (node, groupNames) = try PatternParser.parse(text)
     self.text = text
@@ -36,11 +37,12 @@ package struct Pattern: Sendable {
   /// Returns the leftmost match with the ranges of its capturing groups, or nil if there is no match.
   ///
   /// - Parameters:
-  ///   - bytes: The UTF-8 text, shorter than 2 GiB. Each invalid byte is matched as U+FFFD.
-  ///   - start: The earliest offset at which a match may begin. `^` and `\b` still see the text before it.
-  ///   - groups: The number of groups to capture, or nil for all. Capturing fewer is faster.
+  ///   - bytes: The UTF-8 text, which must be shorter than 2 GiB. Each invalid byte is matched as U+FFFD.
+  ///   - start: The earliest offset at which a match may begin. `^` and `\b` still see the text before that offset.
+  ///   - groups: The highest group number to capture, or nil for all groups. With 0, only the range of the whole match
+  ///     is captured. Capturing fewer groups is faster.
   ///   - stepsLeft: The work budget, in steps (VM instructions executed). Each scalar of the text typically uses a few
-  ///     steps. On return, it holds the unused budget.
+  ///     steps. The search subtracts the steps that it uses, so several searches can share one budget.
   /// - Throws: `tooManySteps` if the budget is exhausted.
   package func firstMatch(
     in bytes: Span<UInt8>, from start: Int = 0, groups: Int? = nil, stepsLeft: inout Int
@@ -69,8 +71,8 @@ package struct Pattern: Sendable {
 
 /// The result of a successful search, as byte ranges from the start of the text.
 package struct PatternMatch: Sendable, Equatable {
-  /// The range of each group by group number, with nil for a group that did not participate in the match. Group 0 is
-  /// the whole match.
+  /// The range of each captured group by group number, with nil for a group that did not participate in the match.
+  /// Group 0 is the whole match.
   package let groups: [Range<Int>?]
 
   /// Creates a match from the VM's capture slots: the start and end offset of each group in turn, or -1 if unset.

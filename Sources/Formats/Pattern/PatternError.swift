@@ -1,4 +1,4 @@
-/// An error from compiling a regular expression or from aborting a search, with its byte offset.
+/// An error that rejects a regular expression at compile time or aborts a search.
 package struct PatternError: Error, Equatable, Sendable {
   package enum Code: String, Sendable {
     case backreference, lookAround, atomicGroup, possessive, unknownGroup
@@ -11,7 +11,8 @@ package struct PatternError: Error, Equatable, Sendable {
   }
 
   package let code: Code
-  /// The UTF-8 offset of the error in the pattern or, for `tooManySteps`, in the searched text.
+  /// The UTF-8 offset of the error in the pattern. For `tooManySteps`, it is the offset reached in the searched text.
+  /// For `programTooLarge`, it is always 0.
   package let offset: Int
 
   package init(_ code: Code, at offset: Int) {

@@ -5,15 +5,16 @@ package enum PatternLimits {
   package static let maxPatternBytes = 4096
   /// The maximum count in `{m,n}`.
   package static let maxRepeatCount = 1000
-  /// The maximum number of instructions, after unrolling every `{m,n}`, plus character class ranges. A search runs each
-  /// instruction at most once per input scalar.
+  /// The maximum size of a compiled pattern: its instructions, after unrolling every `{m,n}`, plus the ranges in its
+  /// character classes. A search runs each instruction at most once per input scalar, so this limit also bounds the
+  /// time per scalar.
   package static let maxProgramSize = 10_000
   /// The maximum nesting depth of groups.
   package static let maxNestingDepth = 64
   /// The maximum number of capturing groups.
   package static let maxGroups = 64
   /// The default work budget of one search, in steps. A step is the execution of one instruction of the compiled
-  /// pattern; initializing memory, copying captures and Unicode table lookups are charged as an equivalent number of
-  /// steps. The worst known pattern takes 25 ns per step, so the budget amounts to 0.25 s of CPU time.
+  /// pattern. Initializing memory, copying captures and Unicode table lookups are charged as an equivalent number of
+  /// steps. The slowest known pattern takes 25 ns per step, so it exhausts this budget in 0.25 s of CPU time.
   package static let defaultStepBudget = 10_000_000
 }

@@ -1,7 +1,7 @@
 extension PatternParser {
   /// Parses a character class, from after its opening bracket through its closing bracket.
   ///
-  /// - Parameter start: The position of the opening bracket, where an unclosed class is reported.
+  /// - Parameter start: The position of the opening bracket, which an `unclosedClass` error reports.
   mutating func set(from start: Int) throws(PatternError) -> PatternNode {
     let isNegated = consume("^")
     var members = ScalarSet.Members()
@@ -20,7 +20,8 @@ extension PatternParser {
     let first = position
     if isNext("[:") { throw error(.posixClass) }
     guard let low = try classScalar(into: &members, from: start) else {
-      // A Perl class cannot be a range endpoint. A hyphen after it is literal only before the closing bracket.
+      // The item was a Perl class, which cannot start a range. So `[\d-x]` is an error, whereas the hyphen in `[\d-]`
+      // is a literal.
       if isNext("-"), !isNext("-]") { throw error(.badRange, at: first) }
       return
     }
@@ -35,8 +36,8 @@ extension PatternParser {
     members.ranges.append(low...high)
   }
 
-  /// Parses one character of a class and returns it. For a Perl class such as `\d`, adds it to `members` and returns
-  /// nil.
+  /// Parses one literal or escaped character inside a character class and returns its code point. If a Perl class such
+  /// as `\d` comes next instead, adds that Perl class to `members` and returns nil.
   private mutating func classScalar(
     into members: inout ScalarSet.Members, from start: Int
   ) throws(PatternError) -> UInt32? {

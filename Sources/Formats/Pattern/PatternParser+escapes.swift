@@ -41,7 +41,7 @@ extension PatternParser {
   }
 
   /// Parses an escape that denotes a single character: escaped punctuation, a control character such as `\n`, or a
-  /// hexadecimal code point.
+  /// hexadecimal code point. The backslash at `start` must already have been consumed.
   mutating func escapedScalar(from start: Int) throws(PatternError) -> UInt32 {
     guard next != nil else { throw error(.trailingBackslash, at: start) }
     switch advance() {

@@ -2,7 +2,9 @@ extension PatternParser {
   /// Parses a group, from after its opening parenthesis through its closing parenthesis. A bare flag group such as
   /// `(?i)` yields an empty node and sets the flags for the rest of the enclosing group.
   ///
-  /// - Parameter start: The position of the opening parenthesis, where errors are reported.
+  /// - Parameters:
+  ///   - start: The position of the opening parenthesis, for error reporting.
+  ///   - depth: The number of enclosing groups.
   mutating func group(from start: Int, depth: Int) throws(PatternError) -> PatternNode {
     let outer = flags
     guard consume("?") else {
@@ -49,7 +51,8 @@ extension PatternParser {
     return name
   }
 
-  /// Parses the flags `i`, `m` and `s`. Flags after a `-` are cleared instead of set.
+  /// Parses the flag letters `i`, `m` and `s` and applies them to `flags`. Letters after a `-` clear their flag, so
+  /// `(?i-s)` sets `i` and clears `s`.
   private mutating func readFlags(from start: Int) throws(PatternError) {
     var turnsOn = true
     let first = position

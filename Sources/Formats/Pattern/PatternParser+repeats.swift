@@ -4,15 +4,16 @@ extension PatternParser {
     let minimum: Int
     /// The maximum number of repetitions, or nil if there is no upper bound.
     let maximum: Int?
-    /// The position of the quantifier in the pattern, where errors are reported.
+    /// The position of the quantifier's first character in the pattern, for error reporting.
     let start: Int
   }
 
-  /// Applies the quantifier that follows `part`. Returns `part` unchanged if there is none.
+  /// Parses the quantifier that follows `part`, and returns the node that repeats `part` accordingly. Returns `part`
+  /// unchanged if no quantifier follows.
   mutating func repeated(_ part: PatternNode) throws(PatternError) -> PatternNode {
     guard let quantifier = try quantifier() else { return part }
     switch part {
-    // Repeating a zero-width item such as `^` or `(?i)` is treated as a typo.
+    // A quantifier on a zero-width item, as in `^*` or `(?i)+`, is rejected because it is probably a typo.
     case .assertion, .empty: throw error(.nothingToRepeat, at: quantifier.start)
     default: break
     }
@@ -27,8 +28,8 @@ extension PatternParser {
     return .repetition(part, minimum: quantifier.minimum, maximum: quantifier.maximum, isGreedy: isGreedy)
   }
 
-  /// Consumes `*`, `+`, `?`, `{m}`, `{m,}`, `{m,n}` or `{,n}`, or returns nil. A brace that starts none of these is
-  /// left to be parsed as a literal.
+  /// Consumes `*`, `+`, `?`, `{m}`, `{m,}`, `{m,n}` or `{,n}`. If none of these comes next, consumes nothing and
+  /// returns nil, so the brace in `a{x` is later parsed as a literal.
   mutating func quantifier() throws(PatternError) -> Quantifier? {
     let start = position
     if consume("*") { return Quantifier(minimum: 0, maximum: nil, start: start) }
@@ -44,7 +45,8 @@ extension PatternParser {
     return Quantifier(minimum: minimum ?? 0, maximum: maximum, start: start)
   }
 
-  /// Parses a decimal repeat count. It saturates far above `PatternLimits.maxRepeatCount` to avoid overflow.
+  /// Parses a decimal repeat count, or returns nil if no digit comes next. To avoid overflow, the count is clamped to
+  /// 1,000,000, which is far above `PatternLimits.maxRepeatCount` and therefore still rejected.
   private mutating func number() -> Int? {
     var value: Int?
     while let scalar = next, ("0"..."9").contains(scalar) {

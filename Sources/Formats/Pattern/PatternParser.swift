@@ -98,7 +98,8 @@ struct PatternParser {
     return groupNames.count - 1
   }
 
-  /// Returns an error at the given scalar index, or at the current one, converted to a UTF-8 offset.
+  /// Returns an error located at `position`, an index in `scalars` that defaults to the current position. The error
+  /// reports that location as a UTF-8 offset.
   func error(_ code: PatternError.Code, at position: Int? = nil) -> PatternError {
     let prefix = scalars[..<(position ?? self.position)]
     return PatternError(code, at: prefix.reduce(0) { $0 + UTF8.width($1) })

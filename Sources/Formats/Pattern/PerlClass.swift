@@ -12,9 +12,9 @@ enum PerlClass: UInt8, Sendable {
 
 /// A bit set over the three Perl classes and their negations.
 ///
-/// The value for a scalar has exactly three bits set: one of `\w` and `\W`, one of `\d` and `\D`, and one of `\s` and
-/// `\S`. The value for a character class such as `[\d\s]` has a bit for each Perl class that it lists. The scalar
-/// therefore matches if the two values intersect.
+/// The bit set of a Unicode scalar has exactly three bits set: one of `\w` and `\W`, one of `\d` and `\D`, and one of
+/// `\s` and `\S`. The bit set of a character class such as `[\d\s]` has a bit for each Perl class listed in it. A
+/// scalar therefore matches one of the listed classes if the two bit sets intersect.
 struct PerlClassBits: OptionSet, Sendable {
   let rawValue: UInt8
 

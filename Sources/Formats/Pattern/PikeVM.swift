@@ -2,19 +2,19 @@
 /// is one path of execution through the program, not an operating system thread. See Russ Cox, "Regular Expression
 /// Matching: the Virtual Machine Approach" (2009).
 ///
-/// A search has a work budget that is counted in steps. A step is the execution of one instruction and takes a few
-/// nanoseconds. Slower work, such as a Unicode table lookup, is done once per scalar and charged to the budget as an
-/// equivalent number of steps.
+/// Threads are kept in priority order. Each has its own capture slots, which hold the start and end offsets of the
+/// capturing groups. At most one thread exists per instruction, so each instruction runs at most once per input scalar,
+/// whatever the pattern.
 ///
-/// At most one thread exists per instruction, so a scalar costs at most as many steps as the program has instructions,
-/// whatever the pattern. Threads are kept in priority order, and each carries its own capture slots (the start and end
-/// offsets of the capturing groups).
+/// A search has a work budget that is counted in steps. A step is the execution of one instruction and takes a few
+/// nanoseconds. Other work, such as a Unicode table lookup, is charged as the number of steps that would take about as
+/// long.
 struct PikeVM {
   /// The number of bytes that `skip` scans in about the time of one step.
   private static let skippedBytesPerStep = 16
   /// The number of 32-bit words that can be initialized, or copied for a thread, in about the time of one step.
   private static let wordsPerStep = 8
-  /// The fixed setup cost of a search, in steps, which covers about six allocations.
+  /// The fixed setup cost of a search, in steps. It accounts for about six heap allocations.
   private static let setupSteps = 32
 
   private let program: CompiledPattern
@@ -27,13 +27,13 @@ struct PikeVM {
   private var current: ThreadList
   /// The threads at the next input position (`nlist` in Cox's article).
   private var next: ThreadList
-  /// For each instruction, the last generation in which a thread reached it. The generation increases with each input
-  /// position.
+  /// For each instruction, the last value of `generation` at which a thread reached it. `generation` is incremented for
+  /// each input scalar, so this array never needs to be cleared.
   private var seen: [UInt32]
   private var generation: UInt32 = 1
   private var stack: [StackFrame] = []
-  /// The cached result of the last lookup in each character class: the generation shifted left by one, with the low bit
-  /// set if the character matched.
+  /// The cached result of the last lookup in each character class. An entry is the `generation` of the lookup shifted
+  /// left by one, with the low bit set if the character matched.
   private var classLookupCache: [UInt64]
   /// The offset of the last word boundary test and whether a boundary is there, cached for other threads at the same
   /// offset.
@@ -46,7 +46,9 @@ struct PikeVM {
 
   /// Creates a VM for one search.
   ///
-  /// - Parameter slotCount: The number of capture slots to track. Each slot adds to the cost of every thread.
+  /// - Parameters:
+  ///   - slotCount: The number of capture slots to track. Each slot adds to the cost of every thread.
+  ///   - steps: The work budget.
   init(_ program: CompiledPattern, slotCount: Int, steps: Int) {
     self.program = program
     self.slotCount = slotCount
@@ -89,7 +91,8 @@ struct PikeVM {
     }
   }
 
-  /// Returns the first offset at or after `start` where a match can begin, judging by the program's `firstBytes`.
+  /// Returns the first offset at or after `start` whose byte is in `program.firstBytes`, or `bytes.count` if there is
+  /// none. Returns `start` if the program is anchored or has no `firstBytes`.
   private mutating func skip(_ bytes: Span<UInt8>, from start: Int) -> Int {
     guard let firstBytes = program.firstBytes, !program.isAnchored else { return start }
     var offset = start
@@ -98,8 +101,9 @@ struct PikeVM {
     return offset
   }
 
-  /// Looks up the Unicode properties of `scalar` and charges the lookups to the budget. A case-insensitive program
-  /// needs the Perl classes of up to three scalars: this one and its lowercase and uppercase forms.
+  /// Looks up the Unicode properties of `scalar`, and charges the lookups to the budget if it is not ASCII. A
+  /// case-insensitive program is charged for three Perl class lookups: `scalar`, its lowercase form and its uppercase
+  /// form.
   @inline(__always)
   private mutating func inputCharacter(_ scalar: UInt32) -> InputCharacter {
     if scalar >= 0x80 {
@@ -110,7 +114,8 @@ struct PikeVM {
   }
 
   /// Advances each thread in `current` over `character`, which is nil at the end of the text. A thread that does not
-  /// match the character dies. A thread that has reached the `.match` instruction cuts off all lower-priority threads.
+  /// match the character dies. If a thread is at the `.match` instruction, its capture slots become the best match, and
+  /// all lower-priority threads are dropped.
   private mutating func advanceThreads(
     over character: InputCharacter?, nextOffset offset: Int, in bytes: Span<UInt8>,
     _ code: Span<CompiledPattern.Instruction>
@@ -143,8 +148,8 @@ struct PikeVM {
     }
   }
 
-  /// Returns whether the character class `set` contains `character`. The result is cached per generation, because many
-  /// threads can be at copies of the same class.
+  /// Returns whether the character class `program.sets[set]` contains `character`. The result is cached until the next
+  /// input scalar, because many threads can test the same class, as in `[a-z]{1,100}`.
   private mutating func setContains(_ set: Int, _ character: InputCharacter) -> Bool {
     if classLookupCache[set] >> 1 == UInt64(generation) { return classLookupCache[set] & 1 == 1 }
     stepsLeft &-= program.sets[set].lookupSteps
@@ -153,8 +158,8 @@ struct PikeVM {
     return isMember
   }
 
-  /// Returns whether `assertion` holds at `offset`. A word boundary test classifies the scalars on both sides, so it is
-  /// charged to the budget and cached.
+  /// Returns whether `assertion` holds at `offset`. A word boundary test looks up the Perl classes of the scalars on
+  /// both sides, so its cost is charged to the budget and its result is cached.
   private mutating func holds(_ assertion: PatternNode.Assertion, at offset: Int, in bytes: Span<UInt8>) -> Bool {
     guard assertion == .wordBoundary || assertion == .noWordBoundary else {
       return assertion.holds(at: offset, in: bytes)
@@ -166,9 +171,9 @@ struct PikeVM {
     return wordBoundaryCache.isBoundary == (assertion == .wordBoundary)
   }
 
-  /// Adds to `next` a thread for each instruction that is reachable from `start` without consuming input, in priority
-  /// order (`addthread` in Cox's article). A path ends at an instruction that a higher-priority thread has already
-  /// reached.
+  /// Follows all paths from the instruction `start` that consume no input, in priority order (`addthread` in Cox's
+  /// article). Adds a thread to `next` wherever a path reaches `.match` or an instruction that consumes a scalar. A
+  /// path is dropped at an instruction that a higher-priority path has already reached at this offset.
   @inline(__always)
   private mutating func follow(
     _ start: Int, at offset: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
@@ -182,8 +187,8 @@ struct PikeVM {
     }
   }
 
-  /// Follows the highest-priority path from `start` until it waits for input or dies. The other branch of each split,
-  /// and the old value of each capture slot that the path overwrites, are pushed onto `stack`.
+  /// Follows only the highest-priority path from `start`, until it adds a thread to `next` or is dropped. On the way,
+  /// pushes onto `stack` the lower-priority branch of each split and the old value of each overwritten capture slot.
   private mutating func follow(
     chain start: Int, at offset: Int, in bytes: Span<UInt8>, _ code: Span<CompiledPattern.Instruction>
   ) {

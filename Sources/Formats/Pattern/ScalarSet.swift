@@ -3,7 +3,7 @@
 /// ASCII is looked up in a bitmap. Other scalars use a binary search over the ranges, so a class of 2,000 characters
 /// costs about a dozen comparisons.
 struct ScalarSet: Sendable {
-  /// The ranges and Perl classes whose union forms the set.
+  /// The ranges and Perl classes listed in a character class, before negation and case folding are applied.
   struct Members: Sendable {
     var ranges: [ClosedRange<UInt32>] = []
     var classes: PerlClassBits = []
@@ -41,15 +41,17 @@ struct ScalarSet: Sendable {
   /// Whether the set includes a Perl class, so that testing a non-ASCII character requires `InputCharacter.classes`.
   var needsPerlClasses: Bool { !classes.isEmpty }
 
-  /// The cost of testing a non-ASCII character, which is charged to the search's work budget: one step per comparison
-  /// of the binary search. Case folding takes up to three searches (the character, its lowercase and its uppercase).
+  /// The cost of testing a non-ASCII character, in steps of the search's work budget (see `PikeVM`). Each comparison of
+  /// the binary search is one step. With case folding, the character, its lowercase form and its uppercase form each
+  /// take a binary search.
   var lookupSteps: Int { (1 + (Int.bitWidth - ranges.count.leadingZeroBitCount)) * (foldsCase ? 3 : 1) }
 
   func contains(_ character: InputCharacter) -> Bool {
     character.scalar < 0x80 ? ascii.contains(character.scalar) : isMember(character) != isNegated
   }
 
-  /// Returns whether a non-ASCII character is in the ranges or Perl classes, ignoring `isNegated`.
+  /// Returns whether a non-ASCII character is in the ranges or Perl classes. This applies `foldsCase`, but not
+  /// `isNegated`.
   private func isMember(_ character: InputCharacter) -> Bool {
     if !classes.isDisjoint(with: foldsCase ? character.foldedClasses : character.classes) { return true }
     if inRanges(character.scalar) { return true }

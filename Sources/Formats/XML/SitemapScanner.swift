@@ -3,12 +3,12 @@ package struct SitemapScanner: Sendable {
   /// Whether the document is a sitemap index. Valid once the root element has been read.
   package private(set) var isIndex = false
   private var scanner = XMLScanner()
-  /// The namespace prefix of the root element. Extension elements such as `image:loc` have a different prefix and are
+  /// The namespace prefix of the root element. Elements with a different prefix, such as the extension `image:loc`, are
   /// ignored.
   private var prefix: [UInt8] = []
   /// The text read so far of the open `<loc>` element, or nil outside one.
   private var location: [UInt8]?
-  /// Whether the open `<url>` or `<sitemap>` element has a `<loc>` so far, or nil outside such an element.
+  /// Whether the open `<url>` or `<sitemap>` element has had a `<loc>` child so far, or nil if no such element is open.
   private var entryHasLocation: Bool?
 
   package init() {}
@@ -16,10 +16,11 @@ package struct SitemapScanner: Sendable {
   /// Appends more input. Call this only after `next` has returned nil.
   package mutating func append(_ bytes: [UInt8]) { scanner.append(bytes) }
 
-  /// Verifies that the sitemap is complete.
+  /// Throws unless the root element has been opened and closed. Call this at the end of the input.
   package func end() throws(XMLError) { try scanner.end() }
 
-  /// Returns the text of the next `<loc>`, an empty array for a `<url>` that has none, or nil if more input is needed.
+  /// Returns the text of the next `<loc>`, or nil if more input is needed. A `<url>` without a `<loc>` yields an empty
+  /// array, whereas a `<sitemap>` without one is skipped.
   package mutating func next() throws(XMLError) -> [UInt8]? {
     while let event = try scanner.next() {
       switch event {
@@ -29,8 +30,8 @@ package struct SitemapScanner: Sendable {
         guard location?.count ?? 0 <= XMLScanner.maxTokenBytes else {
           throw XMLError(message: "a <loc> exceeds the limit of \(XMLScanner.maxTokenBytes >> 20) MiB")
         }
-      // `depth` no longer counts the element that ended, so it is 2 after a `<loc>` and 1 after a `<url>` or
-      // `<sitemap>`.
+      // At an end event, `scanner.depth` excludes the element that ended. It is 2 after `</loc>`, and 1 after `</url>`
+      // or `</sitemap>`.
       case .end where scanner.depth == 2 && location != nil:
         entryHasLocation = true
         return location.take()

@@ -4,7 +4,7 @@ package struct XMLError: Error, Equatable, Sendable {
 
   static func malformed(_ reason: String) -> XMLError { XMLError(message: "the XML is not valid: \(reason)") }
 
-  /// Quotes a name for an error message, truncated to 80 bytes.
+  /// Returns `text` in single quotes, for an error message. Text longer than 80 bytes is cut there and followed by `…`.
   static func quoted(_ text: ArraySlice<UInt8>) -> String {
     "'\(String(decoding: text.prefix(80), as: UTF8.self))\(text.count > 80 ? "…" : "")'"
   }

@@ -11,7 +11,7 @@ package struct XMLScanner: Sendable {
     case text([UInt8])
   }
 
-  /// The maximum size in bytes of one tag or run of text.
+  /// The maximum size in bytes of one token: a tag, run of text, CDATA section, comment, processing instruction or DTD.
   static let maxTokenBytes = 1 << 20
   private static let depthLimit = 64
 
@@ -23,7 +23,8 @@ package struct XMLScanner: Sendable {
   private var hasRoot = false
   private let skipsDoctype: Bool
   private let decode: (@Sendable (ArraySlice<UInt8>) -> [UInt8])?
-  /// The byte range of the last event in the input. Meaningful only if the whole input was appended at once.
+  /// The byte range of the last token read, in the internal buffer. `append` discards consumed bytes from the buffer,
+  /// so this is a range of the input only if the whole input was appended at once.
   package private(set) var tokenRange = 0..<0
 
   /// Creates a scanner without input.
@@ -46,7 +47,7 @@ package struct XMLScanner: Sendable {
     offset = 0
   }
 
-  /// Verifies that the document is complete.
+  /// Throws unless the root element has been opened and closed. Call this at the end of the input.
   package func end() throws(XMLError) {
     guard hasRoot, openTags.isEmpty else { throw .malformed("it ends before its root element is closed") }
   }
@@ -134,8 +135,8 @@ package struct XMLScanner: Sendable {
     return nil
   }
 
-  /// Returns the offset after the first `delimiter` at or after `start`. The generic `firstRange(of:)` is many times
-  /// slower.
+  /// Returns the offset after the first `delimiter` at or after `start`, or nil if there is none. The search is written
+  /// out because the generic `firstRange(of:)` is many times slower.
   private func end(of delimiter: StaticString, from start: Int) -> Int? {
     delimiter.withUTF8Buffer { bytes in
       let first = buffer.indices.dropFirst(start).first { buffer[$0] == bytes[0] && buffer[$0...].starts(with: bytes) }
@@ -143,8 +144,8 @@ package struct XMLScanner: Sendable {
     }
   }
 
-  /// Returns the event for a complete token. Returns nil for a comment, processing instruction or DTD, and for text
-  /// outside the root element.
+  /// Returns the event for a complete token, and updates `openTags`. Returns nil for a comment, processing instruction
+  /// or DTD, and for text outside the root element.
   private mutating func event(_ token: ArraySlice<UInt8>) throws(XMLError) -> Event? {
     guard token.first == UInt8(ascii: "<") else {
       guard !openTags.isEmpty else { return nil }

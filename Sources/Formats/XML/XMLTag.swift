@@ -15,10 +15,12 @@ package struct XMLTag: Equatable, Sendable {
   /// The namespace prefix including its colon, or empty if there is none.
   var prefix: ArraySlice<UInt8> { name[..<localName.startIndex] }
 
-  /// Returns whether the local name is `local`. The namespace prefix is ignored, because each producer chooses its own.
+  /// Returns whether the local name is `local`. The namespace prefix is ignored, because documents can use different
+  /// prefixes for the same namespace.
   package func isNamed(_ local: StaticString) -> Bool { Self.equal(localName, local) }
 
-  /// Returns the decoded value of the attribute with the local name `local`, or nil if there is none.
+  /// Returns the decoded value of the first attribute with the local name `local`, or nil if there is none. Prefix
+  /// declarations (`xmlns:name`) are skipped.
   package func attribute(_ local: StaticString) throws(XMLError) -> String? {
     var rest = attributes
     while let (name, value) = try Self.nextAttribute(in: &rest) {
@@ -68,9 +70,11 @@ package struct XMLTag: Equatable, Sendable {
 enum XMLText {
   private static let entities: [String: Unicode.Scalar] = ["amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'"]
 
-  /// Resolves predefined entities and character references, and normalizes line breaks (XML 1.0, section 2.11).
+  /// Decodes character references and the five predefined entities. Converts each literal CR LF or lone CR to LF (XML
+  /// 1.0, section 2.11).
   ///
-  /// Any other `&` is kept as it is, because many sitemaps do not escape the ampersands in their URLs.
+  /// An `&` that starts neither a character reference nor a predefined entity is kept as it is, because many sitemaps
+  /// do not escape the ampersands in their URLs.
   static func decoded(_ text: ArraySlice<UInt8>) throws(XMLError) -> [UInt8] {
     var result: [UInt8] = []
     var rest = text
