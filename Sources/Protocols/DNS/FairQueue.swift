@@ -1,8 +1,8 @@
 import Clockwork
 
 /// A queue of callers that wait for a DNS lookup to start. Each caller belongs to a group. The queue is round-robin
-/// between groups, so that one group cannot starve the others, and FIFO within a group. All operations take constant
-/// time.
+/// between groups, so that one group cannot starve the others, and FIFO within a group. All operations take amortized
+/// constant time.
 struct FairQueue {
   private struct Entry {
     let group: UInt64
@@ -12,8 +12,8 @@ struct FairQueue {
 
   /// The nodes of the doubly linked lists, one list per group.
   private var entries: [WaiterID: Entry] = [:]
-  /// The head and tail of each group's list. The keys are exactly the groups in `turns`. An empty group is removed when
-  /// its turn comes.
+  /// The head and tail of each group's list. The keys are exactly the groups in `turns`. A group that becomes empty
+  /// stays in both until `popFirst` reaches it.
   private var ends: [UInt64: (first: WaiterID?, last: WaiterID?)] = [:]
   /// The groups, in the order in which they are served next.
   private var turns = FIFO<UInt64>()

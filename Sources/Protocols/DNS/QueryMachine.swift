@@ -11,6 +11,9 @@ struct QueryID: Hashable {
 /// A query needs a slot to be sent: either one in the congestion window for UDP (`QueryWindow`), or one of a few TCP
 /// connections. Only time spent waiting for a server counts toward a query's timeout. Time spent queued for a slot does
 /// not.
+///
+/// A transmission is "rejected" if it gets an error response, such as SERVFAIL or REFUSED, or cannot be delivered. A
+/// "round" is as many rejections of one query as there are servers.
 struct QueryMachine {
   struct Completion {
     let query: QueryID
@@ -22,7 +25,7 @@ struct QueryMachine {
     case queued
     /// The query is waiting for a response. The value is the timeout of its latest transmission.
     case sent(Duration)
-    /// Every server has rejected the query, which is retried after a delay.
+    /// Every server has rejected the query. It is retried after a delay.
     case backingOff
     /// The query was canceled, and is kept only until its UDP slot expires.
     case abandoned
@@ -36,7 +39,7 @@ struct QueryMachine {
     let question: Question
     /// The index of the current name server in the configured list.
     var server: Int
-    /// The limit on `waited`.
+    /// The query's overall timeout: the query fails once `waited` reaches it.
     var timeout: Duration
     var phase = Phase.queued
     var phaseEnd = Instant.distantFuture
@@ -44,8 +47,8 @@ struct QueryMachine {
     /// The time at which a UDP slot is released even if no response has arrived.
     var slotEnd = Instant.distantFuture
     var usesTCP = false
-    /// The outstanding transmissions, oldest first. Each has its own ID in the DNS header, so a response shows whether
-    /// an earlier transmission was lost or only slow.
+    /// The outstanding transmissions, oldest first. Each has its own ID in the DNS header, so a response identifies the
+    /// transmission that it belongs to. `mark` is nil for TCP, which does not use the congestion window.
     var transmissions: [(id: UInt16, server: Int, mark: QueryWindow.Mark?)] = []
     /// The total time spent waiting for responses, from all servers.
     var waited = Duration.zero
@@ -70,9 +73,11 @@ struct QueryMachine {
   private var tcpQueue = FIFO<QueryID>()
   private var tcpConnections = 0
   private var completions: [Completion] = []
-  /// The time until which the resolver counts as loaded, and therefore retries a refused query more often.
+  /// The time until which the resolver counts as loaded. Until then, a refused query gets more retries
+  /// (`DNSLimits.maxRefusalRounds`).
   private var loadedUntil = Instant.zero
-  /// The time until which the servers are assumed to be dropping queries.
+  /// The time until which the servers are assumed to be dropping queries. Until then, `transmit` does not back off
+  /// exponentially.
   private var lossyUntil = Instant.zero
   /// The number of the most recent `QueryID`.
   private var lastNumber = 0
@@ -126,9 +131,11 @@ struct QueryMachine {
     forgetTransmissions(of: &query, into: &effects)
   }
 
-  /// Cancels a query that the server may still be working on, but keeps its window slot occupied until the slot
-  /// expires. If the slot were freed at once, a caller that cancels many lookups one by one would cause each of its
-  /// queued queries to be sent just before it is canceled, in one burst.
+  /// Cancels a query that the server may still be working on. A UDP slot that the query holds stays occupied until
+  /// `slotEnd`.
+  ///
+  /// Freeing the slot at once would cause a burst when a caller cancels many lookups one by one. Each cancellation
+  /// would let the next queued query be sent, only for that query to be canceled too.
   mutating func abandon(_ id: QueryID, into effects: inout [ResolverEffect]) {
     guard var query = queries[id], query.slot == .udp else { return cancel(id, into: &effects) }
     forgetTransmissions(of: &query, into: &effects)
@@ -145,8 +152,9 @@ struct QueryMachine {
     serverOrder.recordResponse(server, at: now)
     switch response {
     case .final(let resolution):
-      // Two events indicate congestion: a server responds to a retransmission but not to the transmission before it, or
-      // a query succeeds after a whole round of rejections.
+      // Two events indicate congestion. A server responds to a retransmission but not to the transmission before it
+      // (`wasDropped`). Or a query gets a conclusive response after a whole round of rejections (`wasRejected`), unless
+      // `backOff` has already shrunk the window for it.
       let wasDropped = index > 0 && query.transmissions[index - 1].server == server
       let wasRejected = query.rejections >= settings.servers.count && !query.hasShrunkWindow
       if wasDropped { lossyUntil = now + DNSLimits.load.time }
@@ -202,7 +210,7 @@ struct QueryMachine {
   mutating func send(at now: Instant, into effects: inout [ResolverEffect]) {
     if queries.count >= DNSLimits.load.queries { loadedUntil = now + DNSLimits.load.time }
     while window.hasSlot, let id = udpQueue.popFirst() {
-      // A late, truncated response may have moved the query to the TCP queue.
+      // Skip a query that a late, truncated response has moved to the TCP queue while it was still in this one.
       if let query = queries[id], !query.usesTCP { transmit(query, at: now, into: &effects) }
     }
     while tcpConnections < DNSLimits.maxTCPConnections, let id = tcpQueue.popFirst() {
@@ -226,15 +234,15 @@ struct QueryMachine {
     var id: UInt16
     repeat { id = UInt16(truncatingIfNeeded: random.next()) } while byWireID[id] != nil
     if query.transmissions.count == DNSLimits.maxIDsPerQuery {
-      // Keep the oldest transmission, because a slow server responds to it first.
+      // Forget the second-oldest transmission. The oldest is kept because a slow server responds to it first.
       forget(query.transmissions.remove(at: 1).id, into: &effects)
     }
     byWireID[id] = query.id
     query.transmissions.append((id, query.server, query.usesTCP ? nil : window.acquire(at: now)))
     var wait = query.usesTCP ? settings.timeout : query.waitedForServer + DNSLimits.retransmissionTimeout
-    // Exponential backoff fits only four transmissions into the default timeout. While the server is dropping queries,
-    // all four may be lost, and the lookup of a valid name would fail. So retransmit at a fixed interval instead; the
-    // congestion window paces the extra transmissions.
+    // Normally the wait doubles with each retransmission, so only four transmissions fit into the default timeout.
+    // While the server is dropping queries, all four may be lost, and the lookup of a valid name would fail. So during
+    // that time, retransmit at a fixed interval. The congestion window paces the extra transmissions.
     if now < lossyUntil, !query.usesTCP {
       wait = DNSLimits.retransmissionTimeout + random.jitter(upTo: DNSLimits.slotTimeout)
     }

@@ -1,12 +1,13 @@
 import Clockwork
 
-/// The deadlines of DNS queries, rounded up to 25 ms ticks so that many queries share one wakeup. Entries are never
-/// canceled; `QueryMachine` ignores stale ones.
+/// The deadlines of DNS queries, rounded up to 25 ms ticks so that many queries share one wakeup. A deadline cannot be
+/// canceled, so `popDue` may return a query that has already completed. The caller, `QueryMachine`, ignores such
+/// queries.
 struct QueryTimers {
   /// The length of a tick, in nanoseconds.
   private static let tick: Int64 = 25_000_000
 
-  /// One bucket per tick, sorted by time.
+  /// The queries grouped by their rounded deadline, earliest first.
   private var buckets: [(due: Instant, queries: [QueryID])] = []
 
   var next: Instant? { buckets.first?.due }

@@ -3,11 +3,12 @@ import Clockwork
 /// A congestion window that limits how many recently sent DNS queries may be awaiting a response. Each such query holds
 /// one slot.
 ///
-/// Each refused or lost query shrinks the window by one slot, and responses grow it again. The window is not halved, as
-/// in TCP, because a few names that always fail would then slow down all other lookups.
+/// Each refused or lost query shrinks the window by one slot, and responses grow it again. TCP would halve the window
+/// instead, but here a few names that always fail would then slow down all other lookups.
 ///
-/// A loss is detected only after a second, which is too late to stop a window that has grown too large. So the window
-/// also stops growing at about twice the concurrency that the servers have been observed to handle.
+/// A loss is detected only at the retransmission timeout of one second, and by then the window could have grown far too
+/// large. So the window also stops growing at about twice the concurrency that the servers have been observed to
+/// handle.
 struct QueryWindow {
   /// The time and the response count at the moment a query acquired its slot.
   struct Mark {
@@ -16,11 +17,11 @@ struct QueryWindow {
   }
 
   /// The number of responses needed to grow the window by one slot while `shrinkCount` is not 0. The window therefore
-  /// settles where about one query in this many is refused or lost. The number also sets the smoothing of the moving
-  /// average `observedConcurrency`.
+  /// settles at the size where about 1 query in 32 is refused or lost. Each sample of the moving average
+  /// `observedConcurrency` also has a weight of 1 divided by this number.
   private static let responsesPerSlot = 32.0
-  /// The window does not shrink below `share` of the peak concurrency that the servers handled. A peak is remembered
-  /// for `time`.
+  /// The parameters of the window's floor. The window does not shrink below the fraction `share` of the peak
+  /// `observedConcurrency`. A peak is remembered for `time`.
   private static let floor = (share: 0.75, time: Duration.seconds(3))
 
   private var size = DNSLimits.initialWindowSize
@@ -29,7 +30,8 @@ struct QueryWindow {
   /// a whole slot, as in TCP slow start.
   private var shrinkCount = 0
   private var responses = 0
-  /// A moving average of the concurrency that the servers handle: the number of slots whose queries get a response.
+  /// A moving average of the concurrency that the servers handle: the number of slots in use at one time, counting only
+  /// queries that get a response.
   private var observedConcurrency = 0.0
   /// The highest recent value of `observedConcurrency`, and the time at which that record expires.
   private var peak = (observedConcurrency: 0.0, until: Instant.zero)
@@ -46,8 +48,9 @@ struct QueryWindow {
   /// Records a response to the query that acquired its slot at `mark`, and may grow the window.
   mutating func recordResponse(to mark: Mark, at now: Instant) {
     responses += 1
-    // By Little's law, the concurrency equals the number of responses that arrive while one query holds its slot. A
-    // slow query loses its slot after `DNSLimits.slotTimeout`, so only that fraction of the responses counts.
+    // By Little's law, the concurrency equals the number of responses, to any query, that arrive while this query holds
+    // its slot. A slow query gives up its slot after `DNSLimits.slotTimeout`. So scale the responses since `mark` by
+    // the fraction of that time in which the query held its slot.
     let fractionInSlot = DNSLimits.slotTimeout.inSeconds / max(now - mark.time, DNSLimits.slotTimeout).inSeconds
     observedConcurrency +=
       (Double(responses - mark.responses) * fractionInSlot - observedConcurrency) / Self.responsesPerSlot
@@ -69,8 +72,8 @@ struct QueryWindow {
     return true
   }
 
-  /// Undoes one `shrink`. It is called when the refused query fails all of its retries too, which shows that the server
-  /// refuses that name as a policy and is not overloaded.
+  /// Undoes one `shrink`. `QueryMachine` calls this when a refused query has shrunk the window and then fails all of
+  /// its retries. That shows that the server refuses the name as a policy and is not overloaded.
   mutating func restore() {
     shrinkCount -= 1
     resize(by: 1)

@@ -17,7 +17,8 @@ package enum LookupFailure: Error, Equatable, Sendable, CustomStringConvertible 
   case invalidName, noSuchName, noAddress, serverFailure, refused, malformed, unreachable, timeout
   /// `getaddrinfo` failed with this message.
   case system(String)
-  /// This process ran out of a resource. The failure is unrelated to the name, so it is never cached.
+  /// This process ran out of a resource, which the message describes. The failure is unrelated to the host name, so it
+  /// is never cached.
   case exhausted(String)
 
   package var description: String {
@@ -34,6 +35,6 @@ package enum LookupFailure: Error, Equatable, Sendable, CustomStringConvertible 
     }
   }
 
-  /// Whether a name server has stated that the name has no address (NXDOMAIN or NODATA).
+  /// Whether a name server has stated that the name does not exist (NXDOMAIN) or has no address record (NODATA).
   var isNegativeResponse: Bool { self == .noSuchName || self == .noAddress }
 }

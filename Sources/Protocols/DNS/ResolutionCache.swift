@@ -8,7 +8,8 @@ struct ResolutionCache {
     let expiry: Instant
   }
 
-  /// The current generation of entries. When it reaches half the cache's capacity, it replaces `older`.
+  /// The newer of the cache's two generations, which receives all insertions. When it reaches half of
+  /// `DNSLimits.maxCacheEntries`, `older` is discarded and this generation becomes `older`.
   private var recent: [String: Entry] = [:]
   private var older: [String: Entry] = [:]
 

@@ -3,11 +3,12 @@ package import Clockwork
 /// The state machine of a caching stub resolver. Depending on the configuration, a lookup uses /etc/hosts, the name
 /// servers, or the system resolver (`getaddrinfo`).
 ///
-/// Concurrent callers ("waiters") that request the same host share one lookup. Each waiter has a group, a fairness key
-/// of its choice, and queued lookups start in round-robin order across groups.
+/// Concurrent callers ("waiters") that request the same host share one lookup. Each waiter names a group that it
+/// belongs to. Queued lookups start in round-robin order across groups, so that one group cannot starve the others.
 package struct ResolverMachine {
   private enum Stage {
-    /// The lookup waits for capacity to query DNS for these candidate names.
+    /// The lookup is queued until more DNS queries may be sent. The value lists the candidate names: the host name with
+    /// and without search domains.
     case queuedForDNS([DomainName])
     /// The candidate names are being tried, and these queries are in flight.
     case searching(Search, [QueryID])
@@ -27,8 +28,8 @@ package struct ResolverMachine {
   private var cache = ResolutionCache()
   private var lookups: [String: Lookup] = [:]
   private var waiters: [WaiterID: (host: String, group: UInt64)] = [:]
-  /// The waiters whose lookups are queued for DNS. Every waiter of a lookup is queued, not just the first, so the
-  /// lookup starts as soon as any of their groups has a turn.
+  /// The waiters whose lookups are queued for DNS. Every waiter of a lookup is in the queue, not just the first. The
+  /// lookup starts as soon as any one of them is dequeued.
   private var dnsQueue = FairQueue()
   /// The waiters whose lookups are queued for `getaddrinfo`.
   private var systemQueue = FairQueue()
@@ -37,7 +38,10 @@ package struct ResolverMachine {
   /// The number of `getaddrinfo` calls in progress.
   private var systemLookupCount = 0
 
-  /// - Parameter random: the source of query IDs, which must be unpredictable outside tests.
+  /// Creates a resolver with an empty cache.
+  ///
+  /// - Parameter random: the source of DNS header IDs. Outside tests it must be unpredictable, to prevent spoofed
+  ///   responses.
   package init(_ configuration: ResolverConfiguration, random: any RandomNumberGenerator) {
     self.configuration = configuration
     queries = QueryMachine(configuration.resolvConf, random: random)
@@ -72,8 +76,9 @@ package struct ResolverMachine {
     startQueued(at: now, into: &effects)
   }
 
-  /// Adds a waiter to the lookup for `host` and returns nil. If the result is known without a lookup, returns it
-  /// instead.
+  /// Returns the result at once if it needs no lookup, as for a cached name, an /etc/hosts entry or an immediate
+  /// failure. In all other cases, adds the waiter to the lookup for `host`, creating the lookup if necessary, and
+  /// returns nil.
   private mutating func add(_ waiter: WaiterID, _ host: String, _ group: UInt64, at now: Instant) -> Resolution? {
     if let cached = cache.resolution(of: host, at: now) { return cached }
     guard waiters.count < DNSLimits.maxWaiters else {
@@ -103,7 +108,8 @@ package struct ResolverMachine {
     lookups[host]?.waiters.remove(waiter)
     guard let lookup = lookups[host], lookup.waiters.isEmpty else { return }
     switch lookup.stage {
-    // `getaddrinfo` cannot be interrupted, and its result is still worth caching.
+    // Keep the lookup although it has no waiters: `getaddrinfo` cannot be interrupted, and its result is still worth
+    // caching.
     case .resolvingWithSystem: return
     case .searching(_, let pendingQueries):
       activeSearchCount -= 1
@@ -113,7 +119,7 @@ package struct ResolverMachine {
     lookups[host] = nil
   }
 
-  /// Removes a waiter from the queues and returns the host that it was waiting for.
+  /// Removes a waiter from both queues and from `waiters`, and returns the host that it was waiting for.
   @discardableResult
   private mutating func remove(_ waiter: WaiterID) -> String? {
     dnsQueue.remove(waiter)

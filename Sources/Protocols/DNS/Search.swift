@@ -1,8 +1,8 @@
 import Clockwork
 
 /// The state of one host's DNS search. The candidate names are the host name as given and the host name with each
-/// search domain of resolv.conf appended. They are queried for A and AAAA records one after another, in the same order
-/// as in glibc's `res_search`, until one has an address.
+/// search domain of resolv.conf appended. The candidates are tried one after another until one has an A or AAAA record.
+/// The order is the same as in glibc's `res_search`.
 struct Search {
   enum Step {
     case query([Question])
@@ -24,11 +24,13 @@ struct Search {
   private var hasQueriedIPv6 = false
   private var addresses: [IPBytes] = []
   private var ttl = DNSLimits.ttlRange.upperBound
-  /// The failure to report if no candidate has an address. A timeout takes precedence over other errors, which take
-  /// precedence over NODATA and then NXDOMAIN.
+  /// The failure to report if no candidate has an address. From highest to lowest precedence: a timeout, the first
+  /// other error, NODATA (`noAddress`), NXDOMAIN (`noSuchName`).
   private var failure = LookupFailure.noSuchName
   private var negativeTTL = DNSLimits.maxNegativeTTL
 
+  /// Creates a search. Call `start` for its first queries.
+  ///
   /// - Parameter candidates: the names to try, in order. Must not be empty.
   init(_ host: String, candidates: [DomainName], _ configuration: ResolverConfiguration, at now: Instant) {
     self.host = host
@@ -41,7 +43,8 @@ struct Search {
 
   var hasAddresses: Bool { !addresses.isEmpty }
 
-  /// Returns the queries for the current candidate, or the failure if no candidates remain.
+  /// Starts on the current candidate and returns its first queries. Returns `done` with the failure if no candidates
+  /// remain.
   mutating func start() -> Step {
     guard let name = candidates.first else { return .done(Resolution(.failure(failure), ttl: negativeTTL)) }
     pendingQueryCount = queriesInParallel ? 2 : 1
@@ -61,7 +64,8 @@ struct Search {
     case .failure(.exhausted): return .done(resolution)
     case .failure(let reason):
       if reason == .timeout || (failure.isNegativeResponse && reason != .noSuchName) { failure = reason }
-      // After a temporary failure the address list may be incomplete, so it is cached only briefly.
+      // If another query succeeds after this temporary failure, the address list may be incomplete. So cache it no
+      // longer than a negative response.
       if !reason.isNegativeResponse { ttl = min(ttl, DNSLimits.maxNegativeTTL) }
       negativeTTL = min(negativeTTL, resolution.ttl)
       wantsIPv6 = reason == .noAddress
@@ -74,8 +78,8 @@ struct Search {
     }
     guard addresses.isEmpty else { return .done(Resolution(.success(preference.sorted(addresses)), ttl: ttl)) }
     candidates.removeFirst()
-    // After a timeout, each remaining search domain could cost another one. So keep only the host name as given,
-    // without a search domain, and drop that too if the deadline has passed.
+    // Once a query has timed out, each remaining search domain could cost another timeout. So the only candidate kept
+    // is the host name without a search domain. If the deadline has passed, none is kept.
     if failure == .timeout { candidates = now < deadline ? candidates.filter { $0 == DomainName(host) }[...] : [] }
     return start()
   }

@@ -1,7 +1,8 @@
 import Clockwork
 
-/// Chooses the name server that a query is sent to first. That is normally the first one in resolv.conf or, with
-/// `options rotate`, each one in turn. A server that has stopped responding is demoted: it is avoided for a while.
+/// Chooses the name server that a query is sent to first. By default that is the first server in resolv.conf. With
+/// `options rotate`, the servers take turns. A server that has stopped responding is demoted: new queries avoid it for
+/// `DNSLimits.demotionPeriod`.
 struct ServerOrder {
   /// The time of each server's latest response, by server index.
   private var lastResponse: [Instant]
@@ -17,12 +18,13 @@ struct ServerOrder {
     rotates = settings.rotates
   }
 
-  /// Returns the index of the server that a new query starts with.
+  /// Returns the index of the server that a new query starts with. With `options rotate`, each call advances the
+  /// rotation.
   mutating func first(at now: Instant) -> Int {
     let count = demotedUntil.count
     if rotates { preferredIndex = (preferredIndex + 1) % count }
-    // Replace a demoted server only with one that has responded more recently. If there is none, the timeout that led
-    // to the demotion may have been caused by the queried name rather than by the server.
+    // Skip a demoted server only if another server has responded more recently and is not demoted itself. If no server
+    // has, the timeout that led to the demotion may have been caused by the queried name rather than by the server.
     guard now < demotedUntil[preferredIndex] else { return preferredIndex }
     return (0..<count).first { demotedUntil[$0] <= now && lastResponse[$0] > lastResponse[preferredIndex] }
       ?? preferredIndex

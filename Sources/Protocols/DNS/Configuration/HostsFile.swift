@@ -6,7 +6,7 @@ package struct HostsFile: Equatable, Sendable {
 
   /// Parses the contents of a hosts file.
   ///
-  /// - Parameter address: parses an IP address literal, or returns nil if it is invalid.
+  /// - Parameter address: a function that parses an IP address literal, and returns nil for an invalid one.
   package init(_ text: String, address: (String) -> IPBytes?) {
     for words in ConfigurationLines.words(in: text) {
       guard let address = address(words[0]) else { continue }
@@ -19,6 +19,6 @@ package struct HostsFile: Equatable, Sendable {
     }
   }
 
-  /// The addresses listed for `host`, which must be lowercase, or nil if there are none.
+  /// The addresses listed for `host`, or nil if there are none. The caller must pass `host` in lowercase.
   subscript(host: String) -> [IPBytes]? { table[host] }
 }

@@ -10,8 +10,8 @@ package struct NameSources: Equatable, Sendable {
     case myHostname
     /// Modules for container, virtual machine and NetBIOS names, which rarely contain a dot.
     case localNetworkNames
-    /// Any other module, or a known one followed by unusual `[STATUS=action]` items. Only the C library can evaluate
-    /// it.
+    /// An unknown module, or a known module with `[STATUS=action]` items that `init` does not recognize. Only the C
+    /// library can perform such a lookup.
     case other
   }
 

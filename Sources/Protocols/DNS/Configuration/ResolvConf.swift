@@ -23,7 +23,7 @@ package struct ResolvConf: Equatable, Sendable {
   private(set) var skipsIPv6 = false
   /// Whether the file uses a feature that only the C library supports, such as `options use-vc`.
   private(set) var needsSystemResolver = false
-  /// The search domains.
+  /// The search list: the domains that `candidates` appends to a host name.
   private var searchDomains: [String] = []
   private var ndots = 1
   /// Whether a name without a dot is tried only with the search domains appended (`options no-tld-query`).
@@ -36,15 +36,16 @@ package struct ResolvConf: Equatable, Sendable {
   /// Parses the contents of resolv.conf.
   ///
   /// - Parameters:
-  ///   - hostName: this machine's host name. Its domain is the default search list.
-  ///   - address: parses an IP address literal, or returns nil if it is invalid.
+  ///   - hostName: this machine's host name. The part after its first dot is the default search domain.
+  ///   - address: a function that parses an IP address literal, and returns nil for an invalid one.
   package init(_ text: String, hostName: String, address: (String) -> IPBytes?) {
     searchDomains = hostName.split(separator: ".", maxSplits: 1).dropFirst().map(String.init)
     var listed: [NameServer] = []
     for words in ConfigurationLines.words(in: text) where words.count > 1 {
       switch words[0] {
       case "nameserver" where listed.count < DNSLimits.maxNameServers:
-        // An address with a zone, such as fe80::1%eth0, does not parse, so only the C library can use that server.
+        // `address` does not parse an address with a zone, such as fe80::1%eth0. Only the C library can query such a
+        // server.
         if let address = address(words[1]) {
           listed.append(NameServer(address: address))
         } else {

@@ -1,5 +1,5 @@
-/// This machine's name resolution configuration. It determines which names the built-in resolver can look up itself, in
-/// /etc/hosts or DNS, with the same result that `getaddrinfo` would give. All other names go to `getaddrinfo`.
+/// This machine's name resolution configuration. It decides how each host name is resolved. The built-in resolver looks
+/// a name up in /etc/hosts or DNS if that gives the same result as `getaddrinfo`. All other names go to `getaddrinfo`.
 package struct ResolverConfiguration: Equatable, Sendable {
   /// The way in which one host name is resolved.
   enum Route: Equatable {
@@ -38,8 +38,8 @@ package struct ResolverConfiguration: Equatable, Sendable {
         let fallsBackToSystem =
           sources.sources.contains(.localNetworkNames)
           || sources.sources[(index + 1)...].contains { mayDifferFromDNS($0, name) }
-        // systemd-resolved applies search domains only to single-label names, which were delegated to the C library
-        // above. For the other names, a trailing dot turns off the search list.
+        // systemd-resolved applies search domains only to single-label names, and for those this function has already
+        // returned `.system`. So for that source, append a dot to turn off the search list.
         return .dns(
           resolvConf.candidates(for: source == .dns ? host : name + "."), fallsBackToSystem: fallsBackToSystem)
       default: if mayDifferFromDNS(source, name) { return .system }
@@ -65,8 +65,8 @@ package struct ResolverConfiguration: Equatable, Sendable {
     }
   }
 
-  /// Returns false if the name has unusual characters, or if `getaddrinfo` may parse it as a numeric address, such as
-  /// `127.1` or `0x7f000001`.
+  /// Returns false if the name has a character other than a-z, 0-9, `-`, `_` and `.`. Also returns false if its last
+  /// label starts with a digit, because `getaddrinfo` may parse such a name as an address: `127.1`, `0x7f000001`.
   private static func isOrdinaryHostName(_ name: String) -> Bool {
     var startsLabel = true
     var lastLabelIsNumeric = false

@@ -10,7 +10,8 @@ struct DomainName: Hashable, Sendable {
   /// too long.
   init?(_ text: String) {
     var bytes = [UInt8]()
-    // The offset of the current label's length byte. A final length of 0 terminates the name.
+    // The offset of the current label's length byte. In wire format each label is preceded by its length, and a zero
+    // length ends the name.
     var lengthOffset = 0
     bytes.reserveCapacity(text.utf8.count + 2)
     bytes.append(0)

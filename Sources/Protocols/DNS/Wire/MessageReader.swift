@@ -33,10 +33,11 @@ struct MessageReader {
     var name = [UInt8]()
     var position = offset
     name.reserveCapacity(64)
-    // The offset after the first compression pointer, where the next field begins.
+    // The offset of the next field if the name is compressed: just after its first compression pointer. Nil until a
+    // pointer is found.
     var end: Int?
-    // The iteration limit stops compression pointer loops. It still allows the maximum number of labels, each preceded
-    // by a pointer.
+    // The iteration limit stops compression pointer loops. It is high enough for a name with the maximum number of
+    // labels, even if each label is reached through a pointer.
     for _ in 0...DomainName.maxLength {
       guard position < bytes.count else { return nil }
       let length = Int(bytes[position])

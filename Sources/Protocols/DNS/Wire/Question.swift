@@ -14,8 +14,8 @@ struct Question: Equatable, Sendable {
   let name: DomainName
   let family: Family
 
-  /// Encodes a standard query with recursion desired (RFC 1035, section 4.1). It has no EDNS record, because some home
-  /// routers reject one and an address response rarely needs more than 512 bytes.
+  /// Encodes a standard query with recursion desired (RFC 1035, section 4.1). The query has no EDNS record, because
+  /// some home routers reject EDNS. An address response rarely exceeds the 512-byte limit that applies without it.
   func query(id: UInt16) -> [UInt8] {
     // The message is a 12-byte header, the name, and two bytes each for QTYPE and QCLASS.
     var bytes = [UInt8](repeating: 0, count: 12 + name.bytes.count + 4)
@@ -25,7 +25,7 @@ struct Question: Equatable, Sendable {
     bytes[2] = 1
     bytes[5] = 1
     bytes.replaceSubrange(12..<12 + name.bytes.count, with: name.bytes)
-    // Set the low bytes of QTYPE and of QCLASS, in which 1 means IN.
+    // Set the low bytes of QTYPE and QCLASS. Class 1 is IN (Internet).
     bytes[bytes.count - 3] = UInt8(family.rawValue)
     bytes[bytes.count - 1] = 1
     return bytes

@@ -19,7 +19,8 @@ enum Response: Equatable {
   /// The record TYPE values.
   private static let types = (cname: 5, soa: 6)
 
-  /// Returns nil if `bytes` is not a response to `question`. The caller checks the ID and the source address.
+  /// Parses a DNS message. Returns nil if `bytes` is not a response to `question`. The caller must check the header ID
+  /// and the source address.
   init?(_ bytes: [UInt8], to question: Question) {
     // Skip the ID, then read the flags and the four section counts.
     var reader = MessageReader(bytes, at: 2)
@@ -29,7 +30,8 @@ enum Response: Equatable {
     else { return nil }
     let code = flags & 15
     let isRejection = code != Self.codes.noError && code != Self.codes.noSuchName
-    // Some servers reject a query with only a header and no question section.
+    // The response must repeat the question. The exception is an error response without a question section, because
+    // some servers send only a header.
     if questions > 0 || !isRejection {
       guard questions == 1, reader.name() == question.name, reader.integer(2) == question.family.rawValue,
         reader.integer(2) == 1
@@ -40,7 +42,8 @@ enum Response: Equatable {
     } else if flags & Flag.truncated != 0 {
       self = .truncated
     } else if code == Self.codes.noError, answers == 0, flags & (Flag.authoritative | Flag.recursionAvailable) == 0 {
-      // A referral from a non-recursive server does not show whether the name exists.
+      // An empty response that is neither authoritative nor from a recursive server is a referral. It does not show
+      // whether the name exists, so treat it as a server failure.
       self = .rejected(.serverFailure)
     } else if let records = Self.records(answers, from: &reader) {
       if code == Self.codes.noError, let found = Self.addresses(for: question, in: records, of: bytes) {
@@ -63,8 +66,8 @@ enum Response: Equatable {
     return records
   }
 
-  /// Returns the addresses in the answer section, following CNAME records in any order. Addresses of names outside the
-  /// CNAME chain are ignored.
+  /// Returns the addresses of the queried name in the answer section, or nil if there are none. Follows the CNAME
+  /// chain, whose records may appear in any order. Addresses of names outside that chain are ignored.
   private static func addresses(
     for question: Question, in records: [MessageReader.Record], of bytes: [UInt8]
   ) -> Resolution? {
@@ -89,7 +92,7 @@ enum Response: Equatable {
   }
 
   /// Returns the TTL of a negative response: the lesser of the SOA record's TTL and its MINIMUM field (RFC 2308,
-  /// section 5).
+  /// section 5), capped at `DNSLimits.maxNegativeTTL`.
   private static func negativeTTL(in records: [MessageReader.Record], of bytes: [UInt8]) -> Duration {
     // The data of an SOA record has at least 22 bytes: two names and five 32-bit fields, of which MINIMUM is the last.
     guard let soa = records.first(where: { $0.type == types.soa && $0.data.count >= 22 }) else {
