@@ -13,8 +13,8 @@ struct ConnectionKeywords {
     "options": "PGOPTIONS", "passfile": "PGPASSFILE",
   ]
 
-  /// The libpq keywords that are not supported. In a URL they are errors. Their environment variables are ignored,
-  /// because they may be intended for other programs.
+  /// The libpq keywords that are not supported, each with its environment variable. Such a keyword in a URL is an
+  /// error. Its environment variable is only ignored, because it may be intended for other programs.
   static let unsupported = [
     "hostaddr": "PGHOSTADDR", "service": "PGSERVICE", "servicefile": "PGSERVICEFILE", "require_auth": "PGREQUIREAUTH",
     "requirepeer": "PGREQUIREPEER", "requiressl": "PGREQUIRESSL", "sslcert": "PGSSLCERT", "sslkey": "PGSSLKEY",
@@ -55,8 +55,8 @@ struct ConnectionKeywords {
     }
     let (location, query) = Self.cut(rest, at: "?")
     let (authority, database) = Self.cut(location, at: "/")
-    // An unescaped `/` or `@` in the password leaves an `@` in this part of the URL. Reject it, because otherwise parts
-    // of the password would be parsed as the host and database, which are logged.
+    // An unescaped `/` or `@` in the password leaves an `@` in `location`. Reject such a URL. If it were accepted,
+    // parts of the password would be parsed as the host and database, and would appear in logs.
     guard !location.contains(UInt8(ascii: "@")) else {
       throw PostgresURL.Invalid(text: "the URL has a stray @; \(Self.encodingAdvice)")
     }
@@ -99,7 +99,8 @@ struct ConnectionKeywords {
 
   private mutating func set(_ keyword: String, _ encoded: ArraySlice<UInt8>) throws(PostgresURL.Invalid) {
     let value = PercentEncoding.decoded(encoded, plusIsSpace: false)
-    // A NUL would terminate the value in the startup message and inject another parameter.
+    // Reject NUL, because it would end the value early in the startup message. The rest of the value would then be read
+    // as another parameter.
     guard !value.contains(0) else { throw PostgresURL.Invalid(text: "the URL contains a NUL character (%00)") }
     if !value.isEmpty { values[keyword] = value }
   }

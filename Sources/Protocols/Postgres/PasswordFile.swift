@@ -13,7 +13,8 @@ enum PasswordFile {
 }
 
 extension Sequence<UInt8> {
-  /// Splits at each unescaped separator. A backslash escapes the next byte, as in libpq's password file and `options`.
+  /// Splits at each unescaped separator, and unescapes the fields. A backslash escapes the next byte, as in libpq's
+  /// password file and in its `options` connection parameter.
   func split(atUnescaped separators: [UInt8]) -> [[UInt8]] {
     var fields: [[UInt8]] = [[]]
     var bytes: Iterator = makeIterator()

@@ -1,11 +1,11 @@
 /// The error from a failed PostgreSQL request.
 ///
-/// The transaction may still have committed if `sqlState` is nil, or is in class 08 (a connection pooler lost its
-/// server connection) or 57P (the server shut down).
+/// An error does not always mean a rollback. The transaction may have committed if `sqlState` is nil, starts with 08 (a
+/// connection pooler lost its server connection), or starts with 57P (the server shut down).
 package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertible {
   /// The server's SQLSTATE code. It is nil for a transport, TLS or protocol error, and for a timeout.
   package var sqlState: String?
-  /// A message with the cause, the host and, if known, the fix.
+  /// The human-readable cause, followed by advice on how to resolve it if there is any. `at(_:)` adds the host.
   package var message: String
   /// Whether authentication failed. Retrying cannot help until the credentials or the server's authentication rules
   /// change.
@@ -31,9 +31,10 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
     )
   }
 
-  /// Combines the errors from all hosts into one. Its SQLSTATE comes from the most relevant error: an authentication
-  /// failure if there is one, or else another server error. The result is a read-only error only if every host is
-  /// read-only.
+  /// Combines the errors from all hosts into one, and joins their messages.
+  ///
+  /// The SQLSTATE comes from the first authentication failure. Without one, it comes from the first error that has a
+  /// SQLSTATE, not counting read-only errors. The result is a read-only error only if every host is read-only.
   package init(combining errors: [PostgresError]) {
     let nonReadOnlyErrors = errors.filter { !$0.isReadOnly }
     let mostRelevant =
@@ -41,7 +42,8 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
       ?? nonReadOnlyErrors.first
     var messages: [String] = []
     for error in errors {
-      // An error may itself be a combined one, so strip the advice to avoid repeating it.
+      // An error may itself be a combined one that ends in `promotionAdvice`. Strip that suffix so that it is not
+      // repeated.
       let advice = "; \(Self.promotionAdvice)"
       let message = String(error.message.dropLast(error.message.hasSuffix(advice) ? advice.count : 0))
       if !messages.contains(message) { messages.append(message) }

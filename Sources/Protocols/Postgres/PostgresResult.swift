@@ -2,7 +2,7 @@
 package struct PostgresResult: Sendable, Equatable {
   /// The rows returned by the last statement.
   package var rows: [PostgresRow]
-  /// The notices of severity WARNING from all statements and the commit.
+  /// The texts of the WARNING notices from all statements and the commit, up to `PostgresLimits.maxWarnings`.
   package var warnings: [String]
 
   package init(rows: [PostgresRow] = [], warnings: [String] = []) {
@@ -24,11 +24,11 @@ package struct PostgresRow: Sendable, Equatable {
     self.columns = columns
   }
 
-  /// Returns the value of an `int2`, `int4` or `int8` column. SQL's `sum` can return `numeric`, which this method
-  /// cannot decode, so the query must cast such a value to an integer type.
+  /// Returns the value of an `int2`, `int4` or `int8` column. It cannot decode `numeric`, which SQL's `sum` may return,
+  /// so a query must cast such a value to an integer type.
   package func integer(_ column: Int) -> Int? {
     guard let bytes = bytes(column), [2, 4, 8].contains(bytes.count) else { return nil }
-    // The value is big-endian. Starting from -1 sign-extends a negative one.
+    // The value is big-endian two's complement. If its sign bit is set, starting from -1 sign-extends it.
     return bytes.reduce(bytes[bytes.startIndex] < 0x80 ? 0 : -1) { $0 << 8 | Int($1) }
   }
 
@@ -45,7 +45,7 @@ package struct PostgresRow: Sendable, Equatable {
     return bytes.first != 0
   }
 
-  /// The estimated memory usage of the row, which counts against the size limit of a result.
+  /// The estimated memory usage of the row. The total for one result is limited to `PostgresLimits.maxPayloadBytes`.
   var memoryBytes: Int {
     body.count + PostgresLimits.rowOverheadBytes + columns.count * PostgresLimits.columnOverheadBytes
   }

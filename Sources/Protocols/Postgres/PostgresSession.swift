@@ -10,7 +10,8 @@ package struct PostgresSession {
     case tlsEstablished(certificateHash: [UInt8]?)
     /// The SCRAM key that a `deriveKey` effect requested is ready.
     case keyDerived([UInt8])
-    /// Runs the statements as one transaction. This input is valid only after a `ready` or `completed` effect.
+    /// Run the statements as one transaction. This input is valid only while the session is idle, that is, after a
+    /// `ready` or `completed` effect.
     case execute([PostgresStatement])
   }
 
@@ -21,10 +22,10 @@ package struct PostgresSession {
     case deriveKey(KeyDerivation)
     /// The server is a writable primary and awaits the first transaction.
     case ready
-    /// The transaction committed or rolled back, and the connection is ready for the next one.
+    /// The transaction has committed or failed, and the connection is ready for the next one.
     case completed(Result<PostgresResult, PostgresError>)
-    /// The session has failed and emits no more effects. The I/O layer closes the connection and fails any request in
-    /// progress.
+    /// The session has failed and emits no more effects. The I/O layer must close the connection and fail any
+    /// transaction in progress.
     case failed(PostgresError)
   }
 
@@ -51,7 +52,12 @@ package struct PostgresSession {
   /// then copy all previous rows whenever a row is appended.
   private var transaction = TransactionOutcome(statements: 0)
 
-  /// - Parameter nonce: random bytes for SCRAM, new for each connection.
+  /// Creates a session for one new connection.
+  ///
+  /// - Parameters:
+  ///   - isLoopback: whether the server has a loopback address. Such a server may request a cleartext password even
+  ///     without a verified certificate.
+  ///   - nonce: random bytes for SCRAM, new for each connection.
   package init(_ url: PostgresURL, encryption: Encryption, isLoopback: Bool, nonce: [UInt8]) {
     self.url = url
     self.encryption = encryption
@@ -146,8 +152,8 @@ package struct PostgresSession {
     case (.authenticating(var authenticator), .authentication(let request)):
       advance(try authenticator.respond(to: request), of: authenticator, into: &effects)
     case (.awaitingReady, .readyForQuery):
-      // Check whether the server is writable. That needs a query, because PostgreSQL 13 and connection poolers do not
-      // report it at startup.
+      // Check whether the server is writable. This takes a query, because PostgreSQL 13 and connection poolers do not
+      // report the read-only status at startup.
       execute([PostgresStatement("SHOW transaction_read_only")], as: .checkingWritable, into: &effects)
     default: throw .protocolViolation("a message is out of order")
     }
@@ -178,7 +184,8 @@ package struct PostgresSession {
   private mutating func finish(isLeftOpen: Bool, into effects: inout [Effect]) throws(PostgresError) {
     let result = try transaction.result()
     transaction = TransactionOutcome(statements: 0)
-    // A read-only error fails the session, so that after a failover the next request looks for the new primary.
+    // A read-only error suggests a failover. Throwing fails the whole session, so that the next request opens a new
+    // connection and looks for the new primary. A session with an open transaction cannot be reused either.
     if case .failure(let error) = result, error.isReadOnly || isLeftOpen { throw error }
     if isLeftOpen { throw PostgresError(message: "the statements left a transaction open") }
     if case .checkingWritable = state {

@@ -1,9 +1,10 @@
-/// The value of a statement parameter. The server infers its type, so the SQL needs a cast where the type is ambiguous.
+/// The value of a statement parameter. No type is sent with it: the server infers the type from the SQL. Where that is
+/// ambiguous, the SQL needs a cast, such as `$1::bigint`.
 package enum PostgresValue: Sendable {
   case null
   case text(String)
   case integer(Int)
-  /// A value in binary format. The slices are concatenated.
+  /// A value sent in PostgreSQL's binary format, typically a `bytea`. The value is the concatenation of the slices.
   case bytes([ArraySlice<UInt8>])
 }
 

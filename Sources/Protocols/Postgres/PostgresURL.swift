@@ -38,12 +38,13 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   /// The trusted CAs, or nil if the server's certificate is not verified.
   package let rootCertificates: RootCertificates?
   package let channelBinding: ChannelBinding
-  /// The connect timeout per host.
+  /// The connect timeout per host, or nil if `connect_timeout` is not set to a positive number.
   package let connectTimeout: Duration?
   let applicationName: String
   /// The password, which need not be UTF-8. It is empty if none was given.
   private(set) var password: [UInt8]
-  /// The path of a password file in the format of `~/.pgpass`, or nil if a password was given.
+  /// The path of a password file in the format of `~/.pgpass`. It is nil if a password was given, or if no path is
+  /// configured and `HOME` is not set.
   package let passwordFile: String?
   /// Command-line options for the server, such as `-c search_path=jobs`.
   package var options: String?
@@ -99,7 +100,8 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     return url
   }
 
-  /// Returns a copy with the password that the password file lists for `host`.
+  /// Returns a copy with the password that the password file lists for `host`. The copy's password is empty if no line
+  /// matches.
   ///
   /// - Parameter file: the contents of `passwordFile`.
   package func withPassword(for host: Host, from file: [UInt8]) -> PostgresURL {
@@ -108,7 +110,8 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     return url
   }
 
-  /// The `search_path` that `options` sets.
+  /// The value that `options` sets for the server's `search_path`, such as `jobs` for `-c search_path=jobs`; nil if it
+  /// sets none.
   package var searchPath: String? {
     let words = Array((options ?? "").utf8).split(atUnescaped: Array(" \t\n\r".utf8))
     return words.compactMap { word in

@@ -27,8 +27,10 @@ struct TransactionOutcome {
     }
   }
 
-  /// Returns the result once ReadyForQuery has arrived. Throws if a statement has not completed and no error was
-  /// reported.
+  /// Returns the transaction's result, or the first error that the server reported. Call this after ReadyForQuery has
+  /// arrived.
+  ///
+  /// - Throws: a protocol violation if the server reported no error but left a statement incomplete.
   func result() throws(PostgresError) -> Result<PostgresResult, PostgresError> {
     if let error { return .failure(error) }
     guard remainingStatements == 0 else { throw .protocolViolation("a statement got no response") }

@@ -27,7 +27,8 @@ struct Authenticator {
 
   private let url: PostgresURL
   private let nonce: String
-  /// Whether the server is on loopback or its certificate was verified. Only then is a cleartext password sent.
+  /// Whether the server has a loopback address or a verified certificate. A cleartext password is sent only if this is
+  /// true.
   private let isPeerTrusted: Bool
   /// The hash of the server's certificate, for channel binding. It is nil if TLS is not in use, if channel binding is
   /// disabled, or if RFC 5929 defines no hash function for the certificate's signature algorithm.
@@ -75,7 +76,8 @@ struct Authenticator {
     }
   }
 
-  /// Continues SCRAM with the result of a `derive` step. An empty key means that the derivation failed.
+  /// Continues SCRAM with the result of a `derive` step, and returns the next step. Throws if `key` is empty, which
+  /// means that the derivation failed.
   mutating func keyDerived(_ key: [UInt8]) throws(PostgresError) -> Step {
     guard case .deriving(let exchange, let challenge) = state else { return .wait }
     guard !key.isEmpty else { throw .authentication("OpenSSL refuses the server's SCRAM salt or iteration count") }

@@ -1,6 +1,7 @@
 import COpenSSL
 
-/// The derivation of SCRAM's salted password. It is slow, so the I/O layer runs it off the event loop.
+/// The inputs for deriving SCRAM's salted password (RFC 5802). The derivation is slow, so the I/O layer calls `run` off
+/// the event loop.
 package struct KeyDerivation: Sendable, Equatable {
   let password: [UInt8]
   let salt: [UInt8]
@@ -12,7 +13,8 @@ package struct KeyDerivation: Sendable, Equatable {
     let status = PKCS5_PBKDF2_HMAC(
       password.map { CChar(truncatingIfNeeded: $0) }, Int32(password.count), salt, Int32(salt.count),
       Int32(iterations), EVP_sha256(), Int32(key.count), &key)
-    // OpenSSL in FIPS mode rejects a short salt. The empty key then makes authentication fail.
+    // The call can fail: OpenSSL in FIPS mode rejects a short salt. `Authenticator` reports an empty key as an
+    // authentication error.
     return status == 1 ? key : []
   }
 }

@@ -1,9 +1,9 @@
-/// SASLprep (RFC 4013), which normalizes a password for SCRAM. Like libpq and the server, it keeps the raw bytes of a
-/// password that is not UTF-8 or has prohibited characters.
+/// SASLprep (RFC 4013), which normalizes a password for SCRAM. A password that is not UTF-8 or has prohibited
+/// characters is used unchanged, as libpq and the PostgreSQL server do.
 ///
 /// The Swift standard library has no NFKC normalization, so only the NFKC mappings for spaces and fullwidth ASCII forms
-/// are applied. That covers text typed on a keyboard. Any other password works if the user supplies it already
-/// normalized to NFKC.
+/// are applied. That covers text typed on a keyboard. If a password needs any other NFKC mapping, the user must supply
+/// it already normalized.
 enum SASLprep {
   static func prepare(_ password: [UInt8]) -> [UInt8] {
     guard password.contains(where: { $0 >= 0x80 }), let text = String(validating: password, as: UTF8.self) else {

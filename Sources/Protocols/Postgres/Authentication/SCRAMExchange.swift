@@ -7,8 +7,8 @@ struct SCRAMExchange {
   /// The use of channel binding, which ties the authentication to the TLS connection.
   enum ChannelBindingMode {
     case unused
-    /// The client supports channel binding, but the server did not offer it. Reporting this lets the server detect a
-    /// downgrade attack.
+    /// The client supports channel binding, but received no offer of it. The client says so in `header`. A server that
+    /// did offer it can then detect that an attacker removed the offer.
     case notOffered
     /// `tls-server-end-point` (RFC 5929) with the hash of the server's certificate.
     case certificate([UInt8])
@@ -28,7 +28,10 @@ struct SCRAMExchange {
   /// RFC 5802's client-first-message-bare: the first message without `header`.
   private let firstMessageBare: String
 
-  /// - Parameter user: the SCRAM user name. PostgreSQL ignores it and uses the one in the startup message.
+  /// Starts an exchange.
+  ///
+  /// - Parameter user: the SCRAM user name. It may be empty, because PostgreSQL uses the name in the startup message
+  ///   instead.
   init(user: String = "", nonce: String, binding: ChannelBindingMode) {
     self.nonce = nonce
     firstMessageBare = "n=\(user),r=\(nonce)"
@@ -67,8 +70,10 @@ struct SCRAMExchange {
     return Challenge(derivation: derivation, message: message, nonce: combinedNonce)
   }
 
-  /// Returns the client-final-message, which carries the client's proof, and the signature that the server must send to
-  /// prove that it also knows the password.
+  /// Returns the client-final-message and the expected server signature. The message carries the client's proof. The
+  /// server must respond with the signature to prove that it also knows the password.
+  ///
+  /// - Parameter key: the salted password, which is the result of running `challenge.derivation`.
   func finalMessage(for challenge: Challenge, key: [UInt8]) -> (message: String, serverSignature: [UInt8]) {
     let messageWithoutProof = "c=\(Base64.encode(header.utf8 + bindingData)),r=\(challenge.nonce)"
     let transcript = "\(firstMessageBare),\(challenge.message),\(messageWithoutProof)"

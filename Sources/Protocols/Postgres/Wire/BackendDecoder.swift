@@ -1,5 +1,5 @@
-/// Splits the byte stream from a PostgreSQL server into messages. Each byte is copied once, into the buffer that its
-/// message then owns.
+/// Splits the byte stream from a PostgreSQL server into messages. A message body is copied only once, from the input
+/// into `body`; a decoded row then keeps that array as its storage.
 struct BackendDecoder {
   /// The size of a message header: a type byte, and a 4-byte length that includes itself.
   private static let headerBytes = 5

@@ -4,7 +4,8 @@ import Clockwork
 enum BackendMessage: Equatable {
   case authentication(AuthenticationRequest)
   case row(PostgresRow)
-  /// CommandComplete or EmptyQueryResponse. The transaction has not committed yet.
+  /// CommandComplete or EmptyQueryResponse: one statement has finished. This does not mean that its transaction has
+  /// committed.
   case statementComplete
   case error(ServerNotice)
   case notice(ServerNotice)
@@ -12,9 +13,10 @@ enum BackendMessage: Equatable {
   /// ParseComplete, BindComplete, ParameterStatus, BackendKeyData or NotificationResponse.
   case ignored
 
-  /// Returns the maximum body size for a message type, or nil for a type that this client never expects.
+  /// Returns the maximum body size in bytes for a message type, or nil for a type that this client never expects.
   static func maximumSize(ofType type: UInt8) -> Int? {
-    // `D` is DataRow. The other type bytes are those of the remaining cases of this enum, including `ignored`.
+    // `D` is DataRow. The string lists, in order: Authentication, CommandComplete, EmptyQueryResponse, ErrorResponse,
+    // NoticeResponse, ReadyForQuery, and the five `ignored` messages.
     if type == UInt8(ascii: "D") { return PostgresLimits.maxPayloadBytes }
     return "RCIENZ12SKA".utf8.contains(type) ? PostgresLimits.maxMessageBytes : nil
   }
@@ -32,6 +34,7 @@ enum BackendMessage: Equatable {
     }
   }
 
+  /// Parses a DataRow, and returns the range of each column's value in the message body, or nil for NULL.
   private static func columns(_ reader: inout FieldReader) throws(PostgresError) -> [Range<Int>?] {
     var columns: [Range<Int>?] = []
     for _ in 0..<(try reader.unsigned(bytes: 2)) {
@@ -52,7 +55,7 @@ enum AuthenticationRequest: Equatable {
   case sasl(mechanisms: [String])
   case saslContinue(String)
   case saslFinal(String)
-  /// Kerberos, GSSAPI or SSPI.
+  /// A method that this client does not implement, such as Kerberos, GSSAPI or SSPI.
   case unsupported(code: Int)
 
   fileprivate init(_ reader: inout FieldReader) throws(PostgresError) {
@@ -75,7 +78,7 @@ enum AuthenticationRequest: Equatable {
 /// data.
 struct ServerNotice: Equatable {
   private(set) var severity = ""
-  /// The SQLSTATE code. It defaults to protocol_violation if the server sends none.
+  /// The SQLSTATE code, or 08P01 (`protocol_violation`) if the server sent none.
   private(set) var code = "08P01"
   private(set) var message = ""
   private var hint: String?

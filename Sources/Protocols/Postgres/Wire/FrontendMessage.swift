@@ -3,7 +3,8 @@ enum FrontendMessage {
   /// The SSLRequest message, which the protocol identifies by a fixed code instead of a type byte.
   static let sslRequest = message(nil) { $0.appendInteger(80_877_103, bytes: 4) }
 
-  /// Encodes the StartupMessage. Apart from the URL's `options`, it contains only parameters that pgbouncer accepts.
+  /// Encodes the StartupMessage. It uses only parameters that the pgbouncer connection pooler accepts, except that
+  /// `options` is added if the URL sets it.
   static func startup(_ url: PostgresURL) -> [UInt8] {
     message(nil) { bytes in
       // The protocol version is 3.0, with the major version in the high 16 bits.
@@ -27,9 +28,11 @@ enum FrontendMessage {
 
   static func saslResponse(_ response: String) -> [UInt8] { message("p") { $0 += response.utf8 } }
 
-  /// Encodes Parse, Bind and Execute for each statement, then a single Sync, which makes them one transaction.
-  /// Statements and portals are unnamed, because a connection pooler may use a different server connection for each
-  /// transaction.
+  /// Encodes Parse, Bind and Execute for each statement, and then a single Sync. The server runs all statements before
+  /// a Sync as one transaction.
+  ///
+  /// Prepared statements and portals are unnamed. Named ones could not be reused, because a connection pooler may use a
+  /// different server connection for each transaction.
   static func transaction(_ statements: [PostgresStatement]) throws(PostgresError) -> [UInt8] {
     // This is an upper bound on the encoded size: 5 bytes for Sync, and an overhead of at most 40 bytes per statement
     // and 6 per parameter.
@@ -45,7 +48,7 @@ enum FrontendMessage {
     bytes.reserveCapacity(size)
     for statement in statements {
       bytes.appendMessage("P") { bytes in
-        // The statement is unnamed.
+        // The empty name selects the unnamed prepared statement.
         bytes.appendString("")
         bytes.appendString(statement.sql)
         bytes.appendInteger(0, bytes: 2)  // No parameter types.
@@ -108,7 +111,8 @@ extension [UInt8] {
     appendLengthPrefixed(plus: 4, body)
   }
 
-  /// Appends a 4-byte length and then the bytes that `body` writes. The length is their count plus `extra`.
+  /// Appends a 4-byte length and then the bytes that `body` writes. The length is the number of those bytes plus
+  /// `extra`.
   fileprivate mutating func appendLengthPrefixed(plus extra: Int = 0, _ body: (inout [UInt8]) -> Void) {
     appendInteger(0, bytes: 4)
     let start = count
