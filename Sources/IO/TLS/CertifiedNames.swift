@@ -3,13 +3,16 @@ import COpenSSL
 /// The cluster member names that a certificate is valid for.
 ///
 /// The `ignareo certs` command stores the member name in a subject alternative name (SAN) of type URI, such as
-/// `ignareo:member:node-1` or `ignareo:member:node-*`, because a member name need not be a valid host name. For a
-/// certificate without such a URI, as issued by other CAs, the DNS and IP SANs are used, or the subject's common name
-/// if there are none.
+/// `ignareo:member:node-1` or `ignareo:member:node-*`. It uses a URI because a member name need not be a valid host
+/// name.
+///
+/// Certificates from other CAs usually have no such URI. Their DNS and IP SANs then serve as the member names. If those
+/// are missing too, the subject's common name is used.
 package struct CertifiedNames: Sendable, Equatable {
   static let uriPrefix = "ignareo:member:"
 
-  /// The names from the certificate. One `*` in a name matches any sequence of characters.
+  /// The names from the certificate. The first `*` in a name matches any sequence of characters; any further `*` is
+  /// literal.
   package let patterns: [String]
 
   package init(patterns: [String]) { self.patterns = patterns }

@@ -2,12 +2,13 @@ import COpenSSL
 
 /// Parses and serializes PEM certificates and private keys (RFC 7468).
 enum PEMReader {
-  /// The maximum number of certificates read from one PEM text. No realistic bundle has more.
+  /// The maximum number of certificates read from one PEM text. Further ones are ignored; no realistic bundle has that
+  /// many.
   private static let maxCertificates = 1000
 
   /// An X.509 certificate. Guarded by: OpenSSL's reference counting; the certificate is not modified once it is shared.
   final class Certificate: @unchecked Sendable {
-    /// Owned by this object.
+    /// The `X509`, owned by this object.
     let pointer: OpaquePointer
 
     init(owning pointer: OpaquePointer) { self.pointer = pointer }
@@ -40,8 +41,8 @@ enum PEMReader {
       return withExtendedLifetime(key) { withPointer { X509_check_private_key($0, key.pointer) == 1 } }
     }
 
-    /// Calls `body` with `pointer` while keeping `self` alive. Copying `pointer` alone would not keep a temporary or an
-    /// array element alive.
+    /// Calls `body` with `pointer` while keeping `self` alive. If `self` is a temporary or an array element, Swift
+    /// could otherwise release it, and so free the certificate, while the pointer is still in use.
     private func withPointer<Value>(_ body: (OpaquePointer) -> Value) -> Value {
       withExtendedLifetime(self) { body(pointer) }
     }
@@ -49,7 +50,7 @@ enum PEMReader {
 
   /// A private key. Guarded by: OpenSSL's reference counting; the key is never modified.
   final class Key: @unchecked Sendable {
-    /// Owned by this object.
+    /// The `EVP_PKEY`, owned by this object.
     let pointer: OpaquePointer
 
     init(owning pointer: OpaquePointer) { self.pointer = pointer }
@@ -59,7 +60,7 @@ enum PEMReader {
     var text: String { PEMReader.text { PEM_write_bio_PrivateKey($0, pointer, nil, nil, 0, nil, nil) } }
   }
 
-  /// Returns the certificates in `text`, and throws if there are none.
+  /// Returns the certificates in `text`. Throws if there are none, or if one is malformed.
   ///
   /// - Parameter label: a description of the certificates, for error messages.
   static func certificates(in text: String, describedAs label: String) throws(TLSFailure) -> [Certificate] {
@@ -108,7 +109,7 @@ enum PEMReader {
     return String(decoding: UnsafeRawBufferPointer(start: bytes, count: count), as: UTF8.self)
   }
 
-  /// Calls `body` with a BIO that reads from `text`, and returns its result.
+  /// Calls `body` with a BIO that reads from `text`, and returns the result of `body`.
   private static func read(_ text: String, _ body: (OpaquePointer?) -> Bool) -> Bool {
     var text = text
     ERR_clear_error()

@@ -13,7 +13,8 @@ package final class TLSContext: @unchecked Sendable {
   fileprivate let verifiedChains = VerifiedChainCache()
   /// Whether a client checks the host name. If false, it accepts a trusted certificate for any host.
   fileprivate var verifiesHostName = true
-  /// The plaintext bytes that a server sends to a client that does not speak TLS; empty to send no such response.
+  /// The unencrypted response that a server sends to a client that does not speak TLS. If it is empty, no such response
+  /// is sent.
   private(set) var plaintextResponse: [UInt8] = []
 
   /// Returns a client context.
@@ -41,8 +42,8 @@ package final class TLSContext: @unchecked Sendable {
         return 0
       }
     } else {
-      // Enable post-handshake authentication (RFC 8446, section 4.6.2). A server that protects only some paths requests
-      // the certificate after it has read the HTTP request.
+      // Enable post-handshake authentication (RFC 8446, section 4.6.2). A server that requires a client certificate
+      // only for some URL paths requests it after the handshake, once it has read the HTTP request.
       SSL_CTX_set_post_handshake_auth(context.pointer, 1)
     }
     if let trustStore {
@@ -62,9 +63,9 @@ package final class TLSContext: @unchecked Sendable {
   ///
   /// - Parameters:
   ///   - clientCAs: the trust store for client certificates (mTLS). If nil, no client certificate is requested.
-  ///   - requiresClientCertificate: whether to reject clients without a certificate. A presented certificate must be
-  ///     valid either way.
-  ///   - plaintextResponse: the plaintext response for a client that does not speak TLS.
+  ///   - requiresClientCertificate: whether to reject clients without a certificate; ignored if `clientCAs` is nil. A
+  ///     certificate that a client does present must be valid either way.
+  ///   - plaintextResponse: the unencrypted response for a client that does not speak TLS.
   package static func server(
     as identity: TLSIdentity, trusting clientCAs: TLSTrustStore? = nil, requiresClientCertificate: Bool = true,
     protocols: [String] = ["http/1.1"], plaintextResponse: [UInt8] = []
@@ -73,15 +74,16 @@ package final class TLSContext: @unchecked Sendable {
     defer { withExtendedLifetime(clientCAs) {} }
     context.plaintextResponse = plaintextResponse
     shim_refuse_renegotiation(context.pointer)
-    // Send the chain exactly as configured. Otherwise OpenSSL would try to build it from the store at each handshake.
+    // Send the certificate chain exactly as configured. Without this mode, OpenSSL would try to build the chain from
+    // the trust store at each handshake.
     shim_set_mode(context.pointer, Int(SSL_MODE_NO_AUTO_CHAIN))
     // Restrict TLS 1.2 to the kinds of cipher suites that TLS 1.3 kept: ephemeral key exchange with AEAD.
     SSL_CTX_set_cipher_list(context.pointer, "ECDHE+AESGCM:ECDHE+CHACHA20")
-    // Resumption uses stateless session tickets. An internal session cache would double the cost of a resumed
-    // connection.
+    // Disable OpenSSL's internal session cache, which would double the cost of a resumed connection. Resumption uses
+    // stateless session tickets instead.
     shim_set_session_cache(context.pointer, Int(SSL_SESS_CACHE_SERVER | SSL_SESS_CACHE_NO_INTERNAL))
     try context.useIdentity(identity)
-    // An unretained pointer is safe: each connection retains this context, so it outlives every callback.
+    // An unretained pointer is safe: each connection retains this context, so the context outlives every callback.
     SSL_CTX_set_alpn_select_cb(context.pointer, alpnSelectCallback, Unmanaged.passUnretained(context).toOpaque())
     // OpenSSL requires a session ID context to resume sessions when client certificates are verified. Its value is
     // arbitrary.
@@ -91,7 +93,8 @@ package final class TLSContext: @unchecked Sendable {
       SSL_CTX_set1_cert_store(context.pointer, clientCAs.store)
       let requireFlag = requiresClientCertificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0
       SSL_CTX_set_verify(context.pointer, SSL_VERIFY_PEER | requireFlag, nil)
-      // Advertise the acceptable CA names. Without them, a browser would offer all of the user's certificates.
+      // Advertise the acceptable CA names. Without them, a browser would ask its user to choose among all installed
+      // client certificates.
       for caCertificate in clientCAs.certificates { SSL_CTX_add_client_CA(context.pointer, caCertificate.pointer) }
     }
     return context
@@ -102,7 +105,7 @@ package final class TLSContext: @unchecked Sendable {
     self.pointer = pointer
     protocols = names.flatMap { [UInt8($0.utf8.count)] + $0.utf8 }
     shim_set_least_version(pointer, TLS1_2_VERSION)
-    // This frees 34 KB of buffers while a connection is idle.
+    // This mode frees a connection's 34 KB of buffers while it is idle.
     shim_set_mode(pointer, Int(SSL_MODE_RELEASE_BUFFERS))
     shim_refuse_compression(pointer)
   }
@@ -120,12 +123,12 @@ package final class TLSContext: @unchecked Sendable {
     guard succeeded else { throw TLSFailure(.localCertificate, TLSFailure.latest(isHandshakeComplete: false).text) }
   }
 
-  /// The maximum number of session tickets that a stream holds until its owner collects them. A server may send any
-  /// number.
+  /// The maximum length of `TLSStream.tickets`. A server may send any number of session tickets, so those that arrive
+  /// while the array is full are dropped.
   private static let maxTickets = 16
 
-  /// Stores new session tickets in their `TLSStream` instead of OpenSSL's cache, because the stream's owner knows which
-  /// server they belong to.
+  /// Makes OpenSSL append new session tickets to `TLSStream.tickets` instead of caching them itself. Only the stream's
+  /// owner knows which server a ticket belongs to.
   private func collectSessionTickets() {
     shim_set_session_cache(pointer, Int(SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL))
     SSL_CTX_sess_set_new_cb(pointer) { ssl, session in
@@ -135,8 +138,9 @@ package final class TLSContext: @unchecked Sendable {
     }
   }
 
-  /// Selects the ALPN protocol, and returns a pointer to its name and the name's length. The pointer refers to
-  /// `offered`, which OpenSSL keeps valid until it has copied the selection.
+  /// Returns the name and length of this server's most preferred ALPN protocol among those that the client offered, or
+  /// nil if none matches. The pointer points into `offered`, which OpenSSL keeps valid until it has copied the
+  /// selection.
   fileprivate func selectProtocol(among offered: UnsafeBufferPointer<UInt8>) -> (UnsafePointer<UInt8>, UInt8)? {
     protocols.withUnsafeBufferPointer { supported in
       var chosen: UnsafeMutablePointer<UInt8>?  // Points into `supported`: valid within this closure.
@@ -151,8 +155,9 @@ package final class TLSContext: @unchecked Sendable {
   }
 }
 
-/// The callback with which a client verifies the server's certificate. It verifies the chain with OpenSSL, and then
-/// checks the cluster member name if one is expected, or else the host name.
+/// The callback with which a client verifies the server's certificate. It first verifies the chain, unless
+/// `verifiedChains` has cached it. If the stream expects a cluster member, it then checks the member name. For any
+/// other stream it checks the host name, provided that `verifiesHostName` is set.
 private let verifyServerCertificate: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer?) -> Int32 = {
   storeContext, _ in
   guard let stream = TLSStream.of(shim_connection(storeContext)), let host = stream.peerName else { return 0 }
@@ -177,7 +182,7 @@ private let verifyServerCertificate: @convention(c) (OpaquePointer?, UnsafeMutab
 
 private let alpnSelectCallback: SSL_CTX_alpn_select_cb_func = {
   _, chosen, chosenCount, offered, offeredCount, context in
-  // Guarded by: the connection retains its context.
+  // Guarded by: the `TLSStream` in this handshake retains the context, so the pointer is valid.
   let context = Unmanaged<TLSContext>.fromOpaque(context!).takeUnretainedValue()
   let names = UnsafeBufferPointer(start: offered, count: Int(offeredCount))
   guard let (name, count) = context.selectProtocol(among: names) else { return SSL_TLSEXT_ERR_ALERT_FATAL }

@@ -15,7 +15,8 @@ package struct TLSFailure: Error, Sendable, Equatable {
   }
 
   package let cause: Cause
-  /// The human-readable message, worded to follow the host name and a colon.
+  /// The human-readable message. Callers put the peer's host name in front, as in "example.com: its response is not
+  /// TLS".
   package let text: String
 
   package init(_ cause: Cause, _ text: String) {
@@ -31,8 +32,9 @@ package struct TLSFailure: Error, Sendable, Equatable {
   static let clientCertificateRequired = TLSFailure(
     .alert(116), "the peer requires a client certificate, but none was given")
 
-  /// Whether the peer rejected the local certificate, or required one and got none. In TLS 1.3 this alert arrives after
-  /// the client's handshake has completed, and the peer has processed none of the data sent in the meantime.
+  /// Whether the peer rejected the local certificate, or required one and got none. In TLS 1.3, a client receives such
+  /// an alert only after its handshake has completed, so it may already have sent data. The server has processed none
+  /// of that data.
   package var isLocalCertificateRejected: Bool {
     switch cause {
     // Alerts 42 to 46 report a bad, unsupported, revoked, expired or otherwise unacceptable certificate. Alert 48 is
@@ -49,11 +51,12 @@ package struct TLSFailure: Error, Sendable, Equatable {
     return of(error, isHandshakeComplete: isHandshakeComplete)
   }
 
-  /// Converts an OpenSSL error code.
+  /// Returns the failure that corresponds to an OpenSSL error code.
   ///
   /// - Parameters:
-  ///   - error: OpenSSL's packed library and reason code, or 0 if there is none.
-  ///   - isHandshakeComplete: whether the handshake had completed.
+  ///   - error: a code from OpenSSL's error queue, or 0 if the queue was empty.
+  ///   - isHandshakeComplete: whether the handshake had completed when the error occurred. If so, the cause is never
+  ///     `notTLS`.
   package static func of(_ error: UInt, isHandshakeComplete: Bool) -> TLSFailure {
     guard error != 0 else { return TLSFailure(.other, "TLS failed for an unknown reason") }
     let library = Int(ERR_GET_LIB(error))

@@ -17,9 +17,11 @@ package struct TLSIdentity: Sendable {
   /// The earliest expiry time of any certificate in the chain, in seconds since the Unix epoch.
   package var notAfter: Int { certificates.map(\.notAfter).min() ?? 0 }
 
-  /// Returns the expiry time of the CA in `bundle` that issued this chain, in seconds since the Unix epoch. Other CAs
-  /// are ignored, because a rotation leaves the previous CA in the bundle. If none of them issued the chain, returns
-  /// the latest expiry time in the bundle.
+  /// Returns the expiry time of the CA in `bundle` that issued this chain, in seconds since the Unix epoch. The other
+  /// CAs in the bundle do not count, because a CA rotation leaves the previous CA there.
+  ///
+  /// If no CA in the bundle issued the chain, returns the latest expiry time in the bundle. Returns nil if
+  /// `bundle.certificates` is empty.
   package func notAfter(ofIssuerIn bundle: TLSTrustStore) -> Int? {
     let issuers = certificates.map { certificate in bundle.certificates.filter { $0.hasIssued(certificate) } }
     return (issuers.first { !$0.isEmpty } ?? bundle.certificates).map(\.notAfter).max()
@@ -28,9 +30,11 @@ package struct TLSIdentity: Sendable {
   /// Parses a certificate chain and its private key.
   ///
   /// - Parameters:
-  ///   - text: PEM text with the leaf certificate first, followed by any intermediates. The key may be anywhere.
+  ///   - text: PEM text with the leaf certificate first, followed by any intermediates. The key may be at any position
+  ///     in the text.
   ///   - label: a description of the certificate, for error messages.
-  /// - Throws: `localCertificate` if the certificate or the key is missing or malformed, or if they do not match.
+  /// - Throws: a `TLSFailure` with the cause `localCertificate` if the certificate or the key is missing or malformed,
+  ///   or if they do not match.
   package init(pem text: String, describedAs label: String = "client certificate") throws(TLSFailure) {
     certificates = try PEMReader.certificates(in: text, describedAs: label)
     key = try PEMReader.key(in: text, describedAs: label)

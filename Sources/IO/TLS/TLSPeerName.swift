@@ -26,8 +26,8 @@ enum TLSPeerName {
   private static func isCovered(_ host: String, by certificate: OpaquePointer?) -> Bool {
     if isIPAddress(host) {
       if X509_check_ip_asc(certificate, host, 0) == 1 { return true }
-      // Hand-made certificates often have the IP address only in the common name, so fall back to that if there is no
-      // SAN extension.
+      // Hand-made certificates often have the IP address only in the common name. So check the common name if the
+      // certificate has no subject alternative name (SAN) extension.
       return X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0
         && X509_check_host(certificate, host, host.utf8.count, UInt32(X509_CHECK_FLAG_NO_WILDCARDS), nil) == 1
     }
@@ -52,7 +52,8 @@ enum TLSPeerName {
     defer { shim_free_names(names) }
     var uris: [String] = []
     let hosts: [String] = (0..<shim_count_names(names)).compactMap { index in
-      // The value is a union: other kinds, such as otherName and directoryName, are not strings.
+      // A `GENERAL_NAME` holds a C union. Read it as a string only for these three types; other types, such as
+      // otherName and directoryName, hold different structures.
       guard let name = shim_name(names, index), [GEN_DNS, GEN_IPADD, GEN_URI].contains(name.pointee.type) else {
         return nil
       }
@@ -78,7 +79,8 @@ enum TLSPeerName {
     return count > 0 ? printable(text.prefix(Int(count)).map { UInt8(bitPattern: $0) }) : nil
   }
 
-  /// Sanitizes untrusted text for error messages: truncates it, and replaces all but visible ASCII characters with `?`.
+  /// Sanitizes untrusted text from a certificate: truncates it to `maxLength` bytes, and replaces each space, control
+  /// or non-ASCII byte with `?`.
   private static func printable(_ bytes: some Collection<UInt8>, upTo maxLength: Int = 255) -> String {
     String(decoding: bytes.prefix(maxLength).map { $0 > 0x20 && $0 < 0x7f ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
   }

@@ -1,9 +1,11 @@
 import COpenSSL
 
 extension TLSStream {
-  /// The `tls-server-end-point` channel binding (RFC 5929, section 4.1): the peer's certificate, hashed with the hash
-  /// function of its signature algorithm (SHA-256 instead of MD5 or SHA-1). Nil if that algorithm has no single hash
-  /// function, as with Ed25519.
+  /// The `tls-server-end-point` channel binding (RFC 5929, section 4.1): the hash of the peer's certificate. It uses
+  /// the hash function of the certificate's signature algorithm, except that SHA-256 replaces MD5 and SHA-1.
+  ///
+  /// It is nil if the peer sent no certificate, or if the signature algorithm has no single hash function, as with
+  /// Ed25519.
   package var peerCertificateHash: [UInt8]? {
     defer { ERR_clear_error() }
     var algorithm = NID_undef

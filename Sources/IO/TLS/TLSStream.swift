@@ -8,7 +8,8 @@ package final class TLSStream {
   /// The number of bytes by which the plaintext buffer of `receive` must exceed the size of its input. The input may
   /// complete a record that was partially received earlier, so this is the maximum record size (16 KiB) plus a margin.
   package static let maxRecordBytes = 16_384 + 512
-  /// The maximum number of renegotiations. Some TLS 1.2 servers renegotiate to request a client certificate.
+  /// The maximum number of renegotiations per connection. It is not zero because some TLS 1.2 servers renegotiate to
+  /// request a client certificate.
   private static let maxRenegotiations = 3
 
   /// The `SSL` object, owned by this object and valid for its lifetime.
@@ -20,8 +21,8 @@ package final class TLSStream {
   let member: String?
   /// The ciphertext that OpenSSL has yet to read. Valid only during a call to `receive`.
   fileprivate var input = UnsafeRawBufferPointer(start: nil, count: 0)
-  /// Whether OpenSSL ran out of input and needs more to continue. This replaces `SSL_get_error`, whose result depends
-  /// on stale errors that other code may have left in this thread's error queue.
+  /// Whether OpenSSL ran out of input and needs more to continue. `StreamBIO` sets this flag. It is used instead of
+  /// `SSL_get_error`, whose result depends on stale errors that other code may have left in this thread's error queue.
   fileprivate var needsInput = false
   /// The bytes to send to the peer. The owner drains this buffer.
   package var pendingOutput: [UInt8] = []
@@ -31,7 +32,7 @@ package final class TLSStream {
   package private(set) var receivedCloseNotify = false
   /// The reason why the peer's certificate failed verification.
   var verificationFailure: TLSFailure?
-  /// Whether the server requested a client certificate while none is configured.
+  /// Whether the server requested a client certificate and this client has none configured.
   var lacksClientCertificate = false
   /// The session tickets received from the server, for later resumption. The owner drains this array.
   package var tickets: [TLSTicket] = []
@@ -69,7 +70,7 @@ package final class TLSStream {
     self.context = context
     self.peerName = peerName
     self.member = member
-    // An unretained pointer is safe: this object frees the `SSL` and the BIO that store it.
+    // An unretained pointer to `self` is safe: only the `SSL` and its BIO store the pointer, and `deinit` frees both.
     let owner = Unmanaged.passUnretained(self).toOpaque()
     BIO_set_data(bio, owner)
     BIO_set_init(bio, 1)
@@ -85,10 +86,10 @@ package final class TLSStream {
 
   // MARK: Reading and writing
 
-  /// Processes ciphertext from the peer. Writes the decrypted data to `plaintext`, and appends any handshake messages
-  /// or alerts that must be sent to `pendingOutput`.
+  /// Processes ciphertext from the peer, and writes the decrypted data to `plaintext`. Any handshake messages or alerts
+  /// for the peer are appended to `pendingOutput`.
   ///
-  /// - Parameter plaintext: the plaintext buffer, with a capacity of at least `bytes.count + recordBytes`.
+  /// - Parameter plaintext: a buffer of at least `bytes.count + maxRecordBytes` bytes.
   /// - Returns: the number of bytes written to `plaintext`.
   package func receive(
     _ bytes: UnsafeRawBufferPointer, into plaintext: UnsafeMutableRawBufferPointer
@@ -109,8 +110,8 @@ package final class TLSStream {
         // Return as soon as all input is consumed, because another `SSL_read_ex` would allocate a record buffer only to
         // find nothing to read.
         guard input.isEmpty, SSL_has_pending(ssl) == 0, SSL_in_init(ssl) == 0 else { continue }
-        // Reading a session ticket allocates a write buffer, which an idle connection would keep. Freeing is safe only
-        // here, between records (CVE-2024-4741).
+        // Reading a session ticket makes OpenSSL allocate a write buffer. Free it, so that an idle connection does not
+        // keep it. `SSL_free_buffers` is safe only here, between records (CVE-2024-4741).
         SSL_free_buffers(ssl)
         return filled
       } else if needsInput {
@@ -133,7 +134,8 @@ package final class TLSStream {
 
   /// Encrypts `bytes` and appends the records to `pendingOutput`. The handshake must have completed.
   ///
-  /// - Returns: false if a renegotiation is in progress. The caller must retry after more input has been received.
+  /// - Returns: false if `bytes` was not encrypted because a renegotiation is waiting for the peer. The caller must
+  ///   then retry after the next `receive`.
   @discardableResult
   package func encrypt(_ bytes: RawSpan) throws(TLSFailure) -> Bool {
     precondition(isHandshakeComplete, "TLS is asked to send before its handshake is over")
@@ -146,7 +148,8 @@ package final class TLSStream {
     return true
   }
 
-  /// Sends `close_notify`, which lets the peer distinguish the end of the data from a truncation attack.
+  /// Appends a `close_notify` alert to `pendingOutput`. The alert lets the peer distinguish the end of the data from a
+  /// truncation attack. Does nothing if the handshake is incomplete or the alert was already sent.
   package func sendCloseNotify() {
     guard isHandshakeComplete, SSL_get_shutdown(ssl) & SSL_SENT_SHUTDOWN == 0 else { return }
     _ = SSL_shutdown(ssl)
@@ -171,7 +174,8 @@ package final class TLSStream {
       return verificationFailure
     }
     let latest = TLSFailure.latest(isHandshakeComplete: isHandshakeComplete)
-    // TLS 1.2 has no `certificate_required` alert, so servers send `handshake_failure` (40) instead.
+    // A TLS 1.2 server reports a missing client certificate as `handshake_failure` (40), because the
+    // `certificate_required` alert exists only in TLS 1.3.
     let isCertificateAlert = latest.cause == .alert(40) || latest.isLocalCertificateRejected
     return lacksClientCertificate && isCertificateAlert ? .clientCertificateRequired : latest
   }
@@ -182,7 +186,8 @@ package final class TLSStream {
   package var version: String { String(cString: SSL_get_version(ssl)) }
   /// Whether a peer that does not speak TLS gets a plaintext response.
   package var respondsToPlaintext: Bool { !context.plaintextResponse.isEmpty }
-  /// The member names in the peer's certificate; nil if the peer presented no certificate.
+  /// The cluster member names in the peer's certificate; nil if the peer presented no certificate. Unlike `peerName`,
+  /// these are not host names.
   package var peerNames: CertifiedNames? { SSL_get0_peer_certificate(ssl).map { CertifiedNames(of: $0) } }
   /// Whether an earlier session was resumed, in which case no certificate was sent in this handshake.
   package var isResumed: Bool { SSL_session_reused(ssl) == 1 }
@@ -204,7 +209,7 @@ package final class TLSStream {
 
 /// A resumable TLS session, which lets a later connection to the same server skip most of the handshake.
 package final class TLSTicket {
-  /// Owned by this object.
+  /// The `SSL_SESSION`, owned by this object.
   fileprivate let session: OpaquePointer
 
   /// Takes ownership of the caller's reference to `session`.

@@ -1,12 +1,12 @@
 import COpenSSL
 import Glibc
 
-/// A trust store: the CA certificates used to verify peers. Loading the system's CA bundle takes 30 to 60 ms, so it is
-/// loaded once for all connections, and never on an event loop.
+/// A trust store: the CA certificates used to verify peers. Loading the system's CA bundle takes 30 to 60 ms, so
+/// callers should share one store among all connections, and must not load it on an event loop.
 ///
 /// Guarded by: OpenSSL's own lock; no certificates are added after initialization.
 package final class TLSTrustStore: @unchecked Sendable {
-  /// The `X509_STORE`, owned by this object. Each context that uses it holds its own reference.
+  /// The `X509_STORE`, owned by this object. Each `TLSContext` that uses the store holds its own reference.
   let store: OpaquePointer
   /// The CA certificates if they were given as PEM text; empty if they were loaded from a file. A server sends their
   /// subject names in its certificate request, so that clients can select a matching certificate.
@@ -14,13 +14,13 @@ package final class TLSTrustStore: @unchecked Sendable {
 
   /// Loads a PEM CA bundle from a file.
   ///
-  /// - Throws: `other` if the file cannot be read or contains no certificate.
+  /// - Throws: a `TLSFailure` with the cause `other` if the file cannot be read or is not a valid PEM bundle.
   package init(file: String) throws(TLSFailure) {
     store = Self.makeStore()
     certificates = []
     ERR_clear_error()
     guard X509_STORE_load_file(store, file) == 1 else {
-      // The object is fully initialized, so `deinit` frees the store.
+      // Throwing does not leak the store: all properties are initialized, so `deinit` runs.
       let errorCode = ERR_peek_error()
       ERR_clear_error()
       let reason =
@@ -34,7 +34,8 @@ package final class TLSTrustStore: @unchecked Sendable {
   /// Parses a CA bundle.
   ///
   /// - Parameter text: PEM certificates. Any text between them is ignored.
-  /// - Throws: `localCertificate` if the text contains no certificate, or a malformed one.
+  /// - Throws: a `TLSFailure` with the cause `localCertificate` if the text contains no certificate, or a malformed
+  ///   one.
   package init(pem text: String) throws(TLSFailure) {
     certificates = try PEMReader.certificates(in: text, describedAs: "CA certificates")
     store = Self.makeStore()

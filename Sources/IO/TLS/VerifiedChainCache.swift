@@ -2,8 +2,9 @@ import COpenSSL
 import Glibc
 import Synchronization
 
-/// A cache of recently verified certificate chains. Chain verification is a quarter of a client's work for a new
-/// connection. The leaf certificate's names and validity period are still checked on every full handshake.
+/// A cache of recently verified certificate chains. Chain verification is a quarter of a TLS client's work for a new
+/// connection. On a cache hit, `isValid` still checks the leaf certificate's validity period, and `TLSContext` still
+/// checks its names.
 ///
 /// Guarded by: its lock.
 final class VerifiedChainCache: Sendable {
@@ -14,7 +15,7 @@ final class VerifiedChainCache: Sendable {
   /// The time of each verification, in seconds of the monotonic clock, keyed by the digests of the presented chain.
   private let verifiedAt = Mutex<[[UInt8]: Int]>([:])
 
-  /// Returns whether the presented chain is valid. Calls `verify` to verify it unless the cache has a fresh entry.
+  /// Returns whether the chain that the peer presented is valid. On a cache miss, calls `verify` and caches a success.
   func isValid(_ storeContext: OpaquePointer?, verify: () -> Bool) -> Bool {
     guard let digest = Self.digest(of: storeContext) else { return verify() }
     let now = Self.now

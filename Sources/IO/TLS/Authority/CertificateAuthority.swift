@@ -36,7 +36,8 @@ package struct CertificateAuthority: Sendable {
 
   /// Loads an existing CA from its PEM certificate and private key.
   package init(certificate: String, key: String) throws(TLSFailure) {
-    // The bundle may contain other trusted CAs: earlier ones, or the next one if a rotation was interrupted.
+    // `certificate` may be a bundle of several CAs, so select the one that matches the key. The others are earlier CAs,
+    // or the next CA if a rotation was interrupted.
     let all = try PEMReader.certificates(in: certificate, describedAs: "CA certificates")
     let privateKey = try PEMReader.key(in: key, describedAs: "CA")
     guard let matching = all.first(where: { $0.matches(privateKey) }) else {
@@ -52,7 +53,7 @@ package struct CertificateAuthority: Sendable {
   ///
   /// - Parameters:
   ///   - member: the member's name in the cluster, or a pattern such as `node-*`.
-  ///   - hosts: the host names and IP addresses that clients connect to, which become SANs.
+  ///   - hosts: the member's host names and IP addresses. Each becomes a subject alternative name (SAN).
   package func issue(to member: String, hosts: [String]) throws(TLSFailure) -> Issued {
     let key = PEMReader.Key(owning: shim_make_key())
     let builder = CertificateBuilder(member, validityDays: Self.memberValidityDays, key)
@@ -64,8 +65,9 @@ package struct CertificateAuthority: Sendable {
     return Issued(certificate: try builder.signed(by: (caCertificate, caKey)).text, key: key.text)
   }
 
-  /// Cross-signs the next CA and returns the certificate as PEM. Members with certificates from the next CA include it
-  /// in their chain, so that peers that trust only this CA accept them.
+  /// Cross-signs the next CA, and returns the cross-signed certificate as PEM. A member whose own certificate comes
+  /// from the next CA adds the cross-signed one to its chain. Peers that still trust only this CA then accept that
+  /// member.
   package func crossSign(for next: CertificateAuthority) throws(TLSFailure) -> String {
     let builder = CertificateBuilder(copying: next.caCertificate, validityDays: Self.validityDays, next.caKey)
     builder.add(NID_basic_constraints, "critical,CA:TRUE,pathlen:0")
@@ -77,7 +79,8 @@ package struct CertificateAuthority: Sendable {
 
 /// Builds and signs one X.509 certificate. Guarded by: its creator, which does not share it.
 private struct CertificateBuilder {
-  /// The offset of `notBefore`, in seconds. Certificates are backdated by a day to tolerate clock skew.
+  /// The offset of `notBefore` from the current time, in seconds. Certificates are backdated by a day to tolerate clock
+  /// skew.
   private static let notBeforeOffset = -86_400
 
   private let certificate: PEMReader.Certificate
@@ -91,13 +94,14 @@ private struct CertificateBuilder {
     X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, String(name.prefix(64)), -1, -1, 0)
   }
 
+  /// Starts a certificate with the same subject name as `other`. No other field is copied.
   init(copying other: PEMReader.Certificate, validityDays: Int, _ key: PEMReader.Key) {
     self.init(validityDays: validityDays, key)
     X509_set_subject_name(certificate.pointer, X509_get_subject_name(other.pointer))
   }
 
   private init(validityDays: Int, _ key: PEMReader.Key) {
-    // `signed` reports any error in this thread's OpenSSL error queue, so clear stale errors first.
+    // `signed(by:)` fails if this thread's OpenSSL error queue contains any error, so clear stale errors first.
     ERR_clear_error()
     certificate = PEMReader.Certificate(owning: X509_new())
     self.key = key
