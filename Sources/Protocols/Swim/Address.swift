@@ -54,7 +54,8 @@ extension Swim {
       }
     }
 
-    /// Formats an IPv6 address, replacing the first longest run of two or more zero groups with `::`.
+    /// Formats an IPv6 address, replacing the longest run of two or more zero groups with `::`. Of equally long runs,
+    /// the first is replaced.
     private static func formatIPv6(high: UInt64, low: UInt64) -> String {
       let groups = (0..<8).map { UInt16(truncatingIfNeeded: ($0 < 4 ? high : low) >> (48 - 16 * UInt64($0 % 4))) }
       var longestZeroRun = 0..<0

@@ -5,26 +5,27 @@ extension Swim {
     /// The protocol period: one member is probed per interval. A shorter interval detects failures sooner and sends
     /// more packets.
     package var probeInterval: Duration
-    /// The time to wait for the ack of a direct ping before probing indirectly; a few round-trip times. The local
-    /// health multiplier does not scale it.
+    /// The time to wait for the ack of a direct ping before probing indirectly. It should be a few round-trip times.
+    /// Unlike `probeInterval`, it is not scaled by the local health multiplier (see `LocalHealthMultiplier`).
     package var probeTimeout: Duration
     /// The number of members that relay an indirect probe.
     package var indirectChecks: Int
     /// Scales the retransmit limit: a broadcast is sent `retransmitMultiplier × ceil(log10(n + 1))` times in a cluster
     /// of n members. `Swim.transmitLimit` adds a lower bound.
     package var retransmitMultiplier: Int
-    /// Scales the suspicion timeout, the time a suspect has to refute. Too small a value declares slow members dead;
-    /// too large a value delays the detection of real failures.
+    /// Scales the suspicion timeout, the time that a suspect has to refute. If the value is too small, slow members are
+    /// declared dead. If it is too large, real failures are detected late.
     package var suspicionMultiplier: Int
-    /// The factor by which the timeout of an unconfirmed suspicion exceeds the minimum suspicion timeout.
+    /// The factor by which the suspicion timeout exceeds its minimum while no other member has confirmed the suspicion.
     package var suspicionMaxTimeoutMultiplier: Int
-    /// The maximum factor by which the local health multiplier lengthens a probe.
+    /// The maximum factor by which the local health multiplier, which memberlist calls awareness, lengthens the probe
+    /// interval.
     package var awarenessMaxMultiplier: Int
     package var gossipInterval: Duration
     /// The number of random members that receive broadcasts in each gossip round.
     package var gossipNodes: Int
-    /// How long a dead member still receives gossip, so that it can refute if it is in fact alive. After that it is
-    /// removed from the member table, at the end of the current round of probes.
+    /// How long a dead member still receives gossip, so that it can refute if it is in fact alive. After this time, a
+    /// dead or left member is removed from the member table when probing next completes a pass over the table.
     package var gossipToTheDeadTime: Duration
     package var pushPullInterval: Duration
     /// The timeout for a whole TCP exchange, including the connect.
@@ -32,15 +33,15 @@ extension Swim {
     /// How long a member must have been dead before a process at another address may take its name. Zero means that the
     /// name stays reserved for as long as the dead member is in the member table.
     package var deadNodeReclaimTime: Duration
-    /// The average interval between attempts to reconnect to a dead member. The attempts have no time limit, so that
-    /// the two sides of a network partition merge again however long it lasted. The WAN preset keeps the LAN value,
-    /// because recovery is just as urgent there.
+    /// The average interval between attempts to reconnect to a dead member. The attempts continue indefinitely, so that
+    /// the two sides of a network partition merge again however long the partition lasted. The WAN preset keeps the LAN
+    /// value, because recovery is just as urgent on a WAN.
     package var reconnectInterval: Duration
 
     /// The maximum size of an outgoing datagram, including all overhead.
     package var packetBytes: Int
-    /// The overhead that the I/O layer adds to each datagram: `EncryptionFrame.overheadBytes` if encryption is on, plus
-    /// the label header.
+    /// The number of bytes that the I/O layer adds to each datagram: the size of the `LabelHeader`, plus
+    /// `EncryptionFrame.overheadBytes` if encryption is on.
     package var overheadBytes: Int
     package var lifeguard = Lifeguard.all
 
@@ -91,8 +92,8 @@ extension Swim {
       return configuration
     }
 
-    /// Whether the configuration is usable: intervals are at least 1 ms, counts and multipliers are in range, and a
-    /// packet has 1024 bytes for messages, enough for an alive message with the longest name and metadata.
+    /// Whether the configuration is usable: intervals are at least 1 ms, counts and multipliers are in range, and
+    /// `payloadBytes` is at least 1024. That size is enough for an alive message with the longest name and metadata.
     package var isValid: Bool {
       let intervals = [probeInterval, probeTimeout, gossipInterval, pushPullInterval, streamTimeout, reconnectInterval]
       return intervals.allSatisfy { $0 >= .milliseconds(1) } && payloadBytes >= 1024 && suspicionMultiplier > 0

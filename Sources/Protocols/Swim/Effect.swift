@@ -4,13 +4,14 @@ extension Swim {
   /// An action that the `Swim` state machine requests from its I/O shell, the caller that owns the sockets and the
   /// clock. The shell performs effects in order; see `Swim` for the contract.
   package enum Effect: Sendable, Equatable {
-    /// Send these messages in one datagram. They fit in `Configuration.packetBytes`, including the shell's overhead.
+    /// Send these messages in one datagram. Encoded with `Packet.encode(_:within:)`, they fit in
+    /// `Configuration.payloadBytes`.
     case send([Message], to: Address)
-    /// Connect, send this state and read one response, then report `pushPullResponseReceived` or `exchangeFailed`. The
-    /// state machine enforces the timeout.
+    /// Connect over TCP, send this member list and read one response. Then report `Input.pushPullResponseReceived` or
+    /// `Input.exchangeFailed`. The state machine enforces the timeout.
     case openPushPull(OutgoingExchange, to: Address, PushPull)
-    /// Connect, send this ping and read one response, then report `streamAckReceived` or `exchangeFailed`. The state
-    /// machine enforces the timeout.
+    /// Connect over TCP, send this ping and read one response. Then report `Input.streamAckReceived` or
+    /// `Input.exchangeFailed`. The state machine enforces the timeout.
     case openStreamPing(OutgoingExchange, to: Address, Ping)
     /// Close an outgoing stream and report no further input for it.
     case cancel(OutgoingExchange)
@@ -18,7 +19,7 @@ extension Swim {
     case reply(IncomingExchange, Reply)
     /// Close an incoming stream without a response.
     case close(IncomingExchange)
-    /// Set the single wake-up timer, replacing its previous deadline.
+    /// Set the shell's single wake-up timer, replacing its previous deadline. When it fires, report `Input.wake`.
     case wake(at: Instant)
     case event(MemberEvent)
     /// An input, or one of its messages, had no effect for the given reason.
@@ -38,12 +39,12 @@ extension Swim {
 package enum MemberEvent: Sendable, Equatable {
   /// A member was seen for the first time, or is alive again after it died or left.
   case joined(Member)
-  /// A member's metadata or address changed.
+  /// The metadata of an alive or suspect member changed.
   case updated(Member)
   case suspected(Member)
   /// A suspect member refuted the suspicion and is alive again.
   case refuted(Member)
-  /// A member was declared dead by the member named `by`, which need not be one of those that suspected it.
+  /// A member was declared dead. `by` names the member that declared it so, which need not be in `Member.suspectedBy`.
   case died(Member, by: String)
   /// A member left gracefully.
   case left(Member)
@@ -56,14 +57,14 @@ package enum MemberEvent: Sendable, Equatable {
   /// A member acks pings over TCP but not over UDP, so UDP traffic is blocked or lost. Reported at most once a minute
   /// per member.
   case unreachableByDatagram(Member)
-  /// A push/pull was not merged, because a member in the local or remote state uses a protocol version that not all
-  /// alive members support. Reported at most once a minute.
+  /// A push/pull was not merged, because a member in the local or the peer's member list uses a protocol version that
+  /// some alive member does not support. Reported at most once a minute.
   case versionMismatch(with: Swim.Address?, reason: String)
   /// The local member knows no live peer, and no seed address led to a cluster. Reported after the first failure, then
   /// once a minute. `seconds` is the time since the first attempt.
   case joinFailing(addresses: [Swim.Address], reason: String, seconds: Int)
-  /// The local member had no live peer and has joined through this seed address, on the first attempt or after
-  /// `joinFailing`.
+  /// The local member had no live peer and has joined through this seed address. Reported whether or not `joinFailing`
+  /// was reported before.
   case joinSucceeded(through: Swim.Address)
 }
 
@@ -74,7 +75,7 @@ package enum IgnoreReason: Sendable, Hashable, CaseIterable {
   /// - `leaving`: the local member is leaving the cluster or has left.
   /// - `nothingToDo`: it is valid, but calls for no action.
   case notStarted, alreadyStarted, leaving, nothingToDo
-  /// The input matches nothing on the local member:
+  /// The input does not match the local member or any of its pending requests:
   /// - `pingForAnother`: a ping is addressed to another member's name.
   /// - `unknownSequence`: an ack or nack has a sequence number that is not pending.
   /// - `unknownExchange`: a response or failure belongs to a TCP request that is not pending.
@@ -95,7 +96,8 @@ package enum IgnoreReason: Sendable, Hashable, CaseIterable {
   /// - `tableFull`: the member table is full.
   /// - `tooManyRelays`: too many pings for other members' indirect probes are pending.
   case tooLarge, tableFull, tooManyRelays
-  /// A message about the local member carries the maximum incarnation number, so it cannot be refuted.
+  /// The local incarnation number would overflow, so the local member cannot refute a message about itself or announce
+  /// new metadata.
   case incarnationExhausted
   /// The message is an application-defined payload (`Message.user`), which the state machine does not use.
   case userMessage

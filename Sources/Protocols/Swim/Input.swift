@@ -15,8 +15,8 @@ extension Swim {
   /// An event or command for the `Swim` state machine. It comes from the I/O shell, the caller that owns the sockets
   /// and the clock. See `Swim` for the contract between the two.
   package enum Input: Sendable, Equatable {
-    /// Starts the protocol. Sent once, when the sockets are bound. Before it, only `setMeta`, `join` and `leave` take
-    /// effect.
+    /// Starts the protocol. The shell sends it once, when the sockets are bound. Only `setMeta`, `join` and `leave`
+    /// take effect before `start`.
     case start
     /// The deadline of the latest `.wake(at:)` effect has passed. Early or repeated wake-ups are harmless.
     case wake
@@ -27,11 +27,11 @@ extension Swim {
     /// Sets the seed addresses to join through, replacing those of an earlier `join`. The local member's own address is
     /// skipped.
     case join([Address])
-    /// Starts a single push/pull with the member at this address.
+    /// Starts a single push/pull (an exchange of member lists over TCP) with the member at this address.
     case pushPullWith(Address)
-    /// Asks the named suspect or dead member to prove that it is alive: sends it a suspect message and a ping, so that
-    /// its refutation comes straight back with the ack. If `overStream` is true, also starts a push/pull over TCP, in
-    /// case UDP does not reach that member.
+    /// Asks the named suspect or dead member to prove that it is alive. The member is sent a suspect message and a
+    /// ping, so that its refutation comes straight back with the ack. If `overStream` is true, a push/pull over TCP is
+    /// started too, in case UDP does not reach that member.
     case challenge(String, overStream: Bool)
     /// A peer opened a stream and sent its state. A `.reply` or `.close` effect for the same exchange follows.
     case pushPullReceived(PushPull, exchange: IncomingExchange)
@@ -46,8 +46,8 @@ extension Swim {
     case exchangeFailed(OutgoingExchange, reason: String)
     /// Sets the local member's application metadata, at most `Limits.maxMetaBytes` bytes.
     case setMeta([UInt8])
-    /// Leaves the cluster gracefully. The `.left` effect follows after about a second, during which the shell must keep
-    /// running the state machine.
+    /// Leaves the cluster gracefully. The shell must keep running the state machine until `Effect.left`. That effect
+    /// usually follows after about a second, and after `Limits.leaveTimeout` at the latest.
     case leave
     /// The event loop was delayed by this duration, so the local member may be too slow to detect failures reliably.
     case lagged(Duration)

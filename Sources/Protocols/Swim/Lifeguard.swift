@@ -1,19 +1,21 @@
 extension Swim {
   /// The extensions to SWIM that keep a slow member from falsely suspecting healthy ones.
   ///
-  /// Each can be disabled to measure its benefit; a real cluster should use all of them. The first three come from the
-  /// Lifeguard paper (Dadgar, Phillips, Currey, section IV), and the last is specific to this implementation.
+  /// Each can be disabled to measure its benefit; a real cluster should use all of them. `awareness`, `suspicion` and
+  /// `buddy` come from the Lifeguard paper (Dadgar, Phillips, Currey, section IV). `stallCompensation` is specific to
+  /// this implementation.
   package struct Lifeguard: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// Local Health Aware Probe, which memberlist calls awareness. A member that misses acks, or the nacks of the
-    /// members that relay its indirect probes, may itself be slow. It raises its local health multiplier and probes
-    /// more slowly.
+    /// Local Health Aware Probe, which memberlist calls awareness. A member expects acks to its pings, and nacks from
+    /// the relays of a failed indirect probe. If those do not arrive, the member may itself be slow, so it raises its
+    /// local health multiplier and probes more slowly.
     package static let awareness = Lifeguard(rawValue: 1)
     /// Local Health Aware Suspicion: a suspicion that no other member confirms has a longer timeout.
     package static let suspicion = Lifeguard(rawValue: 2)
-    /// Buddy System: a suspect is notified of the suspicion directly with the next ping, not only by gossip.
+    /// Buddy System: the suspect message is sent directly to the suspect, not only gossiped. It is sent when a probe of
+    /// the suspect fails, and again with each ping that probes it.
     package static let buddy = Lifeguard(rawValue: 4)
     /// Stall compensation: time during which this process was not running does not count toward timeouts. See
     /// `StallClock`.

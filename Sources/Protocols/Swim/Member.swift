@@ -27,7 +27,8 @@ package struct Versions: Hashable, Sendable {
   package var applicationMax: UInt8
   package var applicationCurrent: UInt8
 
-  /// The versions of a default memberlist node: it supports protocols 1 to 5, uses 2, and has no application version.
+  /// The versions of a memberlist node with default settings: it supports protocol versions 1 to 5, uses version 2, and
+  /// has no application protocol.
   package static let memberlistDefault = Versions(1, 5, 2, 0, 0, 0)
   /// The versions assumed for a member that sent none.
   package static let none = Versions(0, 0, 0, 0, 0, 0)
@@ -54,10 +55,10 @@ package struct Versions: Hashable, Sendable {
     [protocolMin, protocolMax, protocolCurrent, applicationMin, applicationMax, applicationCurrent]
   }
 
-  /// Whether the member acks pings over TCP, which protocol version 3 introduced.
+  /// Whether the member acks pings over TCP. Protocol version 3 introduced such pings.
   package var supportsStreamPings: Bool { protocolMax >= 3 }
-  /// Whether the member sends a nack when the target of an indirect probe does not respond, which protocol version 4
-  /// introduced.
+  /// Whether the member, when it relays an indirect probe, sends a nack if the target does not respond. Protocol
+  /// version 4 introduced nacks.
   package var sendsNacks: Bool { protocolMax >= 4 }
 }
 
@@ -68,8 +69,8 @@ package struct Member: Sendable, Equatable {
   /// The member's application metadata. Well-behaved members send at most 512 bytes.
   package var meta: [UInt8]
   package var versions: Versions
-  /// The incarnation number, which only the member itself increments. A message with a higher incarnation overrides
-  /// those with lower ones.
+  /// The incarnation number, which only the member itself increments. Of two messages about the member, the one with
+  /// the higher incarnation takes precedence.
   package var incarnation: UInt32
   package var state: MemberState
   /// The time at which the member entered `state`, on the clock passed to `Swim.handle`.

@@ -6,7 +6,7 @@ package enum Message: Hashable, Sendable {
   case nack(Nack)
   case suspect(Accusation)
   case alive(Alive)
-  /// Declares a member dead, or announces a graceful leave if `from` is the member itself.
+  /// Declares a member dead. If `from` equals `node`, that member is announcing its own graceful leave.
   case dead(Accusation)
   /// An application-defined payload. `Swim` never sends one and ignores those it receives.
   case user([UInt8])
@@ -15,7 +15,8 @@ package enum Message: Hashable, Sendable {
 /// A probe that asks its receiver for an `Ack` with the same sequence number.
 package struct Ping: Hashable, Sendable {
   package var sequence: UInt32
-  /// The name of the intended receiver, or empty for any receiver. A member with a different name does not ack.
+  /// The name of the intended receiver. A member with a different name does not ack. If the name is empty, any member
+  /// acks.
   package var node: String
   package var source: PingSource?
 
@@ -29,7 +30,8 @@ package struct Ping: Hashable, Sendable {
 /// The sender of a ping and the address for its ack.
 package struct PingSource: Hashable, Sendable {
   package var name: String
-  /// The reply address; nil if the sender omitted it or gave port 0. The ack then goes to the packet's source address.
+  /// The reply address, or nil if the sender omitted it or gave port 0. If it is nil, the ack goes to the packet's
+  /// source address.
   package var address: Swim.Address?
 
   package init(name: String, address: Swim.Address?) {
@@ -38,14 +40,15 @@ package struct PingSource: Hashable, Sendable {
   }
 }
 
-/// A request to ping `target` on the sender's behalf and forward the ack (SWIM's ping-req).
+/// A request that asks its receiver, the relay, to ping `target` on the sender's behalf and forward the ack (SWIM's
+/// ping-req).
 package struct IndirectPing: Hashable, Sendable {
   package var sequence: UInt32
-  /// The address to ping. Port 0 means the receiver's own listening port.
+  /// The address to ping. Port 0 stands for the relay's own listening port.
   package var target: Swim.Address
   /// The name of the member to ping.
   package var node: String
-  /// Whether the receiver should send a `Nack` if the target does not ack in time.
+  /// Whether the relay should send a `Nack` if the target does not ack in time.
   package var wantsNack: Bool
   package var source: PingSource?
 
@@ -69,8 +72,8 @@ package struct Ack: Hashable, Sendable {
   }
 }
 
-/// A relay's notice that the target of an `IndirectPing` has not acked yet. It shows the prober that the relay itself
-/// is reachable.
+/// A relay's notice that the target of an `IndirectPing` has not acked yet. It shows the sender of the `IndirectPing`
+/// that the relay itself is reachable.
 package struct Nack: Hashable, Sendable {
   package var sequence: UInt32
 
@@ -94,7 +97,7 @@ package struct Accusation: Hashable, Sendable {
 package struct Alive: Hashable, Sendable {
   package var incarnation: UInt32
   package var node: String
-  /// The member's address. Port 0 means the receiver's own listening port.
+  /// The member's address. Port 0 stands for the listening port of the member that receives this message.
   package var address: Swim.Address
   package var meta: [UInt8]
   package var versions: Versions?
@@ -108,7 +111,8 @@ package struct Alive: Hashable, Sendable {
   }
 }
 
-/// A member's full view of the cluster. Two members exchange and merge these over TCP in a push/pull.
+/// A member's view of the cluster, normally its whole member list. In a push/pull, two members exchange these over TCP
+/// and merge them.
 package struct PushPull: Hashable, Sendable {
   /// The state of one member in a push/pull.
   package struct State: Hashable, Sendable {
@@ -117,8 +121,8 @@ package struct PushPull: Hashable, Sendable {
     package var meta: [UInt8]
     package var incarnation: UInt32
     package var state: MemberState
-    /// The protocol versions that the member supports and uses, or nil if the sender omitted them. The compatibility
-    /// check treats nil as version 0 throughout.
+    /// The protocol versions that the member supports and uses, or nil if the sender omitted them. The version check in
+    /// `Swim.merge` treats nil as `Versions.none`, in which every version is 0.
     package var versions: Versions?
 
     package init(

@@ -17,25 +17,29 @@
 //
 // Three mechanisms keep the lists correct and make them converge:
 //
-// - Probing detects failures. In each probe interval, a member pings the next one in round-robin order. Without an
-//   ack, it asks a few others to ping the target too, and tries TCP. If all of that fails, it suspects the target.
+// - Probing detects failures. In each probe interval, a member pings one other member, the target, chosen round-robin.
+//   If no ack arrives, it asks a few others to ping the target too (an indirect probe), and pings it over TCP. If all
+//   of that fails, it suspects the target.
 // - Gossip spreads changes. Alive, suspect and dead messages go to a few random members and are piggybacked on probes.
-//   Each is retransmitted a number of times that grows with the logarithm of the cluster size.
+//   Each message is retransmitted a number of times that grows with the logarithm of the cluster size.
 // - Push/pull repairs what gossip missed. Two members exchange their whole lists over TCP, periodically and to join.
 //
-// A member that learns that it is suspected or declared dead refutes that by gossiping an alive message with a higher
-// incarnation. Lifeguard keeps a slow member from declaring healthy ones dead: a member that sees signs of its own
-// slowness probes less often, and a suspicion that no other member confirms takes longer to time out.
+// When a member receives a suspect or dead message about itself, it refutes the message by gossiping an alive message
+// with a higher incarnation.
+//
+// Lifeguard keeps a slow member from declaring healthy ones dead. A member that sees signs of its own slowness probes
+// less often, and a suspicion that no other member confirms takes longer to time out.
 //
 // ## Invariants
 //
 // - The state machine, `Swim`, performs no I/O. Time, packets and a random seed go in, and effects come out, so the
-//   same inputs always give the same effects. Its caller, the I/O shell, performs the effects: `Membership` in the
-//   Gossip target does so on sockets, and the simulator on a virtual network.
+//   same inputs always give the same effects. Its caller, the I/O shell, performs the effects. There are two
+//   shells: `Membership` in the Gossip target uses sockets, and the simulator uses a virtual network.
 // - Only a member itself raises its incarnation. A higher incarnation overrides a lower one. At the same incarnation,
 //   suspect overrides alive, and dead overrides both.
-// - A name belongs to one address. Another address can take it only after its holder has left, has been dead for a
-//   nonzero `Configuration.deadNodeReclaimTime`, or has been dead long enough to be removed from the member table.
+// - A name belongs to one address. A process at another address can take the name only after its holder has left, has
+//   been dead for `Configuration.deadNodeReclaimTime` (unless that is zero), or has been removed from the member table
+//   after being dead for `Configuration.gossipToTheDeadTime`.
 // - `Swim.Limits` bounds the tables, queues and messages, whatever peers send.
 // - Nothing is dropped silently: a message or command that is rejected or redundant produces `.ignored(reason)`.
 //

@@ -1,8 +1,8 @@
 import Clockwork
 
 extension Swim {
-  /// Queues a broadcast about the member `name` and schedules a gossip round. The gossip timer does not run while the
-  /// queue is empty.
+  /// Queues a broadcast about the member `name`, and schedules a gossip round unless one is already scheduled. Rounds
+  /// stop when the queue is empty, so this is what restarts them.
   mutating func broadcast(_ message: Message, about name: String) {
     broadcastQueue.enqueue(message, about: name)
     guard !gossipIsScheduled, phase != .idle, phase != .left else { return }
@@ -26,7 +26,7 @@ extension Swim {
       case .left: false
       }
     }
-    // With no targets, gossip pauses until the next broadcast is queued, which happens when a member joins.
+    // With no targets, no further round is scheduled. When a member joins, the broadcast about it restarts the rounds.
     guard !targets.isEmpty else { return }
     for target in targets {
       let packets = dequeueBroadcasts()
@@ -79,20 +79,21 @@ extension Swim {
     emit(.send([message] + broadcasts, to: address))
   }
 
-  /// The number of times that each broadcast is sent: memberlist's formula, raised if necessary to 8 or to the number
-  /// of other members, whichever is smaller.
+  /// The number of times that each broadcast is sent. It is given by memberlist's formula, but is at least 8. With
+  /// fewer than 8 other members, the lower bound is the number of those members instead.
   ///
   /// memberlist's formula alone is too low for small clusters. If every member forwards a broadcast to f random
-  /// members, a fraction of about e^-f of the members never receives it. `Configuration.local` gives f = 2 in a cluster
-  /// of five, so some member would miss one of every few broadcasts, until a push/pull repaired that many seconds
-  /// later.
+  /// members, a fraction of about e^-f of the members never receives it. With `Configuration.local` and five members,
+  /// the formula gives f = 2. Every few broadcasts, some member would then miss one, and would catch up only with a
+  /// push/pull many seconds later.
   package var transmitLimit: Int {
     let minTransmits = 8
     let memberlistLimit = configuration.retransmitMultiplier * Logarithm.ceilLog10(clusterSize + 1)
     return max(memberlistLimit, min(minTransmits, table.count))
   }
 
-  /// Returns whether `message` is small enough to be gossiped as part of a compound packet.
+  /// Returns whether `message` fits in a datagram together with the framing of a compound message (see `Packet`). A
+  /// larger message cannot be gossiped.
   func fitsInPacket(_ message: Message) -> Bool {
     message.encoded.count + Packet.compoundHeaderBytes + Packet.partLengthBytes <= configuration.payloadBytes
   }

@@ -1,9 +1,12 @@
 import Clockwork
 
 /// The state of joining a cluster: the seed addresses and the progress of the attempts to reach them.
+///
+/// To dial a seed is to start a push/pull (an exchange of member lists over TCP) with it. In this file, a live peer is
+/// any other member that is alive or suspect, and the local member is alone if it has no live peer.
 struct JoinState: Sendable {
   var addresses: [Swim.Address] = []
-  /// The seed addresses that turned out to lead to the local member.
+  /// The seed addresses that turned out to be addresses of the local member itself.
   var localAliases: Set<Swim.Address> = []
   /// The seed addresses with which a push/pull is in progress.
   var inFlight: Set<Swim.Address> = []
@@ -11,7 +14,7 @@ struct JoinState: Sendable {
   var generation: UInt64 = 0
   /// The number of join rounds since the local member last had a live peer.
   var roundsAlone = 0
-  /// The number of join responses that added no live member, since the local member last had a live peer.
+  /// The number of join responses that left the local member alone, counted since it last had a live peer.
   var emptyResponses = 0
   var firstAttempt: Instant?
   var lastFailureReason = ""
@@ -26,23 +29,24 @@ struct JoinState: Sendable {
 
   /// The latest `series` number given to a `FailureReporting`.
   var lastReportSeries: UInt64 = 0
-  /// The number of join rounds made with live peers since the seed addresses were set.
+  /// The number of join rounds that ran while the local member had live peers. Reset when the seed addresses are set.
   var roundsWithPeers = 0
-  /// The last time that `rejoinIfAlone` started a push/pull. Used to rate-limit those.
+  /// The last time that `rejoinIfAlone` started a push/pull, kept to limit how often it does so.
   var lastRejoin: Instant?
 }
 
 extension Swim {
-  /// The maximum delay between join rounds while the local member is alone, that is, has no live peer. The delay starts
-  /// at 1 s and doubles.
+  /// The maximum delay between join rounds while the local member is alone. The delay starts at 1 s and doubles with
+  /// each round.
   private static let maxRetryDelayAlone = Duration.seconds(30)
   /// The maximum delay between join rounds while the local member has live peers. Seed addresses that match no live
-  /// member are still retried, because one may lead to the other side of a partition. This delay also starts at 1 s,
+  /// peer are still retried, because one may lead to the other side of a partition. The delay starts at 1 s here too,
   /// because a seed that was launched together with the local member may be about to come up.
   private static let maxRetryDelayWithPeers = Duration.seconds(60)
   private static let maxDialsPerRound = 16
-  /// The delay before a follow-up: a push/pull that is repeated to collect the refutation of a peer that responded
-  /// although it is listed as dead.
+  /// The delay before a follow-up. A follow-up repeats a push/pull with a member that responded although it is listed
+  /// as dead, in order to receive its refutation. This is also the minimum interval between the push/pulls of
+  /// `rejoinIfAlone`.
   private static let followUpDelay = Duration.seconds(1)
   /// The maximum number of follow-ups in a row.
   private static let maxFollowUps = 5
@@ -64,7 +68,7 @@ extension Swim {
     scheduleJoin()
   }
 
-  /// Resets the backoff and schedules a join round. Called at startup and whenever the last peer dies or leaves.
+  /// Resets the backoff and schedules a join round. Called at startup and whenever the last live peer dies or leaves.
   mutating func startJoining() {
     guard phase == .running else { return }
     joinState.roundsAlone = 0
@@ -85,7 +89,8 @@ extension Swim {
     exchanges.removeAll()
   }
 
-  /// Runs one join round: dials several seed addresses if the local member is alone, and otherwise one.
+  /// Runs one join round, which dials random seeds that are not live peers yet: up to `maxDialsPerRound` if the local
+  /// member is alone, and one if it has live peers.
   mutating func joinTick(_ generation: UInt64) {
     guard phase == .running, generation == joinState.generation else { return }
     let candidates = addressesWithoutLiveMember(joinState.addresses).shuffled(using: &generator)
@@ -116,7 +121,7 @@ extension Swim {
     openPushPull(.join(address), to: address, isJoin: true)
   }
 
-  /// Returns the addresses that belong neither to an alive or suspect member nor to an alias of the local member.
+  /// Returns `addresses` without the addresses of live peers and without `JoinState.localAliases`.
   private func addressesWithoutLiveMember(_ addresses: [Address]) -> [Address] {
     let reachable = table.entries.lazy.map(\.member).filter { $0.state == .alive || $0.state == .suspect }
     let knownAddresses = Set(reachable.map(\.address)).union(joinState.localAliases)
@@ -147,10 +152,11 @@ extension Swim {
     scheduleJoin()
   }
 
-  /// Handles a join response that added no live member.
+  /// Handles a join response after which the local member is still alone.
   ///
-  /// This happens if the local member lists the peer as dead. The peer builds its response before it reads that in the
-  /// request, so its refutation comes only with the next response. The first few retries therefore skip the backoff.
+  /// This happens if the local member lists the responding peer as dead. The peer learns of that from the request, but
+  /// builds its response before it merges the request. Its refutation therefore comes only with the next response, so
+  /// the first `maxFollowUps` retries use the shortest delay instead of backing off.
   private mutating func handleEmptyJoinResponse(_ address: Address) {
     joinState.emptyResponses += 1
     if joinState.emptyResponses <= Self.maxFollowUps {
@@ -197,9 +203,10 @@ extension Swim {
 extension Swim {
   /// Tries to reconnect to random dead members, because they may be alive on the other side of a network partition.
   ///
-  /// The local member dials with a probability of (dead members / live peers), so that across the cluster each dead
-  /// member is dialed about once per interval. A large cluster therefore does not flood a dead member, while a member
-  /// that is alone dials in every interval. If the dead outnumber the live, each live member dials several.
+  /// In each `reconnectInterval`, the local member dials a dead member with a probability of (dead members / live
+  /// peers). Across the cluster, each dead member is thus dialed about once per interval, however large the cluster is.
+  /// If the ratio is 2 or more, the local member dials that many, up to `Limits.maxReconnectsPerInterval`. A member
+  /// that is alone calculates as if it had one live peer, so it dials in every interval.
   mutating func reconnectTick() {
     guard phase == .running else { return }
     let interval = configuration.reconnectInterval
@@ -215,12 +222,12 @@ extension Swim {
     }
   }
 
-  /// Picks a dead member to reconnect to, from the member table or from the tombstones of members that were removed
-  /// from it.
+  /// Picks a dead member to reconnect to, either from the member table or from the tombstones. The tombstones hold the
+  /// members that were removed from the table.
   ///
   /// Half of the picks among tombstones favor the most recent deaths, which include the members cut off by a current
-  /// partition. A uniform pick would rarely find those among the thousands of permanently dead members that a
-  /// long-running cluster accumulates.
+  /// partition. A long-running cluster accumulates thousands of permanently dead members, so a uniform pick would
+  /// rarely find the ones that are cut off.
   private mutating func randomDead() -> Member? {
     let deadInTable = table.count(.dead)
     let picksFromTable = Int.random(in: 0..<deadInTable + tombstones.deadCount, using: &generator) < deadInTable
@@ -231,8 +238,9 @@ extension Swim {
 
   /// Starts a push/pull with the sender of a ping if the local member is alone.
   ///
-  /// The sender knows the local member from before a restart, and knows the rest of the cluster too. The push/pull
-  /// restores the membership at once, whereas the sender's own next push/pull can take 30 seconds.
+  /// Such a ping usually means that the local member has restarted, and that the sender still lists it along with the
+  /// rest of the cluster. The push/pull restores the local member list at once. Waiting for a periodic push/pull from
+  /// the sender could take 30 seconds.
   mutating func rejoinIfAlone(at source: PingSource?) {
     guard phase == .running, reachableCount == 0, let source, let address = source.address, source.name != me.name,
       address != me.address, joinState.lastRejoin.map({ now - $0 >= Self.followUpDelay }) ?? true

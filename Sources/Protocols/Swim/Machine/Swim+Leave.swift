@@ -1,15 +1,15 @@
 import Clockwork
 
 extension Swim {
-  /// The minimum duration of a graceful leave, during which the local member still acks pings, so that probes already
-  /// aimed at it do not fail. The leave lasts longer while the leave message is still being sent, up to
-  /// `Limits.leaveTimeout`.
+  /// The minimum duration of a graceful leave, unless there is no live peer to notify. The local member still acks
+  /// pings during this time, so that probes of it that are already under way do not fail. If the leave message is still
+  /// being sent afterward, the leave continues, up to `Limits.leaveTimeout` in total.
   private static let minLeaveDuration = Duration.seconds(1)
   private static let leavePollInterval = Duration.milliseconds(100)
   /// The maximum number of members that are sent the leave message directly. memberlist relies on gossip alone.
   private static let maxNotifiedDirectly = 64
-  /// The maximum number of members that are notified over TCP because UDP does not reach them. They gossip the leave to
-  /// the others.
+  /// The maximum number of members that are notified over TCP because UDP does not reach them. The notified members
+  /// then gossip the leave to the rest of the cluster.
   private static let maxNotifiedOverStreams = 4
   /// How long a member counts as unreachable over UDP after the last `MemberEvent.unreachableByDatagram` about it.
   private static let datagramLossExpiry = Limits.reportInterval * 5
@@ -39,7 +39,8 @@ extension Swim {
     schedule(.leave, after: Self.minLeaveDuration)
   }
 
-  /// Finishes the leave once the leave message has been sent, no peer remains, or `Limits.leaveTimeout` has passed.
+  /// Finishes the leave if the leave message is no longer being gossiped and no TCP request is pending. Also finishes
+  /// it if no live peer remains or `Limits.leaveTimeout` has passed. Until then, polls every `leavePollInterval`.
   mutating func leaveTick() {
     guard case .leaving(let since) = phase else { return }
     let isSending = broadcastQueue.contains(me.name) || !exchanges.isEmpty
@@ -47,8 +48,8 @@ extension Swim {
     schedule(.leave, after: Self.leavePollInterval)
   }
 
-  /// Announces the leave over TCP to a few members that UDP does not reach, by starting push/pulls in which the local
-  /// member is listed as left.
+  /// Announces the leave over TCP to a few members that UDP does not reach. The announcement is a push/pull (an
+  /// exchange of member lists) in which the local member is listed as left.
   private mutating func announceLeaveOverStreams() {
     let unreachableByDatagram = Set(
       table.entries.lazy.filter { [now] in $0.datagramLossReportedAt.map { now - $0 < Self.datagramLossExpiry } ?? false

@@ -1,12 +1,13 @@
 import Clockwork
 
-/// A pending ping that the local member sent on behalf of another member's indirect probe.
+/// A pending ping that the local member sent for an indirect probe. In an indirect probe, another member (the
+/// requester) got no ack from a target, and asks the local member to ping that target and forward the ack.
 struct RelayedPing: Sendable {
   /// The address of the member that requested the indirect probe.
   let requester: Swim.Address
   /// The requester's name, if its request included one.
   let requesterName: String?
-  /// The sequence number of the request, which the forwarded ack or the nack must carry.
+  /// The sequence number of the requester's `IndirectPing`. The forwarded ack or the nack must carry this number.
   let requestSequence: UInt32
   let wantsNack: Bool
   var isNackSent = false
@@ -15,7 +16,8 @@ struct RelayedPing: Sendable {
 extension Swim {
   /// Acks a ping addressed to the local member.
   mutating func handlePing(_ ping: Ping, from source: Address) {
-    // A process that took over the address of a dead member must not ack on its behalf.
+    // Ignore a ping for another name. This process may have taken over the address of a dead member, and an ack would
+    // make that member look alive.
     guard ping.node.isEmpty || ping.node == me.name else { return ignore(.pingForAnother) }
     let ack = Message.ack(Ack(sequence: ping.sequence))
     if let deadMessage = deadNotice(ping.source) {
@@ -26,15 +28,15 @@ extension Swim {
     rejoinIfAlone(at: ping.source)
   }
 
-  /// Returns a dead message about the sender of a ping, to be sent back with the ack, if the local member lists that
-  /// sender as dead or left.
+  /// Returns a dead message about the sender of a ping, if the local member lists that sender as dead or left. The
+  /// caller sends the message back with the ack. Records the time in `deadNoticeSentAt`.
   ///
   /// Such a sender has usually restarted, and its new alive message has not reached the local member. The dead message
-  /// makes the sender refute at once. With memberlist, the sender stays listed as dead until a push/pull, which can
-  /// take 30 seconds.
+  /// makes the sender refute at once. memberlist sends no such message, so there the sender stays listed as dead until
+  /// a push/pull, which can take 30 seconds.
   ///
-  /// - Returns: nil if the sender is not dead or left, or if such a message was sent within the last quarter of a probe
-  ///   interval. The rate limit is needed because a member that has left may keep pinging.
+  /// - Returns: nil if the sender is not dead or left, or if such a message was sent to any member within the last
+  ///   quarter of a probe interval. The rate limit is needed because a member that has left may keep pinging.
   private mutating func deadNotice(_ source: PingSource?) -> Message? {
     guard phase == .running, let source, source.address != nil, let member = member(named: source.name),
       member.state == .dead || member.state == .left,
@@ -44,11 +46,12 @@ extension Swim {
     return .dead(Accusation(incarnation: member.incarnation, node: member.name, from: me.name))
   }
 
-  /// Sends `message`, piggybacking broadcasts only if the receiver is a known member.
+  /// Sends `message`. If the receiver is a known member, also piggybacks queued broadcasts (gossip) on it.
   ///
-  /// Every transmission counts toward a broadcast's retransmit limit, so a non-member that pings continuously could use
-  /// up the broadcasts before any member received them. Piggybacking would also allow an amplification attack, in which
-  /// a small ping with a spoofed source address causes a full packet to be sent to the victim.
+  /// Non-members get no broadcasts, for two reasons. Each broadcast is sent a limited number of times, so a non-member
+  /// that pings continuously could use up those transmissions before any member received one. Piggybacking would also
+  /// allow an amplification attack, in which a small ping with a spoofed source address causes a full packet to be sent
+  /// to the victim.
   private mutating func sendPiggybackingIfMember(_ message: Message, to address: Address, named name: String?) {
     guard let name, isMember(name, at: address) else { return emit(.send([message], to: address)) }
     send(message, to: address)
@@ -84,22 +87,24 @@ extension Swim {
     schedule(.relayTimeout(sequence), after: request.wantsNack ? nackDelay : configuration.probeTimeout)
   }
 
-  /// Forwards the ack of a relayed ping to the requester, without its payload. Called for every ack that does not match
-  /// the local probe.
+  /// Forwards the ack of a relayed ping to the requester, dropping the ack's payload. Called for every ack that does
+  /// not belong to the local member's own probe.
   mutating func forwardAck(_ ack: Ack) {
     guard let relay = relays.removeValue(forKey: ack.sequence) else { return ignore(.unknownSequence) }
     sendPiggybackingIfMember(
       .ack(Ack(sequence: relay.requestSequence)), to: relay.requester, named: relay.requesterName)
   }
 
-  /// Handles the timer of a relayed ping: sends a nack if one was requested and not yet sent, and otherwise stops
-  /// waiting for the ack.
+  /// Handles the timer of a relayed ping. If the requester wants a nack, the timer fires twice: first to send the nack,
+  /// then to stop waiting for the ack. If it wants none, the timer fires once, to stop waiting.
   ///
   /// A requester that receives neither ack nor nack by the end of its probe interval concludes that it is slow itself,
   /// and raises its local health multiplier. The nack is therefore sent early, at 80% of the probe timeout (Lifeguard,
-  /// section IV.A). memberlist waits for the full timeout, but the request is made only halfway through the interval,
-  /// so its nack arrives one round trip too late. A healthy requester then raises its multiplier for every real failure
-  /// that it detects.
+  /// section IV.A).
+  ///
+  /// memberlist sends the nack only after the full timeout. With the LAN defaults, that timeout is half the probe
+  /// interval, and the requester has already spent the first half on its direct ping. The nack thus arrives one round
+  /// trip too late, and a healthy requester raises its multiplier for every real failure that it detects.
   mutating func relayTimerFired(_ sequence: UInt32) {
     guard let relay = relays[sequence], relay.wantsNack, !relay.isNackSent else {
       relays[sequence] = nil
@@ -113,7 +118,8 @@ extension Swim {
 
   private var nackDelay: Duration { configuration.probeTimeout * 4 / 5 }
 
-  /// Returns `address` with port 0 replaced by the local member's port, which is what port 0 means on the wire.
+  /// Returns `address`, with the local member's port substituted if its port is 0. On the wire, port 0 stands for the
+  /// receiver's own port.
   func withDefaultPort(_ address: Address) -> Address {
     address.port == 0 ? address.with(port: me.address.port) : address
   }

@@ -1,7 +1,8 @@
 import Clockwork
 
-/// A failure-detection probe of one member: a direct ping, then indirect pings and a TCP fallback ping. The whole probe
-/// lasts at most one probe interval, scaled by the local health multiplier.
+/// A failure-detection probe of one member, the target. It starts with a direct ping. If no ack arrives in time, other
+/// members (relays) are asked to ping the target, and a fallback ping is sent over TCP. The whole probe lasts at most
+/// one probe interval, scaled by the local health multiplier.
 struct Probe: Sendable {
   enum Stage: Sendable {
     case direct
@@ -16,8 +17,9 @@ struct Probe: Sendable {
   }
 
   let sequence: UInt32
-  /// A snapshot of the target at the start of the probe. A failed probe suspects this incarnation, so it does not
-  /// affect a member that has refuted since.
+  /// A snapshot of the target at the start of the probe. If the probe fails, the suspect message carries the
+  /// incarnation number of this snapshot. The message is thus ignored if the target has raised its incarnation in the
+  /// meantime.
   let target: Member
   let sentAt: Instant
   var stage = Stage.direct
@@ -30,8 +32,8 @@ extension Swim {
     if probe == nil { startProbe() } else { probeIsOverdue = true }
   }
 
-  /// Pings the next member in round-robin order. At the end of a round, members that have been dead or left for
-  /// `gossipToTheDeadTime` move from the table to the tombstones.
+  /// Pings the next member in round-robin order. Once all members have had their turn, also moves members from the
+  /// table to the tombstones if they died or left at least `gossipToTheDeadTime` ago.
   private mutating func startProbe() {
     probeIsOverdue = false
     let reapCutoff = now + (.zero - configuration.gossipToTheDeadTime)
@@ -114,10 +116,12 @@ extension Swim {
     self.probe = probe
   }
 
-  /// Ends a probe that got no ack over UDP, and suspects the target unless it acked over TCP.
+  /// Ends a probe that got no ack over UDP. If the target acked over TCP, the probe counts as a success. If not, the
+  /// target is suspected.
   ///
-  /// A relay that cannot reach the target sends a nack. A missing nack suggests that the problem is local, so each one
-  /// raises the local health multiplier by 1. If no nacks were expected, the failed probe raises it by 1.
+  /// A relay that cannot reach the target sends a nack. A missing nack suggests that the problem is local, so a failed
+  /// probe raises the local health multiplier by 1 for each missing nack. If no nacks were expected, it raises the
+  /// multiplier by 1.
   mutating func probeDeadlineReached(_ sequence: UInt32) {
     guard let probe, probe.sequence == sequence else { return }
     let target = probe.target
@@ -134,8 +138,8 @@ extension Swim {
     raiseSuspicion(target)
   }
 
-  /// Suspects `target` and, with Lifeguard's buddy system, sends it the suspect message directly. Gossip picks its
-  /// receivers at random, so with gossip alone the suspect might never learn that it has to refute.
+  /// Suspects `target`. If `Lifeguard.buddy` is enabled, also sends the suspect message directly to `target`. Gossip
+  /// picks its receivers at random, so with gossip alone the target might never learn that it has to refute.
   private mutating func raiseSuspicion(_ target: Member) {
     let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
     apply(suspect: accusation)
@@ -145,11 +149,12 @@ extension Swim {
     emit(.send([.suspect(accusation)], to: table[index].member.address))
   }
 
-  /// Asks a suspect or dead member to refute directly to the local member, and also over TCP if `overStream` is true.
+  /// Asks a suspect or dead member to send its refutation directly to the local member. The request goes over UDP, and
+  /// also over TCP if `overStream` is true.
   ///
-  /// A refutation is normally gossiped to random members, which the suspect may be unable to reach. This function sends
-  /// a suspect message followed by a ping in one datagram, so that the suspect refutes first and then piggybacks the
-  /// refutation on its ack.
+  /// A refutation is normally gossiped to random members, and the challenged member may be unable to reach those. So
+  /// the datagram holds a suspect message followed by a ping. The challenged member refutes the suspect message first,
+  /// and then piggybacks the refutation on its ack.
   mutating func challenge(_ name: String, overStream: Bool) {
     guard let member = suspectOrDeadMember(name) else { return ignore(.nothingToDo) }
     let accusation = Accusation(incarnation: member.incarnation, node: name, from: me.name)
@@ -165,9 +170,11 @@ extension Swim {
     return member.state == .suspect || member.state == .dead ? member : nil
   }
 
-  /// Starts the indirect probe at once if the direct ping could not be sent, because other members or TCP may still
-  /// reach the target. The probe is not abandoned as a local error: if it were, a member at an address that no member
-  /// can send to would be listed as alive forever.
+  /// Starts the indirect probe at once if the direct ping could not be sent, because relays or TCP may still reach the
+  /// target.
+  ///
+  /// The probe continues even though the error is local. If it were abandoned, a target whose address no member can
+  /// send to would never be suspected, and would be listed as alive forever.
   mutating func datagramSendFailed(to address: Address) {
     guard let probe, probe.target.address == address, case .direct = probe.stage else { return ignore(.nothingToDo) }
     probeIndirectly(probe.sequence)
@@ -195,7 +202,8 @@ extension Swim {
     emit(.event(.unreachableByDatagram(table[index].member)))
   }
 
-  /// Returns whether a problem that was last reported at `last` may be reported again, which is once a minute.
+  /// Returns whether a problem may be reported now: `Limits.reportInterval` has passed since its `last` report, or
+  /// `last` is nil.
   func isReportDue(_ last: Instant?) -> Bool { last.map { now - $0 >= Limits.reportInterval } ?? true }
 
   mutating func nextSequence() -> UInt32 {

@@ -1,7 +1,8 @@
 import Clockwork
 
-/// The reason why the local member started an exchange (one request and its response on a TCP stream), which determines
-/// how the response is handled.
+/// The reason why the local member started an exchange, which is one request and its response on a TCP stream. The
+/// reason determines how the response is handled. Most exchanges are push/pulls, in which two members send each other
+/// their member lists and merge them.
 enum ExchangePurpose: Sendable, Equatable {
   /// The TCP fallback ping of the probe with this sequence number.
   case streamPing(UInt32)
@@ -9,16 +10,18 @@ enum ExchangePurpose: Sendable, Equatable {
   case stateSync
   /// A push/pull that joins the cluster through this seed address.
   case join(Swim.Address)
-  /// A push/pull that reconnects to a member that is dead or unknown in the local view. It is repeated up to
-  /// `triesLeft` times while the member responds but is still listed as dead.
+  /// A push/pull with a member that the local member lists as dead or does not know. If that member responds but is
+  /// still listed as dead afterward, the push/pull is repeated, at most `triesLeft` more times.
   case reconnect(name: String, address: Swim.Address, triesLeft: Int)
-  /// A push/pull that asks a suspect or dead member to refute. `isRepeat` is true for the second of two attempts.
+  /// A push/pull that asks a suspect or dead member to refute, that is, to announce that it is alive. `isRepeat` is
+  /// true for the second of two attempts.
   case challenge(name: String, isRepeat: Bool)
 }
 
 extension Swim {
-  /// The interval between periodic push/pulls. Above 32 members it is multiplied by 2, and by one more for each
-  /// doubling of the cluster, because each push/pull gets larger and gossip does most of the work.
+  /// The interval between periodic push/pulls: the configured interval for up to 32 members, twice that for up to 64,
+  /// three times that for up to 128, and so on. It grows because each push/pull gets larger with the cluster, and
+  /// gossip spreads most changes anyway.
   package var pushPullInterval: Duration {
     clusterSize <= 32
       ? configuration.pushPullInterval
@@ -36,8 +39,11 @@ extension Swim {
     open(purpose, to: address, sending: localState(isJoin: isJoin))
   }
 
-  /// Starts a challenge: a push/pull that asks a suspect or dead member to refute. Sends only the local member's and
-  /// the target's states, because with the whole table each challenge would cost as much as a join.
+  /// Starts a challenge: a push/pull that asks the suspect or dead `member` to refute. Does nothing if `member` is
+  /// already being challenged, or if `Limits.maxConcurrentChallenges` are pending.
+  ///
+  /// The request holds only the states of the local member and `member`. With the whole table, each challenge would
+  /// cost as much as a join.
   mutating func openChallenge(to member: Member, isRepeat: Bool) {
     let challenged = exchanges.values.compactMap { if case .challenge(let name, _) = $0 { name } else { nil } }
     guard challenged.count < Limits.maxConcurrentChallenges, !challenged.contains(member.name) else { return }
@@ -88,9 +94,9 @@ extension Swim {
   /// The challenged member builds its response before it merges the request, so the first response cannot contain its
   /// refutation. The challenge is therefore repeated once.
   ///
-  /// Only the challenged member's entry in the response is merged. That member may be cut off from others and suspect
-  /// them all. If those entries were merged, the local member would suspect them too, and the application would
-  /// challenge each of them in turn.
+  /// Only the challenged member's own entry in the response is merged. That member may be cut off from the other
+  /// members and suspect them all. Merging its entries for them would make the local member suspect them too, and the
+  /// application would then challenge each of them (`Input.challenge`).
   private mutating func handleChallengeResponse(_ name: String, _ state: PushPull, isRepeat: Bool) {
     let targetState = PushPull(isJoin: false, states: state.states.filter { $0.name == name })
     guard merge(targetState, peerAddress: nil), !isRepeat, let member = suspectOrDeadMember(name) else { return }
@@ -114,7 +120,7 @@ extension Swim {
   /// Merges a peer's state. Returns false and merges nothing if the protocol versions are incompatible or the local
   /// member has left.
   ///
-  /// - Parameter address: the peer's address, used only to report a version mismatch; nil to report it without one.
+  /// - Parameter address: the peer's address, if known. It is used only in the `versionMismatch` event.
   mutating func merge(_ remote: PushPull, peerAddress address: Address?) -> Bool {
     guard phase != .left else {
       ignore(.leaving)
@@ -132,8 +138,8 @@ extension Swim {
     return true
   }
 
-  /// Merges one member's state. A member that the peer lists as dead is only suspected, so that it gets a chance to
-  /// refute.
+  /// Merges one entry of a peer's member list. A member that the peer lists as dead is only suspected, so that this
+  /// member gets a chance to refute.
   private mutating func merge(_ state: PushPull.State) {
     if state.name == me.name, state.address != me.address { scheduleNameReclaim(remoteState: state.state) }
     switch state.state {
@@ -148,11 +154,11 @@ extension Swim {
     }
   }
 
-  /// Returns a description of the version mismatch, or nil if every local and remote member, in any state, uses
-  /// versions that all alive members support.
+  /// Checks the protocol versions of all members in the local and remote lists. Each member, whatever its state, must
+  /// use versions that every alive member supports. Returns a description of the mismatch, or nil if there is none.
   ///
   /// A single incompatible member fails the whole push/pull. That is memberlist's rule, and all members of a cluster
-  /// must apply the same one.
+  /// must apply the same rule.
   private func versionMismatch(with remote: PushPull) -> String? {
     // Start with the widest version ranges, and narrow them to those that every alive member supports.
     var common = Versions(0, 255, 0, 0, 255, 0)
@@ -192,13 +198,13 @@ extension Versions {
     applicationMax = min(applicationMax, other.applicationMax)
   }
 
-  /// Returns whether the current versions of `other` are within the supported ranges.
+  /// Returns whether the versions that `other` currently uses are within the ranges that `self` supports.
   fileprivate func contains(_ other: Versions) -> Bool {
     protocolMin <= other.protocolCurrent && other.protocolCurrent <= protocolMax
       && applicationMin <= other.applicationCurrent && other.applicationCurrent <= applicationMax
   }
 
-  /// Returns whether each side supports the versions that the other currently uses.
+  /// Returns whether `self` and `other` each support the versions that the other one currently uses.
   fileprivate func isCompatible(_ other: Versions) -> Bool {
     protocolMin <= other.protocolCurrent && other.protocolCurrent <= protocolMax
       && other.protocolMin <= protocolCurrent && protocolCurrent <= other.protocolMax
@@ -206,8 +212,8 @@ extension Versions {
       && other.applicationMin <= applicationCurrent && applicationCurrent <= other.applicationMax
   }
 
-  /// The current versions as text for an error message. memberlist calls the application protocol the delegate
-  /// protocol; a program without one has all zeros.
+  /// The current versions as text for an error message. The text says "delegate protocol", which is memberlist's term
+  /// for the application protocol. All three application versions are zero in a program that has no such protocol.
   fileprivate var summary: String {
     let delegate =
       (applicationMin, applicationMax, applicationCurrent) == (0, 0, 0) ? "no" : "version \(applicationCurrent) of a"

@@ -1,11 +1,12 @@
 import Clockwork
 
-// Handles alive, suspect and dead messages about the local member (`me`). They come from other members, or are left
-// over from before the local member restarted.
+// Handles alive, suspect and dead messages about the local member (`me`). Such a message is either another member's
+// accusation, or an earlier message of the local member that is still being gossiped, possibly from before a restart.
 
 extension Swim {
-  /// Handles an alive message about the local member. Refutes it if it has a higher incarnation than the local one, or
-  /// the same incarnation with different contents.
+  /// Handles an alive message about the local member. A message with a different address is reported as a name
+  /// conflict. One with the local address is refuted if its incarnation is higher than the local one, or is equal but
+  /// comes with different metadata or versions.
   mutating func apply(localAlive message: Alive) {
     guard phase == .running else { return ignore(.leaving) }
     guard message.address == me.address else { return reportLocalNameConflict(message.address) }
@@ -22,10 +23,11 @@ extension Swim {
     refute(message.incarnation)
   }
 
-  /// Sends the current alive message to an accuser whose suspect or dead message was already refuted.
+  /// Sends the local member's current alive message to an accuser whose suspect or dead message was already refuted.
+  /// Sends nothing unless `source` is the accuser's address in the member table.
   ///
-  /// The accuser evidently missed the refutation, which may no longer be gossiped. Without this reply, which memberlist
-  /// does not send, the accuser would declare the local member dead when its suspicion timed out.
+  /// The accuser evidently missed the refutation, and gossip of the refutation may have ended. Without this reply, the
+  /// accuser would declare the local member dead when the suspicion timed out. memberlist sends no such reply.
   private mutating func resendRefutation(_ accuser: String, at source: Address?) {
     ignore(.oldIncarnation)
     guard let source, isMember(accuser, at: source) else { return }
@@ -38,8 +40,9 @@ extension Swim {
     refute(message.incarnation)
   }
 
-  /// Refutes a message by broadcasting an alive message with a higher incarnation than `accusedIncarnation`. Having to
-  /// refute raises the local health multiplier (Lifeguard, section IV.A).
+  /// Refutes a message by broadcasting an alive message with a higher incarnation than `accusedIncarnation`. Also
+  /// raises the local health multiplier, because being accused suggests that the local member is slow (Lifeguard,
+  /// section IV.A).
   private mutating func refute(_ accusedIncarnation: UInt32) {
     guard incrementIncarnation(above: accusedIncarnation) else { return ignore(.incarnationExhausted) }
     localHealth.adjust(by: 1)
@@ -60,23 +63,25 @@ extension Swim {
     emit(.event(.nameConflict(name: me.name, existing: me.address, conflicting: conflicting)))
   }
 
-  /// Schedules an attempt to reclaim the local member's name. Called when the local member has restarted at a new
-  /// address, and a peer still lists the name at the old address, in `state`.
+  /// Schedules an attempt to reclaim the local member's name. Called when a peer lists that name at another address,
+  /// typically because the local member has restarted at a new one.
   ///
-  /// Peers reject alive messages from the new address until the old one has been dead for
+  /// Peers reject alive messages from the new address until the member at the old address has been dead for
   /// `Configuration.deadNodeReclaimTime`. They do not store the new address either, so they cannot notify the local
-  /// member when that time has passed. It has to try again on a timer.
+  /// member when that time has passed. The local member therefore has to retry on a timer.
+  ///
+  /// - Parameter state: the state in which the peer lists the name. An attempt is scheduled only for suspect or dead.
   mutating func scheduleNameReclaim(remoteState state: MemberState) {
     guard state == .dead || state == .suspect, phase == .running, !isNameReclaimScheduled,
       configuration.deadNodeReclaimTime > .zero
     else { return }
     isNameReclaimScheduled = true
-    // Add a margin, because members learn of the death at different times.
+    // Add one probe interval as a margin, because peers mark the member at the old address dead at different times.
     schedule(.reclaimName, after: configuration.deadNodeReclaimTime + configuration.probeInterval)
   }
 
-  /// Broadcasts the local alive message again and starts a push/pull with a random member, whose response shows whether
-  /// the name has been reclaimed.
+  /// Broadcasts the local alive message again and starts a push/pull with a random member. If the response still lists
+  /// the name as suspect or dead at the old address, merging it schedules another attempt.
   mutating func reclaimName() {
     isNameReclaimScheduled = false
     guard phase == .running else { return }
@@ -88,7 +93,8 @@ extension Swim {
     openPushPull(.stateSync, to: member.address, isJoin: false)
   }
 
-  /// Updates the local member's metadata and, if the protocol is running, broadcasts it with a new incarnation.
+  /// Sets the local member's metadata. If the protocol is running, also broadcasts the change with a new incarnation.
+  /// The call is ignored once a leave has begun.
   mutating func setMeta(_ meta: [UInt8]) {
     guard meta.count <= Limits.maxMetaBytes else { return ignore(.tooLarge) }
     guard meta != me.meta else { return ignore(.alreadyKnown) }

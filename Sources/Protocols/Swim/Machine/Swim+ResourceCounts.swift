@@ -6,7 +6,7 @@ extension Swim {
     package var tombstones = 0
     package var broadcasts = 0
     package var timers = 0
-    /// The number of pending pings sent on behalf of other members' indirect probes.
+    /// The number of pings that were sent for other members' indirect probes and still await an ack.
     package var relays = 0
     /// The number of pending requests on outgoing TCP streams.
     package var exchanges = 0
@@ -28,8 +28,8 @@ extension Swim {
   /// The total number of broadcasts ever queued. Each is sent at most `Swim.transmitLimit` times.
   package var totalBroadcasts: Int { Int(broadcastQueue.lastID) }
 
-  /// Preloads the member table without emitting events or broadcasts, so that a simulation of thousands of members can
-  /// skip the join phase. Must be called before `.start`.
+  /// Fills the member table without emitting events or broadcasts, so that a simulation of thousands of members can
+  /// skip the join phase. Must be called before `Input.start`.
   package mutating func preload(_ members: [Member]) {
     precondition(phase == .idle, "members can be assumed before the start only")
     for member in members where member.name != me.name { _ = table.insert(member, using: &generator) }

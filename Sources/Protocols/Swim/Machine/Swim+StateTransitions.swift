@@ -1,6 +1,7 @@
 import Clockwork
 
-// Handles alive, suspect and dead messages about other members. A higher incarnation overrides a lower one. At the same
+// Handles alive, suspect and dead messages about other members. Each message carries an incarnation number, a counter
+// that the member raises to refute earlier messages about it. A higher incarnation overrides a lower one. At the same
 // incarnation, suspect overrides alive, and dead overrides both (SWIM, section 4.2).
 
 extension Swim {
@@ -65,8 +66,9 @@ extension Swim {
     }
   }
 
-  /// Returns whether a process at another address may take the name of the member `existing`. It may if that member has
-  /// left, or has been dead for longer than a nonzero `deadNodeReclaimTime`.
+  /// Returns whether a process at another address may take the name of the member `existing`. The name of a member that
+  /// has left is free at once. The name of a dead member is free after `deadNodeReclaimTime`, unless that setting is
+  /// zero.
   private func canReclaimName(_ existing: Member) -> Bool {
     switch existing.state {
     case .left: true
@@ -82,9 +84,11 @@ extension Swim {
     emit(.event(.nameConflict(name: message.node, existing: table[index].member.address, conflicting: message.address)))
   }
 
-  /// Handles a suspect message by starting a suspicion or confirming the current one.
+  /// Handles a suspect message. Starts a suspicion or, if the member is already suspect, counts the message as a
+  /// confirmation, which shortens the suspicion timeout.
   ///
-  /// - Parameter source: the source address of the datagram, or nil if the message did not arrive in one.
+  /// - Parameter source: the source address of the datagram that carried the message. It is nil if the message was
+  ///   created locally or derived from a push/pull.
   mutating func apply(suspect message: Accusation, from source: Address? = nil) {
     guard Self.isValidName(message.node), Self.isValidName(message.from) else { return ignore(.unusableName) }
     if message.node == me.name { return apply(localSuspect: message, from: source) }
@@ -121,7 +125,8 @@ extension Swim {
     apply(dead: Accusation(incarnation: table[index].member.incarnation, node: name, from: me.name))
   }
 
-  /// Handles a dead message. One that a member sends about itself announces a graceful leave.
+  /// Handles a dead message. If its accuser (`from`) and its subject (`node`) are the same member, that member is
+  /// leaving gracefully.
   mutating func apply(dead message: Accusation, from source: Address? = nil) {
     guard Self.isValidName(message.node), Self.isValidName(message.from) else { return ignore(.unusableName) }
     if message.node == me.name { return apply(localDead: message, from: source) }
@@ -143,6 +148,7 @@ extension Swim {
 }
 
 extension Versions {
-  /// Whether the protocol version range is valid: it is not empty and excludes version 0, which does not exist.
+  /// Whether the range `protocolMin...protocolMax` is valid: it is not empty and excludes version 0, which does not
+  /// exist.
   var isUsable: Bool { protocolMin >= 1 && protocolMax >= 1 && protocolMin <= protocolMax }
 }

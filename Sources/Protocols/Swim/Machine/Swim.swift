@@ -2,36 +2,37 @@ package import Clockwork
 
 /// The cluster membership state machine: SWIM with the Lifeguard extensions, wire-compatible with hashicorp/memberlist.
 ///
-/// It performs no I/O. Its caller, the I/O shell, owns the clock, the sockets, encoding and encryption.
-/// `Overview.swift` explains the protocol.
+/// It performs no I/O. Its caller, the I/O shell, owns the clock, the sockets, encoding and encryption. The shell
+/// passes in `Input` values and performs the resulting `Effect` values. `Overview.swift` explains the protocol.
 ///
 /// **The contract with the shell**
-/// - The shell calls `handle` once per input, with the current time. Time never goes backward.
+/// - The shell calls `handle` once per input, with the current time. That time must never go backward.
 /// - The shell performs the effects in order, and does not call `handle` again until all are done.
-/// - The shell keeps a single timer, which `.wake(at:)` reschedules. When it fires, the shell sends the input `.wake`.
+/// - The shell keeps a single timer, which `Effect.wake(at:)` reschedules. When it fires, the shell sends `Input.wake`.
 /// - The shell decodes each datagram (`Packet.decode`) and passes all its messages in one input, with the source
-///   address. The messages of a `.send` fit in one packet: `Packet.encode` produces a single or compound message, which
-///   the shell wraps. `Configuration.overheadBytes` is the size of that wrapping (`EncryptionFrame.overheadBytes` and
-///   the label header).
-/// - `.openPushPull` and `.openStreamPing` open a TCP stream, send one message (`StreamMessage.encoded`) and read one
-///   response (`StreamDecoder`). The shell reports the result with the same `OutgoingExchange`, at most once and never
-///   after `.cancel`. The state machine enforces the timeouts of these streams.
+///   address.
+/// - The messages of one `Effect.send` fit in one datagram when encoded with `Packet.encode(_:within:)`. The shell then
+///   adds encryption and the label header, if configured. `Configuration.overheadBytes` is the size of those additions.
+/// - For `.openPushPull` and `.openStreamPing`, the shell opens a TCP stream, sends one message
+///   (`StreamMessage.encoded`) and reads one response (`StreamDecoder`). It reports the result with the same
+///   `OutgoingExchange`, at most once and never after `.cancel`. The state machine enforces the timeouts of these
+///   streams.
 /// - An incoming stream carries one request. The shell assigns it an `IncomingExchange` and reports `pushPullReceived`
-///   or `streamPingReceived`. The effects of that call contain exactly one `.reply` or `.close` for it. The shell
-///   enforces the timeouts of incoming streams and limits their number (`Limits.maxIncomingExchanges`).
-/// - After `.leave`, the shell keeps running until `.left`. Even after that, the state machine responds to pings and
-///   incoming streams.
+///   or `streamPingReceived`. The effects of that call contain exactly one `.reply` or `.close` for the stream. The
+///   shell enforces the timeouts of incoming streams and limits their number (`Limits.maxIncomingExchanges`).
+/// - After `Input.leave`, the shell must keep running until `Effect.left`. If it runs longer, the state machine still
+///   responds to pings and incoming streams.
 /// - Nothing is dropped silently: a message or command that is rejected or redundant produces `.ignored(reason)`.
 ///
 /// **Stall compensation.** A process that was suspended or starved of CPU finds all its deadlines expired at once,
-/// while the acks wait unread in its sockets. When a timer is more than half a probe timeout late, the state machine's
-/// own clock (`StallClock`) leaves out the stall, so that the shell can read the sockets first. memberlist would
-/// suspect healthy members in this situation.
+/// while the acks wait unread in its sockets. memberlist would suspect healthy members in this situation. Here, when a
+/// timer is more than half a probe timeout late, the state machine's own clock (`StallClock`) does not count the stall.
+/// That postpones the timers, so that the shell can read the sockets first.
 package struct Swim: Sendable {
   enum Phase: Sendable, Equatable {
     case idle
     case running
-    /// A graceful leave has been in progress since this time on the `StallClock`.
+    /// A graceful leave is in progress. The associated value is its start time on the `StallClock`.
     case leaving(Instant)
     case left
   }
@@ -66,8 +67,8 @@ package struct Swim: Sendable {
   var lastGossip = Instant.zero
   /// The last time that another process was reported to be using the local member's name.
   var localConflictReportedAt: Instant?
-  /// The last time that the local member notified the sender of a ping that it is listed as dead or left. Used to
-  /// rate-limit those notices.
+  /// The last time that the local member notified the sender of a ping that the sender is listed as dead or left. Used
+  /// to rate-limit those notices.
   var deadNoticeSentAt: Instant?
   var isNameReclaimScheduled = false
   var versionMismatchReportedAt: Instant?
@@ -78,7 +79,7 @@ package struct Swim: Sendable {
   var now = Instant.zero
   /// The time of the current input on the `StallClock`, which excludes stalls. Timers use this time.
   var stallClockTime: Instant { clock.time }
-  /// The caller's effects array, swapped in for the duration of `handle`.
+  /// The effects produced by the current input. `handle` swaps the caller's array in here, and swaps it back on return.
   private var effects: [Effect] = []
   /// The deadline that the shell's timer is set to, or nil if that timer is not running.
   private var scheduledWake: Instant?
@@ -217,8 +218,8 @@ extension Swim {
   /// Raises the local health multiplier after a stall or event loop lag, because a slow member mistakes its own delay
   /// for the failure of others.
   ///
-  /// Counts at most once per probe interval, because the shell's `.lagged` input and the `StallClock` can report the
-  /// same delay. Returns whether this call was counted.
+  /// The shell's `.lagged` input and the `StallClock` can both report the same delay, so only one call per probe
+  /// interval takes effect. Returns whether this call did.
   @discardableResult
   private mutating func recordLag() -> Bool {
     if let lagCountedAt, now - lagCountedAt < configuration.probeInterval { return false }
@@ -248,7 +249,8 @@ extension Swim {
     }
   }
 
-  /// Stops listing the members that died or left more than `Limits.tombstoneListingTime` ago.
+  /// Stops listing the members that died or left more than `Limits.tombstoneListingTime` ago, emits `.reaped` for each,
+  /// and schedules the next run.
   private mutating func reapTombstones() {
     schedule(.housekeeping, after: Limits.reportInterval)
     for member in tombstones.unlist(endedBefore: now + (.zero - Limits.tombstoneListingTime)) {
@@ -260,15 +262,15 @@ extension Swim {
 // MARK: - Queries
 
 extension Swim {
-  /// Returns the member list: the local member first, then the others in no particular order. Dead and left members
-  /// stay listed for an hour.
+  /// Returns the member list: the local member first, then the others in no particular order. Members that died or left
+  /// stay listed for `Limits.tombstoneListingTime` (an hour).
   package func members(at now: Instant) -> [Member] {
     let others = table.entries.lazy.map(\.member).filter { Self.isListed($0, at: now) }
     return [me] + others + tombstones.listed.filter { Self.isListed($0, at: now) }
   }
 
-  /// Returns the time, on the shell's clock, at which a suspect will be declared dead, or nil if the member is not
-  /// suspect. A refutation cancels the deadline, and confirmations bring it forward.
+  /// Returns the time, on the shell's clock, at which the named suspect will be declared dead, or nil if the member is
+  /// not suspect. A refutation cancels the deadline, and each confirmation by another member can make it earlier.
   package func suspicionDeadline(of name: String) -> Instant? {
     table.index(of: name).flatMap { table[$0].suspicion }.map { clock.shellTime(of: $0.deadline) }
   }
@@ -281,7 +283,7 @@ extension Swim {
   /// The number of alive and suspect members, excluding the local member.
   package var reachableCount: Int { table.count(.alive) + table.count(.suspect) }
 
-  /// The Lifeguard local health multiplier; 0 is healthy.
+  /// The Lifeguard local health multiplier, the local member's estimate of its own slowness; 0 is healthy.
   package var localHealthMultiplier: Int { localHealth.score }
 
   private static func isListed(_ member: Member, at now: Instant) -> Bool {

@@ -1,7 +1,8 @@
 /// The queue of messages to gossip, like memberlist's `TransmitLimitedQueue`. Each message is sent a limited number of
 /// times, and only the newest message about each member is kept.
 ///
-/// Messages with the fewest transmissions go first. Ties go to the longest message that fits, then to the newest.
+/// Messages with the fewest transmissions go first. Among those, the longest message that fits in the packet goes
+/// first, and among equally long messages the newest.
 struct BroadcastQueue: Sendable {
   private struct Item: Sendable {
     let name: String
@@ -21,7 +22,7 @@ struct BroadcastQueue: Sendable {
   private var ids: [String: UInt64] = [:]
   /// The send order. `tiers[n]` holds the buckets of the items that have been sent n times, longest messages first.
   private var tiers: [[SizeBucket]] = []
-  /// The ID of the newest item, which is also the number of items ever queued.
+  /// The ID of the most recently queued item. IDs count up from 1, so this is also the number of items ever queued.
   private(set) var lastID: UInt64 = 0
 
   /// The total size that the queued messages would have as parts of a compound packet, including each part's length
@@ -48,8 +49,8 @@ struct BroadcastQueue: Sendable {
     addToBucket(lastID, item)
   }
 
-  /// Returns the messages for one packet and increments their transmit counts. Removes those that reach
-  /// `transmitLimit`.
+  /// Returns the messages for one packet and increments their transmit counts. A returned message stays in the queue
+  /// until its count reaches `transmitLimit`.
   ///
   /// - Parameters:
   ///   - capacity: the available bytes. Each message uses its encoded size plus `Packet.partLengthBytes`.

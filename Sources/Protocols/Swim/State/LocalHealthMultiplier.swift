@@ -1,6 +1,6 @@
-/// The local health multiplier (Lifeguard, section IV.A), which memberlist calls awareness: a member's estimate of how
-/// slow it is itself. A score of 0 is healthy. The probe interval is multiplied by the score plus 1, so that a slow
-/// member takes longer to suspect others.
+/// The local health multiplier (Lifeguard, section IV.A), which memberlist calls awareness: a member's estimate of its
+/// own slowness. A score of 0 is healthy. The probe interval is multiplied by `score + 1`, so that a slow member takes
+/// longer to suspect others.
 struct LocalHealthMultiplier: Sendable, Equatable {
   private(set) var score = 0
   private let maxScore: Int

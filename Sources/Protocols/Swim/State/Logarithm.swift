@@ -15,10 +15,11 @@ enum Logarithm {
   /// Returns ceil(log2(`number`)). `number` must be at least 1.
   static func ceilLog2(_ number: Int) -> Int { Int.bitWidth - (number - 1).leadingZeroBitCount }
 
-  /// Returns the natural logarithm of a number ≥ 1, accurate to about 1e-15.
+  /// Returns the natural logarithm of `number`, accurate to about 1e-15. `number` must be at least 1.
   ///
-  /// Writes the number as m × 2^e, so that its logarithm is e × ln 2 + ln m. With r = (m − 1) / (m + 1), ln m is 2
-  /// artanh(r) = 2 (r + r³/3 + r⁵/5 + …). Each term is at most a ninth of the previous one, so 21 terms suffice.
+  /// With `number` = m × 2^e and 1 ≤ m < 2, the logarithm is e × ln 2 + ln m. Let r = (m − 1) / (m + 1). Then ln m = 2
+  /// × (r + r³/3 + r⁵/5 + …), the series of 2 artanh(r). Each term is at most a ninth of the previous one, so 21 terms
+  /// suffice.
   static func natural(_ number: Double) -> Double {
     precondition(number >= 1 && number.isFinite, "no logarithm of \(number) is needed here")
     let ratio = (number.significand - 1) / (number.significand + 1)

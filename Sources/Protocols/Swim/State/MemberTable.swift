@@ -2,13 +2,14 @@ import Clockwork
 
 /// The table of all known members except the local one, stored in probe order and indexed by name.
 ///
-/// Members are probed round-robin, and the order is shuffled after each round. Each member is thus probed once per
-/// round, which bounds the time to detect its failure (SWIM, section 4.3).
+/// Members are probed round-robin, and the order is shuffled after each round, that is, each pass over the table. Each
+/// alive or suspect member is thus probed once per round, which bounds the time to detect its failure (SWIM, section
+/// 4.3).
 struct MemberTable: Sendable {
   struct Entry: Sendable {
     var member: Member
-    /// The fields that few members need at any one time. Storing them out of line halves the size of a table of 10,000
-    /// members.
+    /// The fields that few members need at any one time, or nil if none of them is set. Storing them in a separate heap
+    /// allocation halves the size of a table of 10,000 members.
     private var box: Boxed?
 
     init(member: Member) { self.member = member }
@@ -141,8 +142,8 @@ struct MemberTable: Sendable {
     return chosen.map { entries[$0].member }
   }
 
-  /// Selects indices by reservoir sampling (Vitter, 1985). The result is shuffled, because the reservoir keeps its
-  /// initial elements in table order.
+  /// Returns the indices of up to `count` eligible members, chosen by reservoir sampling (Vitter, 1985). The result is
+  /// shuffled, because the first members to enter the reservoir would otherwise stay in table order.
   private func reservoirSample(
     _ count: Int, using generator: inout SplitMix64, where isEligible: (Member) -> Bool
   ) -> [Int] {

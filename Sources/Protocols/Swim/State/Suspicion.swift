@@ -1,7 +1,7 @@
 import Clockwork
 
-/// The suspicion timeout of one member: the time it has to refute before it is declared dead. Each independent
-/// confirmation shortens the timeout (Lifeguard, section IV.B).
+/// The suspicion timeout of one member: the time that the member has to refute before it is declared dead. A suspect
+/// message from a further accuser is a confirmation, and shortens the timeout (Lifeguard, section IV.B).
 struct Suspicion: Sendable {
   /// The ID that distinguishes this suspicion's timer from those of earlier suspicions.
   let id: UInt64
@@ -22,21 +22,21 @@ struct Suspicion: Sendable {
     self.id = id
     self.start = start
     accusers = [accuser]
-    // These are memberlist's formulas. No confirmations are expected if the cluster, without the suspect and the first
-    // accuser, has too few members to send them. The minimum timeout is probeInterval × suspicionMultiplier × max(1,
-    // log10(clusterSize)), with the last factor rounded down to thousandths.
+    // These are memberlist's formulas. Only members other than the suspect and the first accuser can confirm. If there
+    // are fewer than `expected` of those, no confirmations are expected at all. The minimum timeout is probeInterval ×
+    // suspicionMultiplier × max(1, log10(clusterSize)), with the last factor rounded down to thousandths.
     let expected = configuration.suspicionMultiplier - 2
     expectedConfirmations = clusterSize - 2 < expected ? 0 : max(expected, 0)
     let scale = max(1, Logarithm.base10(Double(max(1, clusterSize))))
-    // The epsilon keeps floating-point error from rounding the logarithm of a power of ten down.
+    // Floating-point error can make log10(1000) come out as 2.999…, which would round down. The epsilon prevents that.
     let thousandths = Int((scale * 1000 + 1e-9).rounded(.down))
     minTimeout = configuration.probeInterval * (configuration.suspicionMultiplier * thousandths) / 1000
     let isDynamic = configuration.lifeguard.contains(.suspicion)
     maxTimeout = isDynamic ? minTimeout * configuration.suspicionMaxTimeoutMultiplier : minTimeout
   }
 
-  /// Records a confirmation. Returns true if `accuser` is new and more confirmations were needed; only then should the
-  /// suspect message be gossiped again.
+  /// Records a confirmation if `accuser` is new and `expectedConfirmations` has not been reached. Returns whether it
+  /// was recorded; only then should the caller gossip the suspect message again.
   mutating func confirm(by accuser: String) -> Bool {
     guard accusers.count - 1 < expectedConfirmations, !accusers.contains(accuser) else { return false }
     accusers.append(accuser)

@@ -9,7 +9,8 @@ enum Timer: Sendable, Equatable {
   case probeTimeout(UInt32)
   /// Ends the probe with this sequence number.
   case probeDeadline(UInt32)
-  /// Times out the ping with this sequence number, which was sent on behalf of another member's indirect probe.
+  /// Sends the nack for the relayed ping with this sequence number, or stops waiting for its ack. A relayed ping is one
+  /// sent on behalf of another member's indirect probe.
   case relayTimeout(UInt32)
   /// Runs the next gossip round.
   case gossip
@@ -17,21 +18,22 @@ enum Timer: Sendable, Equatable {
   case pushPull
   /// Times out a push/pull that the local member started.
   case exchangeTimeout(Swim.OutgoingExchange)
-  /// Declares the named suspect dead, if the suspicion with this ID still stands.
+  /// Declares the named suspect dead, unless the suspicion with this ID has already ended.
   case suspicion(name: String, id: UInt64)
   /// Runs the next round of join attempts, unless a timer with a later `generation` has replaced this one.
   case join(generation: UInt64)
   /// Starts the next periodic attempt to reconnect to dead members.
   case reconnect
-  /// Reconnects again to a member that responded but is still listed as dead.
+  /// Repeats the attempt to reconnect to a member that responded but is still listed as dead.
   case retryReconnect(name: String, address: Swim.Address, triesLeft: Int)
   /// Repeats the `MemberEvent.joinFailing` event, if the run of failures numbered `series` has not ended.
   case reportJoinFailure(series: UInt64)
-  /// Tries again to take back the local member's name, which peers list at its address from before a restart.
+  /// Announces the local member again after it restarted at a new address, because peers still list its name at the old
+  /// one.
   case reclaimName
   /// Checks whether the graceful leave is complete.
   case leave
-  /// Drops long-dead and long-left members from the member list.
+  /// Drops members from the member list that died or left more than `Swim.Limits.tombstoneListingTime` ago.
   case housekeeping
 }
 
@@ -90,8 +92,9 @@ struct TimerQueue: Sendable {
   /// leaves an obsolete timer in the heap, and forged messages can cause thousands of those per second.
   var needsCompaction: Bool { heap.count > compactionThreshold }
 
-  /// Drops the timers for which `isPending` returns false. The next threshold is twice the remaining count, so that
-  /// each timer is examined an amortized constant number of times.
+  /// Drops the timers for which `isPending` returns false. Then sets `compactionThreshold` to twice the number of
+  /// remaining timers, or to its minimum if that is larger. The doubling ensures that each timer is examined an
+  /// amortized constant number of times.
   mutating func compact(_ isPending: (Timer) -> Bool) {
     // A sorted array is a valid heap.
     heap = heap.filter { isPending($0.timer) }.sorted { $0.isBefore($1) }

@@ -1,9 +1,10 @@
 import Clockwork
 
-/// The records of dead and left members that were removed from the member table.
+/// The dead and left members that were removed from the member table. The `Entry` for such a member is its tombstone.
 ///
-/// For an hour after a member died or left, its tombstone is listed: it appears in `Swim.members(at:)`. A dead member's
-/// tombstone is then kept unlisted, so that attempts to reconnect to it can continue indefinitely.
+/// For an hour after a member died or left, its tombstone is listed: it appears in `Swim.members(at:)`. After that, the
+/// tombstone of a left member is removed. The tombstone of a dead member is kept unlisted until it is evicted, so that
+/// attempts to reconnect to the member can continue.
 struct Tombstones: Sendable {
   private struct Entry: Sendable {
     var member: Member
@@ -16,8 +17,8 @@ struct Tombstones: Sendable {
 
   private var entries: [Entry] = []
   private var indexByName: [String: Int] = [:]
-  /// The insertion order, oldest first, which lets eviction find the oldest entry without a scan. Removal is lazy: the
-  /// record of a removed member stays here, with a `sequence` that matches no entry.
+  /// One record per insertion, oldest first, which lets eviction find the oldest tombstone without a scan. Removing or
+  /// replacing a tombstone leaves its record here. Such a record is stale: its `sequence` matches no entry.
   private var insertionOrder: [(name: String, sequence: UInt64)] = []
   /// The head of the `insertionOrder` queue. The records before this index have been consumed.
   private var head = 0
@@ -33,7 +34,8 @@ struct Tombstones: Sendable {
     return entries[index].member
   }
 
-  /// Adds a tombstone, evicting the oldest one at the limit. Returns the evicted member if it was still listed.
+  /// Adds a tombstone. If there are already `Swim.Limits.maxTombstones`, evicts the oldest first. Returns the evicted
+  /// member if its tombstone was still listed, and nil in all other cases.
   mutating func insert(_ member: Member) -> Member? {
     _ = remove(member.name)
     var evicted: Member?
@@ -75,9 +77,9 @@ struct Tombstones: Sendable {
 
   /// Returns a random dead member, biased toward the most recently added.
   ///
-  /// The aim is to find the members that a recent partition cut off. They are the newest tombstones, but their number
-  /// is unknown. So this picks a window of the last 1, 2, 4 … or 256 dead members with equal probability, then a member
-  /// within it.
+  /// The aim is to find the members that a recent partition cut off. They have the newest tombstones, but it is unknown
+  /// how many there are. So this first picks a window size of 1, 2, 4 … or 256, each with equal probability. It then
+  /// picks a member from that many of the newest dead members.
   func recentDead(using generator: inout SplitMix64) -> Member? {
     let windowSize = 1 << Int.random(in: 0...Self.maxWindowExponent, using: &generator)
     var recent: [Member] = []
@@ -99,7 +101,8 @@ struct Tombstones: Sendable {
     return nil
   }
 
-  /// Drops the stale records from `insertionOrder` once they are the majority, which keeps the amortized cost constant.
+  /// Drops the consumed and stale records from `insertionOrder` once they are the majority. Waiting that long keeps the
+  /// amortized cost constant.
   private mutating func compactInsertionOrder() {
     guard insertionOrder.count > 2 * entries.count + 64 else { return }
     insertionOrder = insertionOrder[head...].filter { entry in

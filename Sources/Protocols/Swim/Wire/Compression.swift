@@ -1,5 +1,6 @@
-/// The encoder for memberlist's compressed message: a type byte, then a msgpack map with the algorithm and the
-/// compressed bytes of one whole message. The only algorithm is 0, LZW.
+/// The encoder for memberlist's compressed message, which wraps one whole encoded message. It consists of a type byte
+/// and a msgpack map with two fields: the algorithm and the compressed bytes. The only algorithm is LZW, which has the
+/// number 0.
 package enum Compression {
   /// Returns the compressed message, or the original if compression does not make it shorter. Receivers accept both.
   package static func compressIfSmaller(_ message: [UInt8]) -> [UInt8] {

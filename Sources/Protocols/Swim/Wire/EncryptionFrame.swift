@@ -1,9 +1,9 @@
 /// memberlist's framing of an AES-GCM encrypted message: a version byte, a 12-byte nonce, the ciphertext and a 16-byte
-/// tag. The caller performs the encryption itself.
+/// tag. This type handles only the framing; the caller encrypts and decrypts.
 ///
-/// A datagram is one such frame. On a stream, the frame follows a 5-byte header: the type byte 0x0A and the 4-byte
-/// frame length. The additional authenticated data is that header, if any, followed by the cluster's label (see
-/// `LabelHeader`).
+/// A datagram holds one such frame. On a stream, the frame follows a 5-byte header: the type byte 0x0A and the 4-byte
+/// frame length. The additional authenticated data is the cluster's label (see `LabelHeader`), preceded on a stream by
+/// the 5-byte header.
 package enum EncryptionFrame {
   package static let nonceBytes = 12
   package static let tagBytes = 16
@@ -30,8 +30,8 @@ package enum EncryptionFrame {
     return (version, nonce..<ciphertext, ciphertext..<tag, tag..<bytes.endIndex)
   }
 
-  /// Returns the stream header, the type byte and the big-endian frame length, for a version 1 frame that holds
-  /// `messageBytes` of plaintext.
+  /// Returns the header that precedes a version 1 frame on a stream, given that the frame holds `messageBytes` of
+  /// plaintext. The header consists of the type byte and the big-endian frame length.
   package static func streamHeader(messageBytes: Int) -> [UInt8] {
     let length = UInt32(messageBytes + overheadBytes)
     return [MessageType.encrypt.rawValue] + (0..<4).map { UInt8(truncatingIfNeeded: length >> (24 - 8 * UInt32($0))) }

@@ -1,6 +1,7 @@
 extension LZW {
-  /// Compresses `input` to the same bytes as Go's `compress/lzw`. The output starts with a clear code, has another one
-  /// whenever the table fills up, and ends with the end code and zero padding to a byte boundary.
+  /// Compresses `input`, producing the same bytes as Go's `compress/lzw`. The output starts with a clear code, has
+  /// another one whenever the dictionary (`CodeTable`) fills up, and ends with the end code and zero padding to a byte
+  /// boundary.
   static func compress(_ input: [UInt8]) -> [UInt8] {
     var codes = CodeWriter()
     var table = CodeTable()
@@ -26,7 +27,8 @@ extension LZW {
       prefixCode = Int(byte)
     }
     codes.write(prefixCode, width: table.width)
-    // The decoder allocates a code after the last data code too, so do the same to keep the code widths in step.
+    // The decoder allocates a code after every data code, including the last, which may increase its code width.
+    // Allocate one here too, so that the end code is written with the width that the decoder expects.
     if !table.allocateCode() {
       codes.write(clearCode, width: maxCodeWidth)
       table.reset()
@@ -94,7 +96,8 @@ extension LZW {
 
     private func key(_ prefix: Int, _ last: UInt8) -> UInt32 { UInt32(prefix) << 8 | UInt32(last) }
 
-    /// Returns the slot that holds the key, or the empty slot where it belongs (linear probing).
+    /// Returns the slot that holds the key for `prefix` and `last`, or the empty slot where that key belongs (linear
+    /// probing).
     private func slot(of prefix: Int, _ last: UInt8) -> Int {
       let key = key(prefix, last)
       var slot = Int((key >> 12 ^ key) & UInt32(Self.slotCount - 1))

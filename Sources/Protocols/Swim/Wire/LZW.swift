@@ -1,6 +1,6 @@
 /// The LZW variant that memberlist uses for compression: 8-bit literals and codes of 9 to 12 bits, packed least
-/// significant bit first. Code 256 clears the table and 257 ends the data. The code width grows as in GIF, not one code
-/// earlier as in TIFF.
+/// significant bit first. Code 256 clears the dictionary, and code 257 ends the data. As in GIF, the code width grows
+/// when the next code no longer fits. (TIFF's variant widens one code earlier.)
 enum LZW {
   static let clearCode = 256
   static let endCode = 257
@@ -50,7 +50,8 @@ enum LZW {
     }
   }
 
-  /// The decoder's dictionary, which stores each entry as a prefix code, a last byte and a length.
+  /// The decoder's dictionary, which maps a code to a byte string. An entry stores the string's length, its last byte,
+  /// and the code of the prefix before that byte.
   private struct Table {
     /// The current code width in bits.
     private(set) var width = 9
@@ -79,8 +80,8 @@ enum LZW {
       if code < 256 || code < definedEnd {
         if let previousCode { define(previousCode, last: firstByte(of: code)) }
       } else if code == nextCode, let previousCode {
-        // The encoder used the entry that is only now being defined. Its bytes are those of the previous code followed
-        // by their own first byte.
+        // The encoder used the entry that is only now being defined. That entry is the previous code's string, extended
+        // by the first byte of that same string.
         define(previousCode, last: firstByte(of: previousCode))
       } else {
         return false

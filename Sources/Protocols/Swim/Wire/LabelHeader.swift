@@ -1,6 +1,6 @@
-/// memberlist's label header: the type byte 0xF4, a length byte, and the label, which identifies the cluster that
-/// traffic belongs to. It is sent unencrypted before every datagram and, by the connecting side only, at the start of a
-/// stream.
+/// memberlist's label header: the type byte 0xF4, a length byte, and the label. The label identifies the cluster that
+/// traffic belongs to. The header is not encrypted. It starts every datagram, and the connecting side of a TCP stream
+/// sends it once, at the start. A cluster without a label sends no header.
 package enum LabelHeader {
   package static func byteCount(of label: [UInt8]) -> Int { label.isEmpty ? 0 : 2 + label.count }
 

@@ -1,5 +1,5 @@
-// Decoders for the msgpack bodies of memberlist's messages. Each lists its keys in the order of the fields in
-// memberlist's Go struct, which matters when a sender encodes the message as an array instead of a map.
+// Decoders for the msgpack bodies of memberlist's messages. Each decoder lists its keys in the order of the fields in
+// memberlist's Go struct. The order matters when a sender encodes the message as an array instead of a map.
 
 extension MessagePackReader {
   mutating func uint32() throws(WireError) -> UInt32 { UInt32(try unsigned(upTo: UInt64(UInt32.max))) }
@@ -13,8 +13,8 @@ extension MessagePackReader {
     return Int(count)
   }
 
-  /// Reads a member's six protocol version bytes, or nil if the field is empty. Rejects a field of 1 to 5 bytes,
-  /// because gossiping it on would crash members that run memberlist 0.2.2.
+  /// Reads a member's six protocol version bytes. Returns nil if the field is empty. Throws for a field of 1 to 5
+  /// bytes, because forwarding such a field would crash members that run memberlist 0.2.2.
   mutating func versions() throws(WireError) -> Versions? {
     let start = position
     guard let bytes = try data(), !bytes.isEmpty else { return nil }
@@ -112,13 +112,14 @@ extension MessagePackReader {
     return Alive(incarnation: incarnation, node: node, address: address, meta: meta, versions: versions)
   }
 
-  /// Reads one member state of a push/pull. Returns a failure for a state that is well-formed but has invalid values,
+  /// Reads one member state of a push/pull. Returns `.failure` for a state that is well-formed but has invalid values,
   /// so that the caller can skip it and read the next one.
   ///
-  /// A state without a name is not skipped but fails the whole message. Such a state can be encoded in a single byte
-  /// (an empty map), so a peer could otherwise make the decoder skip a huge number of them at little cost to itself.
+  /// A state without a name throws instead, which fails the whole message. Such a state can be encoded in a single byte
+  /// (an empty map). If it were skippable, a peer could make the decoder skip a huge number of them at little cost to
+  /// the peer.
   ///
-  /// - Throws: `WireError` if the rest of the stream cannot be parsed, or if the name is missing.
+  /// - Throws: `WireError` if the state is incomplete, malformed or has no name.
   mutating func pushPullState() throws(WireError) -> Result<PushPull.State, WireError> {
     let start = position
     var name = [UInt8]()
@@ -152,7 +153,9 @@ extension MessagePackReader {
         versions: Versions(bytes: versions)))
   }
 
-  /// Reads the body of a compressed message and decompresses it to at most `limit` bytes.
+  /// Reads the body of a compressed message and decompresses it. Throws `.tooLarge` if the result exceeds `limit`
+  /// bytes, or if it exceeds both `Swim.Limits.decompressionAllowance` and `Swim.Limits.maxDecompressionRatio` times
+  /// the compressed size.
   mutating func decompressedBody(limit: Int) throws(WireError) -> [UInt8] {
     let start = position
     var algorithm: UInt64 = 0

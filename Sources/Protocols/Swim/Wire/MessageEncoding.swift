@@ -1,5 +1,6 @@
 extension Message {
-  /// The message in memberlist's wire format: a type byte, then a msgpack map with its keys sorted bytewise.
+  /// The message in memberlist's wire format: a type byte, then a msgpack map with its keys sorted bytewise. A `.user`
+  /// message has its raw payload in place of the map.
   package var encoded: [UInt8] {
     var writer = MessagePackWriter()
     switch self {
@@ -62,7 +63,8 @@ extension IndirectPing {
 }
 
 extension PingSource {
-  /// Returns the number of source fields that `write` emits. Empty fields are omitted.
+  /// Returns the number of map entries that `write` emits for `source`: two for an address (IP and port), and one for a
+  /// nonempty name.
   fileprivate static func fieldCount(_ source: PingSource?) -> Int {
     guard let source else { return 0 }
     return (source.address == nil ? 0 : 2) + (source.name.isEmpty ? 0 : 1)
@@ -146,12 +148,13 @@ extension PushPull.State {
 }
 
 extension MessagePackWriter {
-  /// Writes a member's application metadata, or nil if it is empty.
+  /// Writes a member's application metadata. Empty metadata is written as a msgpack nil.
   fileprivate mutating func meta(_ meta: [UInt8]) {
     if meta.isEmpty { null() } else { raw(meta) }
   }
 
-  /// Writes all six version bytes, or nil if there are none. memberlist 0.2.2 would crash on a field of 1 to 5 bytes.
+  /// Writes all six version bytes, or a msgpack nil if `versions` is nil. A partial field of 1 to 5 bytes would crash
+  /// memberlist 0.2.2.
   fileprivate mutating func versions(_ versions: Versions?) {
     if let versions { raw(versions.bytes) } else { null() }
   }

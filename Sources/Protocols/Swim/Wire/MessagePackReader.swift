@@ -1,8 +1,8 @@
-/// A lenient msgpack decoder. It accepts integers of any width, treats raw, str and bin alike, and allows nil values,
-/// unknown keys, and arrays in place of maps. Every length is checked against the available bytes before any
-/// allocation.
+/// A lenient msgpack decoder. It accepts integers of any width, nil values and unknown keys, and it accepts an array in
+/// place of a map. It makes no distinction between str, bin and raw (the original specification's single type for
+/// both). Every length is checked against the available bytes before any allocation.
 ///
-/// Each value starts with a marker byte that gives its format:
+/// Each value starts with a marker byte that gives its format. In hexadecimal:
 /// - 00-7f, e0-ff: the byte is itself a positive or negative integer.
 /// - 80-8f, 90-9f, a0-bf: a map, array or str whose length is in the low bits.
 /// - c0: nil. c2, c3: false, true. ca, cb: a float of 4 or 8 bytes.
@@ -14,7 +14,8 @@ struct MessagePackReader {
   let bytes: [UInt8]
   var position: Int
   private let end: Int
-  /// The number of values in unknown fields that may still be skipped, which bounds the work that a message can cause.
+  /// The number of values in unknown fields that may still be skipped. This budget bounds the work that a message can
+  /// cause.
   private var skipBudget = Swim.Limits.maxSkippedValues
 
   init(_ bytes: [UInt8], from start: Int = 0, to end: Int? = nil) {
@@ -25,8 +26,9 @@ struct MessagePackReader {
 
   var remaining: Int { end - position }
 
-  /// Reads a map and calls `body` with the index in `names` of each known key. `body` must read exactly one value.
-  /// Unknown keys are skipped. An array is read as a map whose values are in the order of `names`.
+  /// Reads a map. For each key that is in `names`, calls `body` with the key's index in `names`, and `body` must read
+  /// exactly one value. Other keys are skipped with their values. An array is read as a map whose values are in the
+  /// order of `names`.
   mutating func fields(
     _ names: [StaticString], _ body: (inout MessagePackReader, Int) throws(WireError) -> Void
   ) throws(WireError) {
@@ -83,7 +85,8 @@ struct MessagePackReader {
     return data
   }
 
-  /// Reads a non-negative integer of any encoding, up to `limit`. A msgpack nil is read as 0.
+  /// Reads a non-negative integer of any encoding, and throws `.outOfRange` if it exceeds `limit`. A msgpack nil is
+  /// read as 0.
   mutating func unsigned(upTo limit: UInt64) throws(WireError) -> UInt64 {
     let start = position
     let marker = try byte()

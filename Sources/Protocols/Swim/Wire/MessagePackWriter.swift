@@ -1,16 +1,16 @@
-/// An encoder for the msgpack dialect that every memberlist version reads: the original specification, whose one "raw"
-/// type holds both text and binary data, with the shortest encoding of each integer. The caller must write map keys in
-/// bytewise order.
+/// An encoder for the original msgpack specification, which is the dialect that every memberlist version reads. That
+/// dialect has a single "raw" type for both text and binary data. Each integer is written in its shortest encoding. The
+/// caller must write the keys of a map sorted bytewise.
 struct MessagePackWriter {
   var bytes: [UInt8] = []
 
-  /// Writes the header of a map with `count` key-value pairs (fixmap).
+  /// Writes the header of a map with `count` key-value pairs, in the fixmap format. `count` must be less than 16.
   mutating func mapHeader(_ count: Int) {
     precondition(count < 16, "a message has \(count) fields; the short map header holds 15")
     bytes.append(0x80 | UInt8(count))
   }
 
-  /// Writes a map key (fixraw).
+  /// Writes a map key in the fixraw format. `name` must be shorter than 32 bytes.
   mutating func key(_ name: StaticString) {
     precondition(name.utf8CodeUnitCount < 32, "a key longer than the short raw header holds")
     bytes.append(0xa0 | UInt8(name.utf8CodeUnitCount))

@@ -3,7 +3,8 @@ import Checksum
 /// The codec for the plaintext of one UDP datagram: messages, optionally wrapped in checksum, compression and compound
 /// layers.
 ///
-/// A compound message bundles several messages, its parts: `type u8 | part count u8 | one u16 length per part | parts`.
+/// A compound message bundles several messages, which are called its parts. It consists of a type byte, a one-byte part
+/// count, a big-endian 16-bit length for each part, and then the parts.
 package enum Packet {
   /// The result of decoding a datagram. A corrupt part of a compound message does not invalidate the other parts.
   package struct Contents: Sendable, Equatable {
@@ -16,7 +17,8 @@ package enum Packet {
   /// The size of the length field of each part of a compound message.
   package static let partLengthBytes = 2
 
-  /// Encodes a single message as is, or up to `Swim.Limits.maxCompoundParts` messages as a compound message.
+  /// Encodes one message on its own, or several as a compound message. `messages` must hold 1 to
+  /// `Swim.Limits.maxCompoundParts` messages.
   package static func encode(_ messages: [Message]) -> [UInt8] {
     if messages.count == 1 { return messages[0].encoded }
     precondition(
@@ -33,7 +35,8 @@ package enum Packet {
     return bytes
   }
 
-  /// Encodes the messages and compresses the result if it exceeds `limit` bytes. The result may still exceed `limit`.
+  /// Encodes the messages. If the encoding exceeds `limit` bytes, compresses it, unless that would not make it smaller.
+  /// The result may still exceed `limit`.
   package static func encode(_ messages: [Message], within limit: Int) -> [UInt8] {
     let bytes = encode(messages)
     return bytes.count > limit ? Compression.compressIfSmaller(bytes) : bytes
@@ -87,7 +90,8 @@ private struct PacketDecoder {
       case .compound: decodeParts(bytes, start + 1, end, depth: depth + 1)
       case .compress:
         let limit = decompressionBudget
-        // If decompression throws, the budget stays at zero, because the amount of work done until then is unknown.
+        // Zero the budget first, so that it stays at zero if decompression throws. A failed decompression does not
+        // report how many bytes it produced, so it is charged the whole budget.
         decompressionBudget = 0
         guard limit > 0 else { throw WireError(.tooLarge, at: start) }
         let decompressed = try reader.decompressedBody(limit: limit)

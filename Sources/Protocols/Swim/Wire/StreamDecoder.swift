@@ -1,15 +1,17 @@
 /// An incremental decoder for one direction of a memberlist TCP stream. It accepts bytes in chunks of any size.
 ///
-/// An unencrypted stream has no length prefix, so it is parsed until its single message is complete. An encrypted
-/// stream yields its header and frame, which the caller decrypts and passes to `decode(decrypted:)`.
+/// An unencrypted stream has no length prefix, so it is parsed until its single message is complete. For an encrypted
+/// stream, the decoder returns an `.encrypted` event. The caller decrypts the frame in that event and passes the
+/// plaintext to `decode(decrypted:)`.
 package struct StreamDecoder: Sendable {
   package enum Event: Sendable, Equatable {
-    /// The cluster label (see `LabelHeader`) that the connecting peer sent. It is the first event, and occurs only if
-    /// `readsLabel` is true.
+    /// The cluster label (see `LabelHeader`) that the connecting peer sent. This event occurs only if the decoder was
+    /// created with `readsLabel` and the stream starts with a label header. It is then the first event.
     case label([UInt8])
-    /// An encrypted message. `frame` is an `EncryptionFrame`, and `header` is the 5 bytes authenticated with it.
+    /// An encrypted message. `frame` has the layout that `EncryptionFrame` describes. `header` is the 5 bytes before
+    /// the frame, which are part of the additional authenticated data.
     case encrypted(header: [UInt8], frame: [UInt8])
-    /// Invalid member states were skipped. This event precedes the message that contained them.
+    /// Invalid member states in a push/pull were skipped. This event precedes the `.message` event for that push/pull.
     case skipped(SkippedMembers)
     case message(StreamMessage)
   }
@@ -18,7 +20,7 @@ package struct StreamDecoder: Sendable {
     case atLabel
     case atMessage
     case inMessage(MessageProgress)
-    /// The message is complete and is returned next, after its `.skipped` event.
+    /// The message is complete and its `.skipped` event has been returned. The next call to `next` returns the message.
     case complete(StreamMessage)
     case ended
   }
@@ -28,7 +30,8 @@ package struct StreamDecoder: Sendable {
 
   /// Creates a decoder for one stream.
   ///
-  /// - Parameter readsLabel: true for a stream that a peer opened. A response has no label header.
+  /// - Parameter readsLabel: whether the stream may start with a label header. Pass true to decode a request and false
+  ///   to decode a response, because only the connecting side sends the header.
   package init(readsLabel: Bool) { state = readsLabel ? .atLabel : .atMessage }
 
   /// An estimate of the memory in use: the buffered bytes plus the member states decoded from them.
@@ -107,9 +110,10 @@ package struct StreamDecoder: Sendable {
   }
 }
 
-/// A summary of the member states that were skipped in a push/pull because they had invalid values. Another
-/// implementation may have accepted such a state, and rejecting the whole message for it would keep the local member
-/// from ever merging with that peer.
+/// A summary of the member states that were skipped in a push/pull because they had invalid values.
+///
+/// A peer that runs another implementation may have accepted such a state, and then includes it in every push/pull. If
+/// one invalid state failed the whole message, the local member could never merge that peer's member list.
 package struct SkippedMembers: Sendable, Equatable {
   package private(set) var count = 1
   /// The error for the first skipped state.
@@ -138,17 +142,17 @@ private struct MessageProgress: Sendable {
 
   private var position = 0
   private var partialPushPull: PartialPushPull?
-  /// Whether a compressed message was received in full and decompressed. From then on, more input cannot cure a
-  /// `.truncated` error.
+  /// Whether a compressed message was received in full and decompressed. From then on, a `.truncated` error is final,
+  /// because more input cannot complete the decompressed message.
   private(set) var isDecompressed = false
 
   var skipped: SkippedMembers? { partialPushPull?.skipped }
 
   init() {}
 
-  /// An estimate of the memory that the decoded states use. The factor of 2 allows for the array's spare capacity.
-  /// Names and metadata are not included: `StreamDecoder.bufferedBytes` approximates them by adding the size of the
-  /// input.
+  /// An estimate of the memory that the decoded states use. The factor of 2 allows for the array's spare capacity. The
+  /// heap storage of names and metadata is not included. `StreamDecoder.bufferedBytes` adds the size of the input to
+  /// this estimate, which roughly covers that storage.
   var memberBytes: Int { (partialPushPull?.states.count ?? 0) * 2 * MemoryLayout<PushPull.State>.stride }
 
   /// Parses `bytes`, which is all input received so far, resuming after the last complete member state. Throws

@@ -5,7 +5,7 @@ package enum StreamMessage: Hashable, Sendable {
   case pushPull(PushPull)
   /// An application-defined payload.
   case user([UInt8])
-  /// A human-readable error from a peer that could not read the request.
+  /// A human-readable error message, sent as the response when the request could not be read.
   case error(String)
 
   /// The message in memberlist's wire format, uncompressed. If encryption is on, the caller wraps it in an

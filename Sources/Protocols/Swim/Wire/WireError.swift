@@ -1,7 +1,8 @@
 /// An error in decoding memberlist's wire format, with the byte offset at which it occurred.
 package struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
   package enum Code: Hashable, Sendable {
-    /// More bytes are needed. On a stream, the decoder waits for them; elsewhere this is an error.
+    /// The input ends before the message does. `StreamDecoder` treats this as a signal to wait for more bytes, as long
+    /// as they could complete the message.
     case truncated
     case empty
     /// A member state in a push/pull has no name.
@@ -11,7 +12,8 @@ package struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
     /// compound message.
     case misplacedType(UInt8)
     case notAMap
-    /// A msgpack value has the wrong type for its field. The associated value is its first byte.
+    /// A msgpack value has the wrong type for its field. The `UInt8` is the msgpack value's first byte, which gives its
+    /// type.
     case wrongKind(UInt8)
     case outOfRange
     /// A string is not valid UTF-8.
@@ -32,7 +34,8 @@ package struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
   }
 
   package let code: Code
-  /// The offset from the first byte of the innermost layer being read, after decryption and decompression.
+  /// The byte offset of the error. Inside an encrypted or compressed message, it counts from the start of the decrypted
+  /// or decompressed bytes, not from the start of the data received.
   package let offset: Int
 
   package init(_ code: Code, at offset: Int) {
