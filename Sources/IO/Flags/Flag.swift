@@ -18,15 +18,17 @@ package struct Flag: Sendable {
   package let valueKind: ValueKind
   /// The description in help text.
   package let summary: String
-  /// Whether the flag can also be set by its environment variable. All commands share the variables, so set this to
-  /// false if a variable that was exported for another command's flag of the same name must not affect this command.
+  /// Whether the flag can also be set by its environment variable. Flags of the same name in different subcommands
+  /// share one variable. Set this to false if a value that was exported for another subcommand must not affect this
+  /// flag.
   package let readsEnvironment: Bool
 
   /// The short option, such as `o` for `-o`. Only flags that take a value may have one.
   package let short: Character?
 
-  /// The name of a `KEY=VALUE` flag for which this flag is a shorthand. If `--url` has the `keyValueFlag` `arg`, then
-  /// `--url V` also acts like `--arg url=V` at the same position on the command line.
+  /// The name of a flag that takes `KEY=VALUE` pairs and for which this flag is a shorthand. For example, if this flag
+  /// is `--url` and `keyValueFlag` is `"arg"`, then `--url V` sets `--url` and also acts like `--arg url=V` at the same
+  /// position on the command line.
   let keyValueFlag: String?
 
   package init(

@@ -1,10 +1,11 @@
 internal import Glibc
 
-/// The command-line parser. It accepts `--x V`, `--x=V`, boolean flags, lists and operands (positional arguments).
-/// Everything after `--` is an operand.
+/// The command-line parser. It accepts flags with a value (`--name VALUE` or `--name=VALUE`), boolean flags, short
+/// options and operands (positional arguments). Everything after `--` is an operand.
 ///
-/// A flag that is not on the command line is read from the environment (`IGNAREO_` plus the flag's name). The result
-/// holds raw strings and their origin; `ScannedFlags` converts them to typed values.
+/// If a flag is not on the command line and `Flag.readsEnvironment` is true, its value is read from an environment
+/// variable, such as `IGNAREO_DRAIN_TIMEOUT` for `--drain-timeout`. The parser returns a `ScannedFlags`, which holds
+/// the values as strings and converts them to other types on request.
 package struct FlagScanner {
   private let flags: [String: Flag]
 
@@ -15,7 +16,8 @@ package struct FlagScanner {
   /// Parses a command line.
   ///
   /// - Parameter arguments: the arguments after the program name and the subcommand.
-  /// - Throws: for an unknown flag (suggesting the closest match), a missing value, or a boolean flag with a value.
+  /// - Throws: a `UsageError` for an unknown flag, a missing value, a value passed to a boolean flag, or a boolean
+  ///   flag's environment variable that is neither true nor false.
   package func scan(
     _ arguments: [String], environment: (String) -> String? = FlagScanner.environment
   ) throws(UsageError) -> ScannedFlags {
@@ -42,11 +44,13 @@ package struct FlagScanner {
   /// Returns a variable from this process's environment.
   package static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
 
-  /// Expands a short option: `-o` becomes `--output`, and `-XPOST` becomes `--method=POST`.
+  /// Expands a short option: `-o` becomes `--output`, and `-XPOST` becomes `--method=POST`. Any other argument is
+  /// returned unchanged.
   private func longForm(of argument: String) -> String {
     let letter = argument.dropFirst().first
     let value = argument.dropFirst(2)
-    // Treat `-output` as a misspelled `--output`, not as `-o` with a file named `utput`.
+    // Do not expand a long name that has only one dash. `-output` is then reported as an unknown flag, instead of being
+    // read as `-o` with the value `utput`.
     guard let flag = flags.values.first(where: { $0.short != nil && $0.short == letter }),
       flags[String(argument.dropFirst().prefix { $0 != "=" })] == nil
     else { return argument }
@@ -111,8 +115,9 @@ package struct FlagScanner {
     return UsageError(origin: "flag \(argument)", reason: "unknown; did you mean --\(nearest.name)?")
   }
 
-  /// Returns the Levenshtein distance, computed one row at a time. If `right` is a proper prefix of `left`, the
-  /// distance is 1, so that `--drain` suggests `--drain-timeout`.
+  /// Returns the Levenshtein distance, computed one row at a time. As an exception, the distance is 1 if `right` is a
+  /// nonempty proper prefix of `left`. This makes `drain-timeout` (`left`) a close match for the input `drain`
+  /// (`right`).
   package static func editDistance(_ left: String, _ right: String) -> Int {
     if !right.isEmpty, left.hasPrefix(right) { return left == right ? 0 : 1 }
     let left = Array(left)

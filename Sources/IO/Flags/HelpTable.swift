@@ -2,12 +2,14 @@ import Clockwork
 
 /// A two-column table of names and descriptions, wrapped to fit a terminal. Help pages use it for commands and flags.
 package struct HelpTable {
-  /// The width to which help text is wrapped when the output is a pipe or a wider terminal.
+  /// The maximum width of help text, in columns. Help is wrapped to this width if the output is not a terminal, or if
+  /// the terminal is wider than this.
   package static let helpColumns = 100
 
   /// The number of spaces between the two columns.
   private static let gap = 2
-  /// The minimum width of the description column. Narrower text is harder to read than lines that the terminal wraps.
+  /// The minimum width of the description column. In a very narrow terminal, lines therefore overflow and the terminal
+  /// wraps them, which is easier to read than a narrower column.
   private static let minDescriptionWidth = 30
 
   /// The rows of the table. Each element of `text` is one paragraph.
@@ -22,7 +24,8 @@ package struct HelpTable {
   /// - Parameter width: the available width in terminal columns; `.max` disables wrapping.
   package func text(indent: Int = 0, width: Int = .max) -> String {
     let widest = entries.map { TextWidth.of($0.name) }.max() ?? 0
-    // Cap the name column, so that a few long names do not squeeze every description. A longer name gets its own line.
+    // Limit the width of the name column, so that a few long names do not narrow every description. A name that exceeds
+    // the limit gets a line of its own.
     let nameWidth = width == .max ? widest : min(widest, max(0, width / 3 - indent - Self.gap))
     let start = indent + nameWidth + Self.gap
     let padding = String(repeating: " ", count: start)
@@ -40,9 +43,11 @@ package struct HelpTable {
     }.joined()
   }
 
-  /// Wraps the long lines of preformatted text at word boundaries, with a hanging indent. Continuation lines align with
-  /// the line's indentation. If the line is an indented table row (a name, at least two spaces and a description), they
-  /// align with the description instead.
+  /// Wraps each line of preformatted `text` that is wider than `width` at word boundaries.
+  ///
+  /// Continuation lines normally get the indentation of the original line. An exception is an indented table row, which
+  /// consists of a name, at least two spaces and a description. If the description starts within the first half of
+  /// `width`, continuation lines align with the description.
   ///
   /// - Parameter width: the available width in terminal columns; `.max` selects `helpColumns`.
   package static func wrappingLongLines(_ text: String, to width: Int) -> String {
@@ -62,7 +67,8 @@ package struct HelpTable {
     }.joined(separator: "\n")
   }
 
-  /// Splits `text` into lines of at most `width` columns. A word is never split, even if it is longer.
+  /// Wraps `text` at spaces to `width` columns and returns the lines. Words are never split, so a line with a single
+  /// long word can exceed `width`.
   package static func wrapped(_ text: String, to width: Int) -> [String] {
     var lines = [""]
     var remainingWidth = width

@@ -6,13 +6,14 @@ package import Loop
 package enum ListeningAddress {
   /// Returns the address to bind, which is normally the first address that the host resolves to.
   ///
-  /// On some systems, /etc/hosts maps the machine's own host name to loopback, where other hosts could not connect. In
-  /// that case, this returns the wildcard address if `isSecured` is true, and only logs a warning otherwise.
+  /// /etc/hosts may unexpectedly map the host to a loopback address, which other machines cannot connect to. If the
+  /// host is this machine's own name and `isSecured` is true, the wildcard address is returned instead. In every other
+  /// such case, the loopback address is returned and a warning is logged.
   ///
   /// - Parameters:
   ///   - flag: the flag that gave the address, such as `--http`, for error messages and logs.
-  ///   - isSecured: whether this cluster member requires TLS and credentials. An unauthenticated member is never
-  ///     exposed on more interfaces than the flag specified.
+  ///   - isSecured: whether this process requires TLS and credentials from its peers. Without that protection, it must
+  ///     not be exposed on more interfaces than the flag specified.
   package static func resolve(
     _ authority: Authority, flag: String, isSecured: Bool, on loop: EventLoop, log: Log
   ) async throws(StartError) -> SocketAddress {
@@ -35,7 +36,8 @@ package enum ListeningAddress {
         ])
       return first
     }
-    // Bind the wildcard, not just the network address, because local clients also resolve the name to loopback.
+    // Bind the wildcard rather than this machine's network address. Local clients resolve the name to loopback, so they
+    // must be able to connect there too.
     let wildcard = SocketAddress(ip: addresses.allSatisfy(\.isIPv6) ? "::" : "0.0.0.0", port: authority.port)!
     log.info("listening_on_all_interfaces", ["flag": flag, "cause": cause])
     return wildcard
@@ -45,8 +47,10 @@ package enum ListeningAddress {
   private static let bindTimeout = Duration.seconds(300)
   private static let retryInterval = Duration.milliseconds(200)
 
-  /// Calls the `bind` closure, and retries while an outgoing connection uses the port as its source port, which can
-  /// happen if the port is in Linux's ephemeral port range. Fails immediately if another socket is listening on the
+  /// Calls the `bind` closure and returns its result.
+  ///
+  /// If the port is in Linux's ephemeral port range, an outgoing connection may be using it as its source port. In that
+  /// case, this function retries for up to `bindTimeout`. It fails immediately if another socket is listening on the
   /// port, since waiting would not help.
   ///
   /// - Parameter datagrams: whether the port is also needed for UDP.
@@ -80,7 +84,8 @@ package enum ListeningAddress {
     }
   }
 
-  /// Returns whether no socket listens on a port that is in use, which means that an outgoing connection occupies it.
+  /// Returns whether `port` has no listening socket. Call this after binding failed with "address in use": with no
+  /// listener, the port is assumed to be the source port of an outgoing connection. Returns false if the check fails.
   private static func isHeldByOutgoingConnection(_ port: UInt16, _ datagrams: Bool, on loop: EventLoop) async -> Bool {
     let hasListener = try? await BlockingCall.run("port-use", on: loop) {
       PortUsage.hasListener(port, includingUDP: datagrams)

@@ -1,9 +1,12 @@
 package import Loop
 
-/// Detects host names that resolve to loopback only on this machine. Debian and Ubuntu write `127.0.1.1 HOSTNAME` to
-/// /etc/hosts, while other machines resolve that name to a network address.
+/// Detects host names that this machine resolves to a loopback address, although other machines may resolve them to a
+/// network address. The usual cause is the line `127.0.1.1 HOSTNAME`, which Debian and Ubuntu write to /etc/hosts.
 package enum LoopbackName {
-  /// Returns whether `host` resolved to loopback although it is neither an IP literal nor a name like `localhost`.
+  /// Returns whether `address` is a loopback address although `host` is neither an IP literal nor a name like
+  /// `localhost`.
+  ///
+  /// - Parameter address: the address that `host` resolved to.
   package static func isUnexpectedLoopback(_ host: String, _ address: SocketAddress) -> Bool {
     guard address.isLoopback, !host.allSatisfy({ $0.isNumber || $0 == "." }), !host.contains(":") else { return false }
     return !host.lowercased().split { $0 == "." || $0 == "-" }.contains {
@@ -11,9 +14,11 @@ package enum LoopbackName {
     }
   }
 
-  /// Returns whether `host` unexpectedly resolved to loopback and is this machine's own host name, rather than an alias
-  /// defined for local use. It counts as the machine's name if it resolves to 127.0.1.1 or if its first DNS label
-  /// equals that of the system's host name.
+  /// Returns whether `host` is this machine's own host name and unexpectedly resolved to loopback (see
+  /// `isUnexpectedLoopback`). Returns false for other names that map to loopback, such as an alias for local testing.
+  ///
+  /// `host` counts as this machine's name if it resolves to 127.0.1.1, or if it has the same first DNS label as the
+  /// system's host name.
   ///
   /// - Parameter addresses: the addresses of `host`, in the resolver's order.
   package static func isOwnHostName(_ host: String, _ addresses: [SocketAddress]) -> Bool {

@@ -1,9 +1,10 @@
 package import HTTP
 
-/// A parsed command line: the raw values of each flag, and accessors that convert them to typed values or throw a
-/// `UsageError`.
+/// A parsed command line, including the flags that were set by environment variables. It holds the values of each flag
+/// as strings. The typed accessors, such as `integer`, convert them and throw a `UsageError` for an invalid value.
 ///
-/// Reading a flag that was not declared is a programming error and traps.
+/// Flags are identified by their long name without the leading dashes. Reading a flag that was not declared is a
+/// programming error and traps.
 package struct ScannedFlags {
   package enum Origin: Sendable { case commandLine, environment }
 
@@ -23,13 +24,13 @@ package struct ScannedFlags {
     entries[flag.name, default: Entry(values: [], origin: origin)].values.append(text)
   }
 
-  /// Declares flags that this command does not accept, so that code shared with another command can read them as unset
-  /// instead of trapping.
+  /// Declares flags that the current subcommand does not accept. Code that is shared with another subcommand can then
+  /// read them as unset instead of trapping.
   package mutating func declareAbsent(_ flags: [Flag]) {
     for flag in flags where declared[flag.name] == nil { declared[flag.name] = flag }
   }
 
-  /// Replaces a flag's values.
+  /// Replaces a flag's values. The new values count as given on the command line.
   package mutating func set(_ name: String, _ values: [String]) {
     entries[name] = Entry(values: values, origin: .commandLine)
   }
@@ -49,7 +50,8 @@ package struct ScannedFlags {
   /// Returns the flag's last value, or nil if the flag is not set.
   package func text(_ name: String) -> String? { values(name).last }
 
-  /// Returns an error of the form `flag --x: REASON`, or `IGNAREO_X: REASON` if the value came from the environment.
+  /// Returns an error for the flag `name`. The message is `flag --NAME: REASON`, or `IGNAREO_NAME: REASON` if the value
+  /// came from that environment variable.
   package func error(_ name: String, _ reason: String) -> UsageError {
     let isFromEnvironment = entries[name]?.origin == .environment
     let origin = isFromEnvironment ? declared[name]?.environmentVariable : nil
@@ -77,7 +79,7 @@ package struct ScannedFlags {
     ("ms", 0.001), ("s", 1), ("min", 60), ("m", 60), ("h", 3_600),
   ]
 
-  /// Like `seconds`, but the number may have a unit: `30s`, `2m`.
+  /// Like `seconds`, but the number may have the unit `ms`, `s`, `m`, `min` or `h`, as in `2m`.
   package func duration(_ name: String) throws(UsageError) -> Duration? {
     guard let text = text(name) else { return nil }
     let unit = Self.timeUnits.first { text.hasSuffix($0.suffix) } ?? ("", 1)
@@ -91,7 +93,8 @@ package struct ScannedFlags {
     "MB": 1_000_000, "GB": 1_000_000_000, "MiB": 1 << 20, "GiB": 1 << 30, "M": 1 << 20, "G": 1 << 30,
   ]
 
-  /// Parses the flag as a size of at least 1 MB, such as `512MiB` or `1.5G`.
+  /// Parses the flag as a size of at least 1 MB, such as `512MiB` or `1.5G`, and returns it in bytes. The unit is
+  /// required. `M` and `G` mean MiB and GiB.
   package func bytes(_ name: String) throws(UsageError) -> Int? {
     guard let text = text(name) else { return nil }
     let number = text.prefix { $0.isNumber || $0 == "." }
@@ -112,7 +115,8 @@ package struct ScannedFlags {
     return choice
   }
 
-  /// Parses the flag's values as `K=V` pairs, in order. For a duplicate key, the last value wins.
+  /// Parses each of the flag's values as `KEY=VALUE` and returns the pairs in order. If a key is repeated, only its
+  /// last pair is kept.
   package func pairs(_ name: String) throws(UsageError) -> [(key: String, value: String)] {
     var pairs: [(key: String, value: String)] = []
     for text in values(name) {

@@ -2,7 +2,8 @@ import Glibc
 package import HTTP
 package import Loop
 
-/// An error that prevents startup: a one-line message with the cause and the remedy, and the exit status.
+/// An error that prevents the process from starting. `text` is a one-line message that gives the cause and the remedy.
+/// `exitStatus` is the status that the process exits with.
 package struct StartError: Error, Equatable, CustomStringConvertible {
   package let text: String
   package let exitStatus: Int32
