@@ -3,8 +3,8 @@
 package enum Charset: Sendable, Equatable {
   case utf8
   case utf16(isBigEndian: Bool)
-  /// UTF-32, which the Encoding Standard omits. It has no label here and is only detected from the first bytes of a
-  /// JSON body.
+  /// UTF-32, which the Encoding Standard omits. `init?(label:)` never returns it. It is used only when `BodyText`
+  /// detects it from the first bytes of a JSON body.
   case utf32(isBigEndian: Bool)
   /// A single-byte encoding, with the code points of the bytes 0x80 to 0xFF.
   case singleByte([UInt16])
@@ -20,11 +20,11 @@ package enum Charset: Sendable, Equatable {
 
   package static let windows1252 = Charset(label: Array("windows-1252".utf8)[...])!
 
-  /// Looks up an encoding by its label. Only ASCII letters and digits are compared, so `UTF_8` and `windows1251` are
-  /// also recognized.
+  /// Looks up an encoding by its label. Case is ignored, as are all characters except ASCII letters and digits, so
+  /// `UTF_8` and `windows1251` are also recognized.
   ///
-  /// Returns nil for an unknown label, and for the encodings that browsers refuse to decode (`utf-7`, `iso-2022-cn`,
-  /// `hz-gb-2312`) because their escape sequences can hide content from a filter.
+  /// Returns nil for an unknown label. It also returns nil for `utf-7`, `iso-2022-cn` and `hz-gb-2312`. Browsers refuse
+  /// to decode these encodings, because their escape sequences can hide content from a security filter.
   package init?(label: ArraySlice<UInt8>) {
     var name: [UInt8] = []
     for byte in label {
@@ -33,7 +33,7 @@ package enum Charset: Sendable, Equatable {
       case UInt8(ascii: "A")...UInt8(ascii: "Z"): name.append(byte | 0x20)
       default: break
       }
-      // No known label is this long, and the input could be as large as a whole page.
+      // Stop early: no known label is this long, and a malformed `label` could be as large as a whole web page.
       guard name.count < 40 else { return nil }
     }
     if name.elementsEqual("utf8".utf8) {

@@ -1,10 +1,11 @@
 /// Decoders for the legacy multi-byte Chinese, Japanese and Korean encodings.
 extension CharsetReader {
-  /// Decodes the characters that start before `end`, in any multi-byte encoding except ISO-2022-JP.
+  /// Decodes the characters that start between `offset` and `end`, in any multi-byte encoding except ISO-2022-JP.
   ///
-  /// Each lead and trail byte pair is looked up in `table`, where the code point 0 means unmapped. An unmapped pair,
-  /// and every pair in EUC-JP, goes to a function for the specific encoding, which sets `character` and its `length` in
-  /// bytes if it recognizes the sequence. A `character` that is still 0 is written as U+FFFD.
+  /// Each pair of lead and trail byte is first looked up in `table`, which returns 0 for an unmapped pair. EUC-JP skips
+  /// this lookup, because `table` is indexed by Shift_JIS pairs. If there is no result, gb18030, Shift_JIS and EUC-JP
+  /// each try a function of their own. That function sets `character`, and `length` if needed, when it recognizes the
+  /// sequence. If `character` is still 0, U+FFFD is written.
   mutating func readMultiByte(
     to end: Int, _ charset: MultiByteCharset, _ table: DoubleByteTable, into output: inout UTF8Output
   ) {
@@ -68,8 +69,8 @@ extension CharsetReader {
     }
   }
 
-  /// Looks up a JIS X 0208 character by its zero-based row and cell in the Shift_JIS table, where each lead byte covers
-  /// two rows of 94 cells. Returns 0 if it is unmapped.
+  /// Returns the JIS X 0208 character at the zero-based `row` and `cell`, or 0 if that position is unmapped. `table`
+  /// must be the Shift_JIS table, in which each lead byte covers two rows of 94 cells.
   private static func jis0208(row: UInt8, cell: UInt8, _ table: DoubleByteTable) -> UInt32 {
     guard row < 94, cell < 94 else { return 0 }
     let lead = row / 2 + (row < 62 ? 0x81 : 0xc1)
@@ -90,8 +91,9 @@ extension CharsetReader {
     let third = bytes[offset + 2]
     let fourth = bytes[offset + 3]
     guard (0x81...0xfe).contains(third), (0x30...0x39).contains(fourth) else { return }
-    // The four bytes are the digits of an index (the Encoding Standard's "pointer") with the radixes 126, 10, 126 and
-    // 10. Low indexes are looked up in a table, and those from 189,000 map linearly to U+10000 through U+10FFFF.
+    // The four bytes are the digits of an index, with the radixes 126, 10, 126 and 10. The WHATWG Encoding Standard
+    // calls this index a "pointer". Indexes below 39,420 are looked up in a table. Indexes from 189,000 map linearly to
+    // U+10000 through U+10FFFF.
     let pair = (Int(first) - 0x81) * 10 + Int(second) - 0x30
     let number = (pair * 126 + Int(third) - 0x81) * 10 + Int(fourth) - 0x30
     if number < DoubleByteTable.gb18030FourByte.count {
@@ -115,7 +117,8 @@ extension CharsetReader {
         offset += 3
         continue
       }
-      // Non-ASCII bytes, a stray ESC (0x1B), shift out (0x0E) and shift in (0x0F) are invalid. 0 is written as U+FFFD.
+      // Non-ASCII bytes, a stray ESC (0x1B), shift out (0x0E) and shift in (0x0F) are invalid. For these, `character`
+      // is 0, which `output` writes as U+FFFD.
       var character: UInt32 = byte < 0x80 && byte != 0x1b && byte != 0x0e && byte != 0x0f ? UInt32(byte) : 0
       var length = 1
       switch iso2022JPState {

@@ -1,7 +1,7 @@
 internal import Glibc
 
-/// A decoder that converts a buffer in a known encoding to UTF-8, one chunk at a time, following the WHATWG Encoding
-/// Standard. Invalid and unmapped sequences become U+FFFD.
+/// A decoder that converts a buffer in a known encoding to UTF-8, following the WHATWG Encoding Standard. Each call to
+/// `read` decodes the next part of the buffer. Invalid and unmapped sequences become U+FFFD.
 package struct CharsetReader {
   /// The input.
   package let bytes: [UInt8]
@@ -13,13 +13,14 @@ package struct CharsetReader {
   package private(set) var text: [UInt8] = []
   /// The number of replacement characters (U+FFFD) written so far.
   package private(set) var replacementCount = 0
-  /// Whether the input contained a NUL character, which indicates binary data rather than text.
+  /// Whether the input decoded so far contains a NUL character, which indicates binary data rather than text. Always
+  /// false for UTF-32, which is not checked.
   package private(set) var hasNull = false
   /// The ISO-2022-JP decoder state, which applies until the next escape sequence.
   var iso2022JPState = ISO2022JPState.ascii
 
   /// Creates a decoder that starts at the offset `start`. Returns nil for a multi-byte encoding that the C library's
-  /// `iconv` does not support, because `DoubleByteTable` is built from `iconv`.
+  /// `iconv` does not support, because the decoding table (`DoubleByteTable`) is built with `iconv`.
   package init?(_ bytes: [UInt8], from start: Int, in charset: Charset) {
     self.bytes = bytes
     offset = start
@@ -34,14 +35,15 @@ package struct CharsetReader {
 
   package var isAtEnd: Bool { offset >= bytes.count }
 
-  /// Decodes about `count` more bytes and appends the result to `text`.
+  /// Decodes the next `count` bytes and appends the result to `text`. It may consume up to three bytes more or fewer
+  /// than `count`, to stop at a character boundary.
   package mutating func read(_ count: Int) {
     let end = offset + min(bytes.count - offset, count)
     if charset == .utf8 { return readUTF8(to: end) }
     // The last character may extend up to three bytes past `end`, and each input byte yields at most three bytes of
     // UTF-8.
     text += [UInt8](unsafeUninitializedCapacity: (end - offset + 4) * 3) { memory, used in
-      // Guarded by: the capacity, which is never 0, so the base address is not nil.
+      // The capacity is never 0, so the base address is not nil.
       var output = UTF8Output(memory.baseAddress!)
       switch charset {
       case .utf8: break
@@ -64,7 +66,7 @@ package struct CharsetReader {
 
   private mutating func scanForNull(to end: Int) {
     guard !hasNull, offset < end else { return }
-    // Guarded by: the check above that the range is not empty, so the base address is not nil.
+    // The guard above ensures that the range is not empty, so the base address is not nil.
     hasNull = bytes[offset..<end].withUnsafeBytes { memchr($0.baseAddress!, 0, $0.count) != nil }
   }
 

@@ -1,19 +1,20 @@
 /// A streaming decoder that converts chunks of text in a legacy encoding to UTF-8.
 package struct CharsetStream {
-  /// The maximum number of bytes held back in `pending` while waiting for a line feed. Lines of the input files (CSV
-  /// and the like) are expected to be shorter. A longer line is decoded without waiting, so a character that spans two
-  /// of its chunks is decoded incorrectly.
+  /// The maximum number of bytes held back in `pending` while waiting for a line feed. The input is expected to be a
+  /// file with shorter lines, such as CSV. A longer line is decoded before it is complete. If a chunk then ends in the
+  /// middle of a character, that character is decoded incorrectly.
   private static let maxLineBytes = 1 << 20
 
   private let charset: Charset
-  /// The bytes after the last line feed. In a multi-byte encoding, a chunk may end in the middle of a character, so
-  /// only complete lines are decoded and the remainder waits here for the next chunk.
+  /// The bytes after the last line feed, which are decoded with a later chunk. Used only for multi-byte encodings. In
+  /// those, a chunk may end in the middle of a character, so only complete lines are decoded.
   private var pending: [UInt8] = []
   /// The number of invalid or unmapped sequences that were replaced with U+FFFD.
   package private(set) var replacementCount = 0
 
-  /// Creates a decoder. Returns nil if the C library's `iconv` does not support the encoding. Also returns nil for
-  /// UTF-8, UTF-16 and UTF-32, which callers detect from the data and handle without this type.
+  /// Creates a decoder. For a multi-byte encoding, this may block while the decoding tables are built, and returns nil
+  /// if the C library's `iconv` does not support the encoding. It also returns nil for UTF-8, UTF-16 and UTF-32, which
+  /// the caller must handle without this type.
   package init?(_ charset: Charset) {
     switch charset {
     case .utf8, .utf16, .utf32: return nil
@@ -24,9 +25,11 @@ package struct CharsetStream {
     self.charset = charset
   }
 
-  /// Decodes the next chunk and returns the UTF-8 that is complete so far.
+  /// Decodes the next chunk and returns the newly decoded text as UTF-8. The chunk's last, incomplete line may be held
+  /// back until a later call.
   ///
-  /// - Parameter chunk: The next chunk, or an empty array at the end of the input to flush the remaining bytes.
+  /// - Parameter chunk: The next chunk, or an empty array at the end of the input to flush the bytes that were held
+  ///   back.
   package mutating func read(_ chunk: [UInt8]) -> [UInt8] {
     var bytes = pending + chunk
     pending = []

@@ -1,10 +1,10 @@
 internal import Glibc
 
-/// An encoder from text to a legacy (non-Unicode) encoding. It replaces characters that the encoding cannot represent,
-/// as browsers do when they encode a URL's query.
+/// An encoder from text to a legacy (non-Unicode) encoding. Characters that the encoding cannot represent are replaced
+/// with text that the caller supplies. Browsers make such a replacement when they encode a URL's query.
 ///
-/// Guarded by: confinement to the thread that creates it. That thread must be allowed to block, because `iconv_open`
-/// may load a conversion table from disk.
+/// Use an instance only on the thread that creates it. That thread must be allowed to block, because `iconv_open` may
+/// load a conversion table from disk.
 package final class CharsetWriter {
   /// The code points of the bytes 0x80 to 0xFF in a single-byte encoding. Empty for a multi-byte encoding.
   private let codePoints: [UInt16]
@@ -36,7 +36,8 @@ package final class CharsetWriter {
     guard let descriptor else {
       return text.unicodeScalars.flatMap { scalar -> [UInt8] in
         if scalar.isASCII { return [UInt8(scalar.value)] }
-        // In `codePoints`, U+FFFD marks an unmapped byte, so it must not be looked up.
+        // In `codePoints`, U+FFFD marks an unmapped byte. Searching for a U+FFFD from `text` would wrongly find such a
+        // byte.
         let index = scalar == "\u{fffd}" ? nil : codePoints.firstIndex { $0 == scalar.value }
         return index.map { [UInt8(0x80 + $0)] } ?? Array(replacement(scalar).utf8)
       }
@@ -51,8 +52,8 @@ package final class CharsetWriter {
 
   /// Appends the encoded form of one character to `bytes`, and returns whether `iconv` succeeded.
   ///
-  /// - Parameter utf8: One character, or an empty array to return to the initial shift state, as ISO-2022-JP requires
-  ///   at the end of the text.
+  /// - Parameter utf8: The UTF-8 bytes of the character. An empty array instead appends the sequence that restores the
+  ///   initial shift state. ISO-2022-JP text must end in that state.
   @discardableResult
   private static func convert(_ utf8: [UInt8], by descriptor: iconv_t, into bytes: inout [UInt8]) -> Bool {
     var input = utf8.map { CChar(bitPattern: $0) }
@@ -69,7 +70,8 @@ package final class CharsetWriter {
     }
   }
 
-  /// Returns the `iconv` name of the variant of `charset` that is consistent with `DoubleByteTable`.
+  /// Returns the `iconv` name for `charset`. `iconv` has several variants of these encodings. The variant chosen here
+  /// is the one whose mappings agree with the decoding tables in `DoubleByteTable`.
   private static func name(of charset: MultiByteCharset) -> String {
     switch charset {
     case .gb18030: "GB18030"

@@ -1,15 +1,20 @@
-/// The labels and indexes (byte-to-code-point tables) of the single-byte encodings.
+/// The labels and byte-to-code-point tables of the single-byte encodings in the WHATWG Encoding Standard, and of three
+/// additional DOS code pages.
 ///
-/// The tables are built in rather than taken from `iconv` for two reasons. Minimal systems lack the C library's tables,
-/// and for windows-1255 and windows-1258, `iconv` composes combining marks into different characters than browsers
-/// produce.
+/// The tables are built in rather than taken from `iconv` for two reasons. First, minimal systems lack the C library's
+/// tables. Second, for windows-1255 and windows-1258, `iconv` merges a letter and a combining mark into one character,
+/// so its output differs from a browser's.
 enum SingleByteTable {
-  /// The labels and characters of each encoding. The labels are separated by spaces and reduced to letters and digits.
-  /// The characters are those of the bytes 0x80 to 0xFF, in order. If an encoding maps 0x80 to 0x9F to the C1 control
-  /// characters, those are omitted and its string starts at 0xA0.
+  /// The labels and characters of each encoding.
   ///
-  /// In the characters, `‥` joins the two ends of an inclusive range, `_` is the no-break space and `-` is the soft
-  /// hyphen. `�` marks an unmapped byte or, below 0xA0, the control character with the same value as the byte.
+  /// `labels` is a space-separated list, with each label in lowercase and reduced to letters and digits.
+  ///
+  /// `characters` lists the characters of the bytes 0x80 to 0xFF, in order. If an encoding maps all of 0x80 to 0x9F to
+  /// the C1 control characters, the list starts at 0xA0 instead. The list uses this notation:
+  /// - `‥` joins the two ends of an inclusive range of code points.
+  /// - `_` is the no-break space, and `-` is the soft hyphen.
+  /// - `�` marks an unmapped byte if the byte is 0xA0 or higher. For a lower byte, it stands for the C1 control
+  ///   character with the same value as the byte.
   static let all: [(labels: String, characters: String)] = [
     (
       "ibm866 866 cp866 csibm866",
@@ -164,7 +169,7 @@ enum SingleByteTable {
         codePoints.append(UInt16(scalar.value))
       }
     }
-    // A string of 96 characters starts at 0xA0, so prepend the 32 C1 control characters.
+    // A list that expands to 96 code points starts at 0xA0, so prepend the 32 C1 control characters.
     if codePoints.count == 96 { codePoints = (0x80...0x9f) + codePoints }
     for index in 0..<32 where codePoints[index] == 0xfffd { codePoints[index] = 0x80 + UInt16(index) }
     precondition(codePoints.count == 128, "a table of letters has \(codePoints.count)")

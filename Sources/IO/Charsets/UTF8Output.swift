@@ -1,5 +1,5 @@
-/// A writer of UTF-8 into preallocated memory, which receives the output of `CharsetReader`. It does not check bounds,
-/// so the caller must reserve three bytes of output for each byte that it decodes.
+/// A writer that encodes the output of `CharsetReader` as UTF-8 into preallocated memory. It does not check bounds, so
+/// the caller must allocate three bytes of output for each byte of input.
 struct UTF8Output {
   /// The storage of the array that the caller is filling in `Array(unsafeUninitializedCapacity:initializingWith:)`. The
   /// array owns it, and it is valid until that call returns.
@@ -22,9 +22,11 @@ struct UTF8Output {
     write(0xfffd)
   }
 
-  /// Appends the code point in the low 21 bits of `character`. Higher bits that are not zero hold a second code point,
-  /// because `DoubleByteTable` maps a few byte pairs to two. The value 0 means that the input has no mapping, and is
-  /// written as U+FFFD.
+  /// Appends one entry of a decoding table. The low 21 bits of `character` are a code point. The bits above them, if
+  /// not zero, are a second code point, because `DoubleByteTable` maps a few byte pairs to two code points.
+  ///
+  /// The values 0 and 0xFFFD mean that the input is unmapped. Both are recorded as a decoding error and written as
+  /// U+FFFD.
   @inline(__always)
   mutating func append(_ character: UInt32) {
     if character == 0 || character == 0xfffd { return appendReplacement() }
