@@ -1,16 +1,16 @@
 internal import JSON
 
-/// A parser for numbers as web pages display them, with an optional currency. Examples are `$19.99`, `1,234.50`,
-/// `1 234,50 €`, `CHF 1’234.–` and `-5`.
+/// A parser for numbers as web pages display them, with an optional currency. Examples are `$19.99`, `1,234.50`, `1
+/// 234,50 €`, `CHF 1’234.–` and `-5`.
 ///
 /// The thousands separator and the decimal separator are inferred from the text:
-/// - Spaces and apostrophes are thousands separators.
-/// - A point or comma that occurs once is the decimal separator if it follows a different separator, as in `1,234.50`,
-///   or cannot be a thousands separator, as in `12.5`, `0,125` and `1234,567`. If it occurs several times, it is the
-///   thousands separator.
+/// - Spaces and apostrophes are thousands separators. So is a point or comma that occurs several times.
+/// - A point or comma that occurs once is the decimal separator in two cases. Either it follows a different separator,
+///   as in `1,234.50`, or the digits around it are not valid thousands groups, as in `12.5`, `0,125` and `1234,567`.
 /// - `1,234` and `1.234` are ambiguous and are rejected, because a price that is off by a factor of 1,000 is worse than
 ///   no price.
-/// - Digit groups have three digits. In the Indian numbering system, groups before the last one have two: `12,34,567`.
+/// - Each thousands separator must be followed by three digits. The Indian numbering system is also accepted. In it,
+///   only the last group has three digits and the inner groups have two: `12,34,567`.
 ///
 /// Any other text is rejected, because it is unclear which number is meant by `12k`, `20 %`, `3 for $5` or `12:30`.
 struct LocalizedNumber {
@@ -20,7 +20,7 @@ struct LocalizedNumber {
 
   /// The runs of digits between separators. `1,234.50` has the groups `1`, `234` and `50`.
   private var groups = [""]
-  /// The separator between each two consecutive groups.
+  /// The separators in order. `separators[i]` is between `groups[i]` and `groups[i + 1]`.
   private var separators: [Separator] = []
 
   /// Parses `text` and returns it as a JSON number, with all significant digits and no redundant zeros.
@@ -33,7 +33,7 @@ struct LocalizedNumber {
     guard text.count <= maxBytes, let first = scalars.firstIndex(where: isDigit),
       let last = scalars.lastIndex(where: isDigit)
     else { throw failure("is not a number") }
-    // Accept scientific notation such as `1.5e-7` as it is.
+    // A JSON number in scientific notation, such as `1.5e-7`, is returned unchanged.
     if let value = try? JSONValue.parse(text), value.kind == .number,
       truncatedText.contains(where: { "eE".contains($0) })
     {
@@ -103,8 +103,8 @@ struct LocalizedNumber {
     return true
   }
 
-  /// Parses the text before the first digit. Returns the sign (`-` or empty), or nil if the text is not a valid prefix
-  /// of a number.
+  /// Parses the text before the first digit, which may contain a sign, a currency and a leading decimal separator.
+  /// Returns the sign (`-` or an empty string), or nil if the text contains anything else.
   private mutating func read(before scalars: ArraySlice<Unicode.Scalar>) -> String? {
     // U+2212 is the typographic minus sign.
     let signs = scalars.filter { "+-\u{2212}".unicodeScalars.contains($0) }
@@ -119,13 +119,15 @@ struct LocalizedNumber {
     return signs.isEmpty || signs == ["+"] ? "" : "-"
   }
 
-  /// Parses the text after the last digit, and returns whether it is a valid suffix of a number.
+  /// Parses the text after the last digit, which may contain a point or comma, dashes after that, and a currency.
+  /// Returns false if it contains anything else.
   private mutating func read(after scalars: ArraySlice<Unicode.Scalar>) -> Bool {
     var rest = scalars
     if let first = rest.first, first == "." || first == "," {
       rest.removeFirst()
       let dashes = rest.prefix { "-\u{2013}\u{2014}".unicodeScalars.contains($0) }
-      // `12,-` means zero cents. A point or comma without dashes is punctuation from the surrounding sentence.
+      // In a price such as `12,-`, the dashes stand for zero cents. A point or comma without dashes is punctuation from
+      // the surrounding sentence and is ignored.
       if !dashes.isEmpty {
         separators.append(first == "." ? .point : .comma)
         groups.append("")
@@ -148,11 +150,13 @@ struct LocalizedNumber {
 
   // MARK: Currencies
 
-  /// Returns whether `scalars` contains nothing but whitespace, currency symbols and currency names.
+  /// Returns whether `scalars` contains nothing but whitespace, currency symbols and currency names. Returns true if it
+  /// is empty.
   private static func isCurrency(_ scalars: ArraySlice<Unicode.Scalar>) -> Bool {
     scalars.split { $0.properties.isWhitespace }.allSatisfy { word in
       var word = word
-      // The cent sign is rejected, because it denotes a subunit while the other symbols denote a main unit.
+      // The cent sign (U+00A2) is rejected. The currency is dropped from the result, so `50¢` would look the same as
+      // `$50`.
       if let last = word.last, last != "\u{a2}", last.properties.generalCategory == .currencySymbol {
         word.removeLast()
         // The symbol may have a country prefix, as in `US$` or `R$`.

@@ -3,18 +3,20 @@ package enum PlaceholderPercentEncoding {
   /// Percent-encodes every byte except the unreserved characters.
   package static func encoded(_ text: [UInt8]) -> [UInt8] { encoded(text) { _ in false } }
 
-  /// Encodes `text` as the entire value of a query parameter. Delimiters that would end the value and characters that
-  /// are invalid in a URL are encoded. `+` and escapes such as `%20` are preserved, because the text may already be
-  /// encoded.
+  /// Encodes `text` as the entire value of a query parameter. This encodes the delimiters that would end the value,
+  /// such as `&`, and the characters that are invalid in a URL. It preserves `+` and escapes such as `%20`, because the
+  /// text may already be encoded.
   package static func queryValue(_ text: [UInt8]) -> [UInt8] {
     encoded(text) { index in
       text[index] == UInt8(ascii: "%") ? isEscape(text, at: index) : allowedInQuery.contains(text[index])
     }
   }
 
-  /// Encodes a cell of an input table, such as a CSV file, as the value of a query parameter. `+` is encoded too, so
-  /// that the server does not read it as a space. Only text that contains a percent-escape and needs no further
-  /// encoding, such as `caf%C3%A9+au+lait`, is assumed to be encoded already and left unchanged.
+  /// Encodes a cell of an input table, such as a CSV file, as the value of a query parameter. Unlike `queryValue(_:)`,
+  /// this also encodes `=`, every `%`, and `+`, which the server would read as a space.
+  ///
+  /// As an exception, text that looks encoded already, such as `caf%C3%A9+au+lait`, is returned unchanged. Text looks
+  /// encoded if it contains a percent-escape and `queryValue(_:)` would not change it.
   package static func queryValue(cell text: [UInt8]) -> [UInt8] {
     if text.contains(UInt8(ascii: "%")), queryValue(text) == text { return text }
     return encoded(text) { !"+=".utf8.contains(text[$0]) && allowedInQuery.contains(text[$0]) }
@@ -32,13 +34,16 @@ package enum PlaceholderPercentEncoding {
     return result
   }
 
-  /// Returns whether `text` appears to be unencoded but contains a sequence that a server would decode, as `10%deal`
-  /// and `5%25 off` do.
+  /// Returns whether `text` appears to be unencoded but contains a `%` and two hexadecimal digits, which a server would
+  /// decode. Examples are the `%de` in `10%deal` and the `%25` in `5%25 off`.
   static func hasAccidentalEscape(_ text: [UInt8]) -> Bool {
     let escaped = text.indices.compactMap { escapedByte(text, at: $0) }
     guard !escaped.isEmpty else { return false }
-    // Each of these is a sign that no encoder produced the text: an escaped letter or digit, a `%` that starts no
-    // escape, an unescaped space, control character or non-ASCII byte, or escapes that decode to invalid UTF-8.
+    // Any of these shows that the text is not the output of an encoder:
+    // - an escaped letter or digit
+    // - a `%` that starts no escape
+    // - an unescaped space, control character or non-ASCII byte
+    // - escapes that decode to invalid UTF-8
     return escaped.contains(where: \.isAlphanumeric) || escaped.count < text.count { $0 == UInt8(ascii: "%") }
       || text.contains { $0 <= 0x20 || $0 >= 0x7f } || String(validating: decoded(text), as: UTF8.self) == nil
   }
@@ -48,8 +53,8 @@ package enum PlaceholderPercentEncoding {
     return UInt8(String(decoding: text[(index + 1)...(index + 2)], as: UTF8.self), radix: 16)
   }
 
-  /// The reserved characters that can stay unencoded in a query value. `;` is excluded because older servers treat it
-  /// like `&`.
+  /// The reserved characters that can stay unencoded in a query value. `;` is not in this set, because older servers
+  /// treat it like `&`.
   private static let allowedInQuery = Set("+!$'()*,:@/?=".utf8)
 
   /// Percent-encodes every byte except the unreserved characters and the bytes for whose index `isAllowed` is true.
@@ -76,7 +81,7 @@ package enum PlaceholderPercentEncoding {
     index + 2 < text.count && isHexDigit(text[index + 1]) && isHexDigit(text[index + 2])
   }
 
-  /// Returns whether `byte` is one of the 10 digits from 0x30 or, lowercased with `| 0x20`, the 6 letters from 0x61.
+  /// Returns whether `byte` is a hexadecimal digit. 0x30 is `0`, `| 0x20` lowercases a letter, and 0x61 is `a`.
   private static func isHexDigit(_ byte: UInt8) -> Bool { byte &- 0x30 < 10 || (byte | 0x20) &- 0x61 < 6 }
 
   private static func isUnreserved(_ byte: UInt8) -> Bool {

@@ -3,13 +3,14 @@ package import JSON
 /// The value of a template placeholder as it passes through the placeholder's functions, as in `{{price|trim|number}}`.
 package struct PlaceholderValue: Sendable {
   package private(set) var text: [UInt8]
-  /// Whether the text is known to be a JSON number. If so, the `number` function leaves it unchanged. Parsing it as a
-  /// localized number would reject `1.234`, in which the point could then be a thousands separator.
+  /// Whether `text` is known to be a JSON number. If so, the `number` function is skipped. That function parses numbers
+  /// as web pages display them, and would reject `1.234` because the point could be a thousands separator.
   private var isNumber: Bool
   /// Whether the last function applied was `number`.
   private var rendersAsNumber = false
 
-  /// Creates a value from `text`: the contents of a string, or the JSON text of any other type.
+  /// Creates a value from `text`. For a JSON string, pass the unquoted, unescaped contents. For any other JSON value,
+  /// pass its JSON text.
   package init(_ text: [UInt8], isNumber: Bool) {
     self.text = text
     self.isNumber = isNumber

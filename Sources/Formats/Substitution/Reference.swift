@@ -1,13 +1,15 @@
 package import JSON
 
-/// The parsed contents of a template placeholder: a reference to a variable or to a value inside it.
+/// The parsed contents of a `{{…}}` template placeholder: a reference to a variable, or to a value nested in the
+/// variable's JSON value.
 ///
-/// The forms are `name`, `name.member`, `name/json/pointer` and `name.member/json/pointer`. Functions to apply to the
-/// value may follow, as in `name|trim|url`.
+/// The forms are `name`, `name.member`, `name/json/pointer` and `name.member/json/pointer`, where `member` is a key of
+/// a JSON object. Functions to apply to the value may follow, as in `name|trim|url`.
 package struct Reference: Sendable {
   /// The name of the variable.
   package let name: String
-  /// The path inside the variable, as JSON Pointer reference tokens.
+  /// The path inside the variable, as JSON Pointer reference tokens (RFC 6901). `user.tags/0` has the tokens `tags` and
+  /// `0`.
   package var tokens: [String]
   /// The functions to apply, from left to right.
   package private(set) var functions: [TextFunction] = []
@@ -27,8 +29,8 @@ package struct Reference: Sendable {
 
   /// Parses the text of a placeholder, without its braces.
   ///
-  /// - Parameter extended: Whether to accept functions and the names of generated values, which start with `$`, such as
-  ///   `$uuid`.
+  /// - Parameter extended: Whether to accept functions, as in `name|trim`, and names that start with `$`. Such names
+  ///   refer to generated values, such as `$uuid`.
   package init(_ text: String, extended: Bool = false) throws(ParseError) {
     let (path, functions) = extended ? try Self.splitFunctions(text) : (text, [])
     try self.init(path: path, allowsGenerated: extended)
@@ -57,9 +59,9 @@ package struct Reference: Sendable {
     return reference
   }
 
-  /// The alternative reading of this reference, in which `|` is part of the last member name and starts no function.
-  /// For example, `row.image|url` can refer to a table column named `image|url`. Nil if the reference has no functions
-  /// or no member name.
+  /// This reference parsed again, with its functions read as part of the last member name. For example, `row.image|url`
+  /// then refers to the member `image|url` of `row`, since a table column can have such a name. Nil if the reference
+  /// has no functions or no member name.
   package var asMemberName: Reference? { functions.isEmpty || tokens.isEmpty ? nil : try? Reference(text) }
 
   /// Returns whether `text` is a valid variable name: an ASCII letter or `_`, followed by ASCII letters, digits, `_`
@@ -76,11 +78,14 @@ package struct Reference: Sendable {
 }
 
 extension Reference {
-  /// Splits the text of a placeholder into its path and its functions.
+  /// Splits the text of a placeholder into its path and its functions. Functions are removed from the end of the text,
+  /// one at a time.
   ///
-  /// A variable name cannot contain `|`, but a member name can: `row.min|max` refers to the table column `min|max`.
-  /// After a member name, therefore, the word after a `|` counts as a function only if it is a known function name. An
-  /// obvious misspelling of a function name is an error, and any other word is part of the member name.
+  /// A variable name cannot contain `|`, but a member name can: `row.min|max` refers to the member `min|max`. If the
+  /// path has a member name, the word after the last `|` is therefore handled as follows:
+  /// - A function name is parsed as a function.
+  /// - An obvious misspelling of a function name is an error.
+  /// - Any other word is part of the member name.
   private static func splitFunctions(_ text: String) throws(ParseError) -> (path: String, [TextFunction]) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     guard parts.count > 1 else { return (text, []) }

@@ -1,8 +1,9 @@
 extension Template {
   /// Returns whether the placeholder `pieces[index]` is the entire value of a query parameter, as in `?q={{q}}&page=2`.
-  /// If so, delimiters in its value must be encoded so that they do not end the parameter.
+  /// If so, the caller must percent-encode delimiters such as `&` in the substituted text, or they would end the
+  /// parameter.
   ///
-  /// - Parameter renderedURL: The part of the URL that has been rendered so far.
+  /// - Parameter renderedURL: The rendered text of the pieces before `index`.
   package static func isQueryValue(_ index: Int, of pieces: [Piece], after renderedURL: [UInt8]) -> Bool {
     guard index > 0, case .literal = pieces[index - 1], renderedURL.last == UInt8(ascii: "=") else { return false }
     if index + 1 < pieces.count {
@@ -13,16 +14,19 @@ extension Template {
     else {
       return false
     }
-    // The `=` before the placeholder must be the parameter's first one, unlike in `?filter=name={{name}}`.
+    // The `=` before the placeholder must be the first `=` in the parameter. In `?filter=name={{name}}`, it is the
+    // second, and the placeholder is only part of the value.
     let start = max(queryStart, renderedURL.lastIndex(of: UInt8(ascii: "&")) ?? 0) + 1
     return renderedURL[start...].firstIndex(of: UInt8(ascii: "=")) == renderedURL.count - 1
   }
 }
 
 extension Reference {
-  /// Percent-encodes this reference's `value` for use as the entire value of a query parameter.
+  /// Percent-encodes `value`, the text that this reference resolved to, for use as the entire value of a query
+  /// parameter.
   package func queryValue(_ value: [UInt8]) -> [UInt8] {
-    // In base64, `+` is data rather than an encoded space, so it must be escaped.
+    // `PlaceholderPercentEncoding.queryValue` keeps `+`, which a server reads as a space. In base64, `+` is data, so
+    // base64 text gets the stricter encoding that also escapes `+`.
     functions.last == .base64 ? PlaceholderPercentEncoding.encoded(value) : PlaceholderPercentEncoding.queryValue(value)
   }
 }

@@ -80,7 +80,8 @@ package indirect enum Template: Sendable {
     return (bytes.startIndex..<bytes.endIndex - 1).first { bytes[$0] == byte && bytes[$0 + 1] == byte }
   }
 
-  /// Describes a syntax error in the placeholder `text`, as a sentence without its subject, which the caller prepends.
+  /// Describes a syntax error in the placeholder `text`. The result is a sentence without a subject, such as "has
+  /// '{{a.}}', in which …". The caller prepends the subject.
   package static func errorMessage(_ problem: Reference.ParseError, about text: String) -> String {
     switch problem {
     case .badName: "has '\(text)', which is not a valid variable name: a letter or _, then letters, digits, _ and -"

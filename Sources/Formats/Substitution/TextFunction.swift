@@ -14,17 +14,18 @@ package enum TextFunction: String, CaseIterable, Sendable {
   case trim
   /// Parses a number as a web page displays it. See `LocalizedNumber`.
   case number
-  /// Leaves the text unchanged. In a URL, it also turns off the automatic encoding and validation of `URLSlot`.
+  /// Leaves the text unchanged. If the placeholder is in a URL, this also turns off the automatic percent-encoding and
+  /// validation that `URLSlot` applies to the value.
   case raw
 
-  /// The maximum number of functions in one placeholder. Each can lengthen the text, so an unbounded chain could grow
-  /// it without limit.
+  /// The maximum number of functions in one placeholder. A function can lengthen the text, so an unbounded chain could
+  /// produce arbitrarily long text.
   package static let maxChainLength = 8
 
   /// An error for input that a function cannot convert. `message` is a sentence that quotes the input.
   package struct Failure: Error { package let message: String }
 
-  /// Returns the result of applying the function to `text`. The result of `number` is a JSON number.
+  /// Returns the result of applying the function to `text`. For `number`, the result is the text of a JSON number.
   package func applied(to text: [UInt8]) throws(Failure) -> [UInt8] {
     switch self {
     case .url: PlaceholderPercentEncoding.encoded(text)
@@ -55,16 +56,16 @@ extension TextFunction {
     return allCases.min { relativeDistance($0) < relativeDistance($1) } ?? .url
   }
 
-  /// Returns whether `name` is evidently meant to be a function: either a misspelled function name, or a longer name
-  /// that starts with one, such as the `urlencode` of other tools.
+  /// Returns whether `name` is evidently an attempt to name a function. It is either a misspelled function name or a
+  /// longer word that starts with a function name, such as `urlencode` from other template languages.
   static func isNearMiss(by name: String) -> Bool {
-    // `raw` is excluded because too many words, such as `row`, are one edit away from it.
+    // Similarity to `raw` does not count, because too many ordinary words, such as `row`, are one edit away from `raw`.
     let function = nearest(to: name)
     return function != .raw && function.distance(to: name) <= (name.utf8.count < 5 ? 1 : 2)
   }
 
-  /// Returns the edit distance to `name`, counting deletions, insertions, substitutions and adjacent transpositions. A
-  /// longer name that starts with this function's name has distance 1.
+  /// Returns the edit distance from this function's name to `name`, counting deletions, insertions, substitutions and
+  /// adjacent transpositions. As an exception, the distance is 1 if this function's name is a proper prefix of `name`.
   private func distance(to name: String) -> Int {
     let functionName = Array(rawValue.utf8)
     // `| 0x20` lowercases ASCII letters, so the comparison is case-insensitive.
@@ -88,8 +89,8 @@ extension TextFunction {
 }
 
 extension TextFunction {
-  /// Returns whether a placeholder in `text` appears to use this function. This is a heuristic that does not parse the
-  /// template.
+  /// Returns whether a placeholder in the unparsed template `text` appears to use this function. This is a heuristic
+  /// that only searches for the function's name after a `|`, so it can also match outside a placeholder.
   package func isUsed(in text: ArraySlice<UInt8>) -> Bool {
     var rest = text
     while let bar = rest.firstIndex(of: UInt8(ascii: "|")) {

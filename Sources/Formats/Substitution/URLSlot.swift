@@ -1,14 +1,17 @@
-/// The position of a placeholder in a URL template, which determines how its value is encoded and validated.
+/// The position of a placeholder in a URL template. The position determines how the placeholder's value is encoded and
+/// validated:
 ///
-/// - If a URL delimiter in the value can only be meant as data, such as `&` in `?q={{q}}`, the value is
-///   percent-encoded.
-/// - If it could be either data or URL syntax, such as `/` in `/users/{{id}}`, and the request has side effects (its
-///   HTTP method is not safe), the value is rejected.
-/// - Every other value is inserted unchanged. A job that is run again recognizes its requests by their exact bytes, so
-///   encoding more than necessary would make them look like different requests.
+/// - If a URL delimiter in the value can only be meant as data, such as an `&` in the value for `?q={{q}}`, the value
+///   is percent-encoded.
+/// - A delimiter may be meant as either data or URL syntax, such as a `/` in the value for `/users/{{id}}`. Such a
+///   value is rejected if the request has side effects, meaning that its HTTP method is not safe (RFC 9110, section
+///   9.2.1).
+/// - Every other value is inserted unchanged. When a job is run again, its requests are matched to those of the earlier
+///   run by their exact bytes. Encoding a value that the earlier run inserted unchanged would make the request look
+///   new.
 package struct URLSlot {
-  /// An error for a value that could change which resource the URL refers to. Its message never quotes the value, which
-  /// may be a password.
+  /// An error for a value that could change which resource the URL refers to. The error message never quotes the value,
+  /// because the value may be a password.
   package struct AmbiguousValueError: Error {
     /// The problem with the value, as a sentence without its subject, such as "is empty".
     fileprivate let reason: String
@@ -28,30 +31,32 @@ package struct URLSlot {
     }
   }
 
-  /// A component of a URL. `start` is any position before `://`, where the placeholder supplies the base URL.
+  /// A component of a URL. `start` means that no `://` precedes the placeholder, so the placeholder is expected to
+  /// supply the base URL.
   private enum Component { case start, authority, path, query, fragment }
 
-  /// The maximum number of following template pieces to examine, which bounds the work for a URL with many
+  /// The maximum number of template pieces to examine after a placeholder. It bounds the work for a URL with many
   /// placeholders.
   private static let maxLookaheadPieces = 8
 
   private let component: Component
-  /// The text of the URL component `component` that precedes the placeholder.
+  /// The rendered text from the start of `component` up to the placeholder. It includes the `/` that starts a path or
+  /// the `?` that starts a query.
   private let before: ArraySlice<UInt8>
   /// The template text after the placeholder, up to the fragment. Each later placeholder is replaced by the letter `x`,
   /// so that it counts as ordinary text.
   private let after: ArraySlice<UInt8>
 
-  /// Returns the text to insert for the placeholder `pieces[index]`.
+  /// Returns the text to insert for the placeholder `pieces[index]`: `value`, percent-encoded if necessary.
   ///
   /// - Parameters:
-  ///   - renderedURL: The part of the URL that has been rendered so far.
+  ///   - renderedURL: The rendered text of the pieces before `index`.
   ///   - isNull: Whether `value` is the text of a JSON null.
-  ///   - name: The name of the table column or variable that the placeholder refers to. If it ends in `path`, slashes
-  ///     in the value are path separators.
-  ///   - hasSideEffects: Whether the request's HTTP method is not safe, such as POST or DELETE.
-  ///   - isFromServer: Whether the value came from the server that receives the request. If so, slashes in the value
-  ///     are also path separators.
+  ///   - name: The name of the table column or variable that the placeholder refers to. If the name ends in `path`,
+  ///     slashes in the value are accepted as path separators.
+  ///   - hasSideEffects: Whether the request has an unsafe HTTP method, such as POST or DELETE.
+  ///   - isFromServer: Whether the value came from the same server that this request goes to. If so, slashes in the
+  ///     value are accepted as path separators, regardless of `name`.
   package static func fill(
     _ index: Int, of pieces: [Template.Piece], after renderedURL: [UInt8], with value: [UInt8], isNull: Bool,
     name: @autoclosure () -> String, hasSideEffects: Bool, isFromServer: @autoclosure () -> Bool = false
@@ -59,7 +64,8 @@ package struct URLSlot {
     guard case .reference(let reference) = pieces[index], !reference.functions.contains(.raw) else { return value }
     if Template.isQueryValue(index, of: pieces, after: renderedURL) {
       let encoded = reference.queryValue(value)
-      // A `+` is trusted to be an encoded space only if the value has a percent-escape and is fully encoded.
+      // A `+` may be a literal plus sign or an encoded space. It is accepted as a space only if the value is evidently
+      // percent-encoded already: the value contains a `%`, and encoding left it unchanged.
       if hasSideEffects, encoded.contains(.plus), !value.contains(.percent) || encoded != value {
         throw AmbiguousValueError(reason: "contains '+', which a server reads as a space")
       }
@@ -78,9 +84,9 @@ package struct URLSlot {
     case .authority, .path:
       if isNull { throw AmbiguousValueError(reason: "is null", suggestedFunction: nil) }
       try slot.check(path: value, isPath: isPath, allowsSlashes: value.contains { $0 != .slash } && isFromServer())
-      // Java servlet containers treat a `;` in a path segment as the start of matrix parameters (`;name=value`). A
-      // value with an `=` may be meant that way, so it is ambiguous. In any other value, the `;` is data and is
-      // encoded.
+      // Java servlet containers treat a `;` in a path segment as the start of matrix parameters (`;name=value`). If the
+      // value also contains `=`, it may be meant as such a parameter, so it is rejected as ambiguous. If it contains no
+      // `=`, the `;` is data and is encoded.
       guard !isPath, value.contains(.semicolon) else { break }
       if value.contains(.equals) { try slot.reject(";", in: value) }
       return value.flatMap { $0 == .semicolon ? Array("%3B".utf8) : [$0] }
@@ -96,8 +102,9 @@ package struct URLSlot {
     }
     after = Self.masked(rest).prefix { $0 != .hash }
     let url = Self.masked(renderedURL)
-    // The rendered text can still contain placeholders, which the node that sends the request substitutes later. One at
-    // the very start is a base URL that may include a path and a query, so a later `&` is already in the query.
+    // The rendered text can still contain placeholders, which are substituted later by the cluster node that sends the
+    // request. If the URL starts with such a placeholder, it stands for a base URL that may include a path and a query.
+    // An `&` after it is therefore assumed to be in the query, even if no `?` precedes it.
     let hasUnknownBase = renderedURL.starts(with: "{{".utf8)
     if url.contains(.hash) {
       component = .fragment
@@ -115,8 +122,8 @@ package struct URLSlot {
     }
   }
 
-  /// Replaces each `{{…}}` that remains in `text` with the letter `x`, so that a `/` or `?` in the placeholder's name
-  /// is not mistaken for URL syntax. The node that sends the request substitutes these placeholders later.
+  /// Replaces each `{{…}}` in `text` with the letter `x`, so that a `/` or `?` between the braces is not mistaken for
+  /// URL syntax. Such placeholders are substituted later, by the cluster node that sends the request.
   private static func masked(_ text: [UInt8]) -> [UInt8] {
     guard text.contains(UInt8(ascii: "{")) else { return text }
     var masked = [UInt8]()
@@ -134,13 +141,16 @@ package struct URLSlot {
   private var followsAlphanumeric: Bool { before.last?.isAlphanumeric == true }
   /// Whether the template has another path segment after the placeholder.
   private var pathContinues: Bool { after.prefix { $0 != .question }.contains(.slash) }
-  /// Whether the placeholder is in the `user:password@` part, given that it is in the authority.
+  /// Whether the placeholder is in the `user:password@` part of the URL. Meaningful only if `component` is
+  /// `.authority`.
   private var isInUserInfo: Bool { after.prefix { $0 != .slash && $0 != .question }.contains(.at) }
 
-  /// Returns whether the value is a path rather than a single path segment. That is the case if:
-  /// - it starts with `/` or `?` and directly follows a letter, a digit or the `]` of an IPv6 address,
-  /// - the placeholder starts the path and no other segment follows, as in `https://example.com/{{page}}`, or
-  /// - the placeholder is in the path and its name ends in `path`.
+  /// Returns whether the value is a path rather than a single path segment. That requires the placeholder to be in the
+  /// host, port or path, and one of these conditions to hold:
+  /// - The value starts with `/` or `?`, and the placeholder directly follows a letter, a digit or the `]` of an IPv6
+  ///   address.
+  /// - The placeholder starts the path and no other segment follows, as in `https://example.com/{{page}}`.
+  /// - The placeholder is in the path and `name`, without its functions, ends in `path` (case-insensitive).
   private func isPathValue(_ value: [UInt8], name: String) -> Bool {
     guard component == .path || component == .authority && !isInUserInfo else { return false }
     if followsAlphanumeric || before.last == UInt8(ascii: "]"), value.first == .slash || value.first == .question {
@@ -150,8 +160,11 @@ package struct URLSlot {
     return before == [.slash] && !pathContinues || name.prefix { $0 != "|" }.lowercased().hasSuffix("path")
   }
 
-  /// Returns whether a `#` or `?` in the value must be data, as in `C#`. That is assumed if, as URL syntax, it would
-  /// start an empty fragment or query, or cut off the rest of the template's path.
+  /// Returns whether the first `#` or `?` in the value must be data, as in `C#`. That is assumed if reading it as URL
+  /// syntax would start an empty fragment or query, or would cut off the rest of the template's path.
+  ///
+  /// Returns false if the placeholder is not in the path. Also returns false if the value starts with `#` or `?`, or
+  /// contains `/`, `\`, `=` or `%`, since such a value may be meant as URL syntax.
   private func hasLiteralDelimiter(_ value: [UInt8]) -> Bool {
     guard component == .path, let delimiterIndex = value.firstIndex(where: \.endsPath), delimiterIndex > 0,
       value.first(of: "/\\=%") == nil
@@ -170,7 +183,8 @@ package struct URLSlot {
     }
   }
 
-  /// Rejects a base URL or path that would turn the rest of the template into its fragment or query.
+  /// Rejects a value that would turn the template text after it into part of a fragment or query. A `#` is rejected if
+  /// any text follows the placeholder. A `?` is rejected if that text starts with `/`, `?` or `.`.
   private func check(base value: [UInt8]) throws(AmbiguousValueError) {
     guard let next = after.first else { return }
     try reject("/?.".utf8.contains(next) ? "#?" : "#", in: value, suggestedFunction: nil)
@@ -181,7 +195,8 @@ package struct URLSlot {
   private func check(authority value: [UInt8]) throws(AmbiguousValueError) {
     if isInUserInfo { return try reject("/\\?#", in: value) }
     let beginsHost = before.isEmpty || before.last == .at
-    // In `https://example.com{{path}}`, a value without a leading slash would extend the host or the port.
+    // In `https://example.com{{path}}`, a value that starts with a letter or digit would extend the host or the port. A
+    // value that starts with `/` or `?` counts as a path and does not reach this function.
     let expectsPath = followsAlphanumeric && after.isEmpty && before.first(of: ".:") != nil
     if value.isEmpty, expectsPath || before.last == .colon || beginsHost && after.first?.isAlphanumeric != true {
       throw AmbiguousValueError(reason: "is empty", suggestedFunction: nil)
@@ -200,10 +215,10 @@ package struct URLSlot {
   ///   - isPath: Whether the value is a path, which may have a query, rather than a single segment.
   ///   - allowsSlashes: Whether to accept `/` even if the value is a single segment.
   private func check(path value: [UInt8], isPath: Bool, allowsSlashes: Bool) throws(AmbiguousValueError) {
-    // After a letter or digit, the placeholder is an optional suffix and may be empty.
+    // After a letter or digit, as in `/report{{suffix}}`, the placeholder is an optional suffix and may be empty.
     if value.isEmpty, !followsAlphanumeric { throw AmbiguousValueError(reason: "is empty", suggestedFunction: nil) }
     let scalars = String(decoding: value, as: UTF8.self).unicodeScalars
-    // The HTTP client trims the URL, which would silently drop trailing whitespace.
+    // The HTTP client trims whitespace from the end of a URL, so it would silently change a value at that position.
     if after.isEmpty, let last = scalars.last?.properties, last.isWhitespace || last.generalCategory == .format {
       throw AmbiguousValueError(reason: "ends with whitespace", suggestedFunction: .trim)
     }
@@ -223,8 +238,8 @@ package struct URLSlot {
     if !isPath, PlaceholderPercentEncoding.hasAccidentalEscape(path) { try reject("%", in: path) }
   }
 
-  /// Returns whether inserting `path` creates a `.` or `..` segment, even a percent-encoded one. nginx decodes `%2F`
-  /// before it resolves `..`, so encoding the slash does not prevent path traversal.
+  /// Returns whether inserting `path` creates a `.` or `..` segment, even a percent-encoded one. A `..` next to an
+  /// encoded slash, as in `..%2Fadmin`, also counts, because nginx decodes `%2F` before it resolves `..`.
   private func hasDotSegment(with path: [UInt8]) -> Bool {
     func segments(of text: [UInt8]) -> [[UInt8]] {
       text.split { $0 == .slash || $0 == UInt8(ascii: "\\") }.map(Array.init)
@@ -236,7 +251,8 @@ package struct URLSlot {
     }
   }
 
-  /// Validates a value in the query, where it is either part of one parameter or a list of whole parameters.
+  /// Validates a value in the query. A value that is part of one parameter, as in `?q=a{{x}}`, must contain neither `#`
+  /// nor `&`. A value that supplies whole parameters, as in `?{{parameters}}`, may contain `&`.
   private func check(query value: [UInt8]) throws(AmbiguousValueError) {
     let parameter = before[(before.lastIndex(of: .ampersand) ?? before.startIndex)...]
     let isInParameter = parameter.contains(.equals) && value.first != .ampersand || after.first == .equals
@@ -260,8 +276,7 @@ extension UInt8 {
   fileprivate static let semicolon = UInt8(ascii: ";")
 
   fileprivate var endsPath: Bool { self == .question || self == .hash }
-  /// Whether the byte is one of the 26 ASCII letters from 0x61, once lowercased with `| 0x20`, or the 10 digits from
-  /// 0x30.
+  /// Whether the byte is an ASCII letter or digit. `| 0x20` lowercases a letter, 0x61 is `a`, and 0x30 is `0`.
   var isAlphanumeric: Bool { (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 }
 }
 
