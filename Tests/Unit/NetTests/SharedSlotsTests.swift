@@ -137,9 +137,9 @@ struct SharedSlotsTests {
   func even() throws {
     let loop = try EventLoop.start(name: "places-even")
     defer { loop.stop() }
-    #expect(SharedSlots.divide(256, among: 2, on: loop).own == 128)
+    #expect(SharedSlots.divide(256, among: 2, on: loop).perClient == 128)
     #expect(SharedSlots.divide(256, among: 2, on: loop).shared == nil)
     #expect(SharedSlots.divide(7, among: 1, on: loop).shared == nil)
-    #expect(SharedSlots.divide(7, among: 2, on: loop).own == 3)
+    #expect(SharedSlots.divide(7, among: 2, on: loop).perClient == 3)
   }
 }
