@@ -70,7 +70,9 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     bytes.withUnsafeBufferPointer { decoder.append($0) }  // Guarded by: the bytes live until this call returns.
     do throws(WireError) {
       guard let event = try decoder.next() else {
-        guard decoder.bufferedBytes <= 2 * GossipLimits.maxKeyRequestBytes else { throw WireError(.tooLarge, at: 0) }
+        guard decoder.estimatedMemoryBytes <= 2 * GossipLimits.maxKeyRequestBytes else {
+          throw WireError(.tooLarge, at: 0)
+        }
         return
       }
       handle(event)

@@ -303,7 +303,7 @@ package final class Membership: @unchecked Sendable {
   /// cluster uses `key`, and makes `key` its primary key. In any other case, it assumes that the peer is missing the
   /// cluster's primary key, and logs a warning.
   private func handleKeyFallback(in exchange: Swim.OutgoingExchange, with peer: Swim.Address, to key: GossipKey) {
-    if machine.reachableCount == 0, join.isAttempt(exchange) {
+    if machine.livePeerCount == 0, join.isAttempt(exchange) {
       keyringService.adopt(key)
     } else {
       events.warnOfMissingKey(at: peer, accepting: key)

@@ -16,7 +16,7 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   private(set) var receivedBytes = 0
   private(set) var hasResponded = false
   /// The number of bytes buffered for this stream: the incomplete request or the unsent part of the response.
-  var bufferedBytes: Int { decoder.bufferedBytes + connection.queuedBytes }
+  var bufferedBytes: Int { decoder.estimatedMemoryBytes + connection.queuedBytes }
   private var deadline: LoopTimer?
 
   init(_ exchange: Swim.IncomingExchange, _ connection: TCPConnection, _ transport: GossipTransport) {

@@ -94,7 +94,7 @@ extension Swim {
   mutating func joinTick(_ generation: UInt64) {
     guard phase == .running, generation == joinState.generation else { return }
     let candidates = addressesWithoutLiveMember(joinState.addresses).shuffled(using: &generator)
-    if reachableCount == 0 {
+    if livePeerCount == 0 {
       for address in candidates.prefix(Self.maxDialsPerRound) { dial(address) }
       joinState.roundsAlone += 1
     } else {
@@ -108,7 +108,7 @@ extension Swim {
   private mutating func scheduleJoin() {
     joinState.generation += 1
     guard !joinState.addresses.isEmpty else { return }
-    let isAlone = reachableCount == 0
+    let isAlone = livePeerCount == 0
     let rounds = isAlone ? joinState.roundsAlone - 1 : joinState.roundsWithPeers
     let delay = min(
       .seconds(1) * (1 << min(max(rounds, 0), 6)), isAlone ? Self.maxRetryDelayAlone : Self.maxRetryDelayWithPeers)
@@ -143,7 +143,7 @@ extension Swim {
     guard merge(state, peerAddress: address) else {
       return joinFailed(address, "its protocol versions are incompatible")
     }
-    guard reachableCount > 0 else { return handleEmptyJoinResponse(address) }
+    guard livePeerCount > 0 else { return handleEmptyJoinResponse(address) }
     joinState.roundsAlone = 0
     joinState.emptyResponses = 0
     joinState.firstAttempt = nil
@@ -169,7 +169,7 @@ extension Swim {
   mutating func joinFailed(_ address: Address, _ reason: String) {
     joinState.inFlight.remove(address)
     joinState.lastFailureReason = "\(address): \(reason)"
-    guard reachableCount == 0, joinState.inFlight.isEmpty, joinState.failureReporting == .none else {
+    guard livePeerCount == 0, joinState.inFlight.isEmpty, joinState.failureReporting == .none else {
       return ignore(.nothingToDo)
     }
     joinState.lastReportSeries += 1
@@ -180,7 +180,7 @@ extension Swim {
   /// Repeats the `joinFailing` event for as long as the local member is alone.
   mutating func joinFailureReportTick(_ series: UInt64) {
     guard joinState.failureReporting == .active(series: series) else { return }
-    guard phase == .running, reachableCount == 0, !joinState.addresses.isEmpty else {
+    guard phase == .running, livePeerCount == 0, !joinState.addresses.isEmpty else {
       joinState.failureReporting = .none
       return
     }
@@ -212,9 +212,9 @@ extension Swim {
     let interval = configuration.reconnectInterval
     schedule(.reconnect, after: interval / 2 + generator.jitter(upTo: interval))
     let deadCount = table.count(.dead) + tombstones.deadCount
-    guard deadCount > 0, Int.random(in: 0..<max(reachableCount, 1), using: &generator) < deadCount else { return }
+    guard deadCount > 0, Int.random(in: 0..<max(livePeerCount, 1), using: &generator) < deadCount else { return }
     var dialed: Set<Address> = []
-    for _ in 0..<min(max(deadCount / max(reachableCount, 1), 1), Limits.maxReconnectsPerInterval) {
+    for _ in 0..<min(max(deadCount / max(livePeerCount, 1), 1), Limits.maxReconnectsPerInterval) {
       guard let member = randomDead(), addressesWithoutLiveMember([member.address]) == [member.address] else {
         continue
       }
@@ -242,7 +242,7 @@ extension Swim {
   /// rest of the cluster. The push/pull restores the local member list at once. Waiting for a periodic push/pull from
   /// the sender could take 30 seconds.
   mutating func rejoinIfAlone(at source: PingSource?) {
-    guard phase == .running, reachableCount == 0, let source, let address = source.address, source.name != me.name,
+    guard phase == .running, livePeerCount == 0, let source, let address = source.address, source.name != me.name,
       address != me.address, joinState.lastRejoin.map({ now - $0 >= Self.followUpDelay }) ?? true
     else { return }
     joinState.lastRejoin = now

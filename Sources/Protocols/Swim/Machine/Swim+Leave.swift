@@ -27,7 +27,7 @@ extension Swim {
     me.since = now
     finishProbe(healthDelta: 0)
     stopJoining()
-    guard reachableCount > 0 else { return finishLeaving() }
+    guard livePeerCount > 0 else { return finishLeaving() }
     let leaveMessage = Message.dead(Accusation(incarnation: me.incarnation, node: me.name, from: me.name))
     broadcast(leaveMessage, about: me.name)
     for member in table.randomMembers(
@@ -44,7 +44,7 @@ extension Swim {
   mutating func leaveTick() {
     guard case .leaving(let since) = phase else { return }
     let isSending = broadcastQueue.contains(me.name) || !exchanges.isEmpty
-    guard isSending, reachableCount > 0, stallClockTime - since < Limits.leaveTimeout else { return finishLeaving() }
+    guard isSending, livePeerCount > 0, stallClockTime - since < Limits.leaveTimeout else { return finishLeaving() }
     schedule(.leave, after: Self.leavePollInterval)
   }
 

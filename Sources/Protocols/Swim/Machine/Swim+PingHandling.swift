@@ -20,7 +20,7 @@ extension Swim {
     // make that member look alive.
     guard ping.node.isEmpty || ping.node == me.name else { return ignore(.pingForAnother) }
     let ack = Message.ack(Ack(sequence: ping.sequence))
-    if let deadMessage = deadNotice(ping.source) {
+    if let deadMessage = makeDeadNoticeIfDue(ping.source) {
       emit(.send([ack, deadMessage], to: ping.source?.address ?? source))
     } else {
       sendPiggybackingIfMember(ack, to: ping.source?.address ?? source, named: ping.source?.name)
@@ -37,7 +37,7 @@ extension Swim {
   ///
   /// - Returns: nil if the sender is not dead or left, or if such a message was sent to any member within the last
   ///   quarter of a probe interval. The rate limit is needed because a member that has left may keep pinging.
-  private mutating func deadNotice(_ source: PingSource?) -> Message? {
+  private mutating func makeDeadNoticeIfDue(_ source: PingSource?) -> Message? {
     guard phase == .running, let source, source.address != nil, let member = member(named: source.name),
       member.state == .dead || member.state == .left,
       deadNoticeSentAt.map({ now - $0 >= configuration.probeInterval / 4 }) ?? true

@@ -141,7 +141,7 @@ extension Swim {
     if isLeave { table[index].member.suspectedBy = [] }
     table.setState(isLeave ? .left : .dead, at: index, since: now)
     emit(.event(isLeave ? .left(table[index].member) : .died(table[index].member, by: message.from)))
-    if reachableCount == 0 { startJoining() }
+    if livePeerCount == 0 { startJoining() }
   }
 
   static func isValidName(_ name: String) -> Bool { 1...Limits.maxNameBytes ~= name.utf8.count }

@@ -281,7 +281,7 @@ extension Swim {
   }
 
   /// The number of alive and suspect members, excluding the local member.
-  package var reachableCount: Int { table.count(.alive) + table.count(.suspect) }
+  package var livePeerCount: Int { table.count(.alive) + table.count(.suspect) }
 
   /// The Lifeguard local health multiplier, the local member's estimate of its own slowness; 0 is healthy.
   package var localHealthMultiplier: Int { localHealth.score }

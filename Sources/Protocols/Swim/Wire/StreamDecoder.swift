@@ -35,7 +35,7 @@ package struct StreamDecoder: Sendable {
   package init(readsLabel: Bool) { state = readsLabel ? .atLabel : .atMessage }
 
   /// An estimate of the memory in use: the buffered bytes plus the member states decoded from them.
-  package var bufferedBytes: Int {
+  package var estimatedMemoryBytes: Int {
     switch state {
     case .inMessage(let progress): return bytes.count + progress.memberBytes
     case .atLabel, .atMessage, .complete, .ended: return bytes.count
@@ -151,8 +151,8 @@ private struct MessageProgress: Sendable {
   init() {}
 
   /// An estimate of the memory that the decoded states use. The factor of 2 allows for the array's spare capacity. The
-  /// heap storage of names and metadata is not included. `StreamDecoder.bufferedBytes` adds the size of the input to
-  /// this estimate, which roughly covers that storage.
+  /// heap storage of names and metadata is not included. `StreamDecoder.estimatedMemoryBytes` adds the size of the
+  /// input to this estimate, which roughly covers that storage.
   var memberBytes: Int { (partialPushPull?.states.count ?? 0) * 2 * MemoryLayout<PushPull.State>.stride }
 
   /// Parses `bytes`, which is all input received so far, resuming after the last complete member state. Throws

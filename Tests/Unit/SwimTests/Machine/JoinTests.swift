@@ -56,7 +56,7 @@ struct JoinTests {
     #expect(dialled.allSatisfy { $0.isJoin })
     let events = lab(.pushPullResponseReceived(dialled[0].exchange, answer(1, 2, 3))).events
     #expect(events.contains(.joinSucceeded(through: dialled[0].to)))
-    #expect(lab.swim.reachableCount == 3)
+    #expect(lab.swim.livePeerCount == 3)
     #expect(lab(.exchangeFailed(dialled[1].exchange, reason: "refused")).events.isEmpty)
   }
 
@@ -175,7 +175,7 @@ struct JoinTests {
     let again = try #require(dials(lab.hear(.ping(Lab.ping(1, by: 2)), from: 2)).first)
     #expect(lab(.exchangeFailed(again.exchange, reason: "refused")).events.isEmpty)
     lab(.pushPullResponseReceived(asked[0].exchange, answer(1, 2, 3)))
-    #expect(lab.swim.reachableCount == 3)
+    #expect(lab.swim.livePeerCount == 3)
     lab.pass(.seconds(2))
     #expect(dials(lab.hear(.ping(Lab.ping(1, by: 40)), from: 40)).isEmpty, "in company nobody is asked")
     var bare = Lab()

@@ -42,11 +42,11 @@ struct LargeClusterTests {
   @Test("one push/pull adds all members, and suspect and dead messages about them are applied")
   func everybody() {
     var lab = Self.merged(10_000)
-    #expect(lab.swim.reachableCount == 10_000)
+    #expect(lab.swim.livePeerCount == 10_000)
     #expect(lab.swim.members(at: lab.now).count == 10_001)
     for number in 1...2000 { lab.hear(.suspect(Lab.accusation("n\(number)", by: "x"))) }
     for number in 1...1000 { lab.hear(.dead(Lab.accusation("n\(number)", by: "x"))) }
-    #expect(lab.swim.reachableCount == 9000)
+    #expect(lab.swim.livePeerCount == 9000)
   }
 
   @Test("the CPU time per message is less than 12 times that in a cluster of one hundred")

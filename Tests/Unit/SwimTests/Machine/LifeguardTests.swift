@@ -51,7 +51,7 @@ struct LifeguardTests {
         Member(name: "n\(number)", address: Lab.address(number), incarnation: 4, state: .alive, since: .zero)
       })
     #expect(lab(.start).filter { if case .event = $0 { true } else { false } }.isEmpty)
-    #expect(lab.swim.reachableCount == 3 && lab.swim.member(named: "n2")?.incarnation == 4)
+    #expect(lab.swim.livePeerCount == 3 && lab.swim.member(named: "n2")?.incarnation == 4)
     #expect(lab.swim.resourceCounts.members == 3 && lab.swim.resourceCounts.broadcasts == 1)
   }
 }

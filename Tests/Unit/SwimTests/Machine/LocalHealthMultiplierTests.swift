@@ -83,7 +83,7 @@ struct LocalHealthMultiplierTests {
     lab.hear(.ack(Ack(sequence: ping.sequence)), from: 2)
     lab.pass(.milliseconds(400))
     #expect(lab.state(ping.node) == .alive)
-    #expect(lab.swim.reachableCount == 3)
+    #expect(lab.swim.livePeerCount == 3)
   }
 
   @Test("a member that stalls repeatedly still detects a dead peer")

@@ -120,7 +120,7 @@ struct BadInputTests {
     let state = [UInt8](hex: "82a44e616d65a161a441646472a47f000001")
     for _ in 0..<500 { decoder.append(state) }
     #expect(try decoder.next() == nil)
-    #expect(decoder.bufferedBytes >= 500 * (state.count + MemoryLayout<PushPull.State>.stride))
+    #expect(decoder.estimatedMemoryBytes >= 500 * (state.count + MemoryLayout<PushPull.State>.stride))
   }
 
   /// Returns a compress message that contains the writer's LZW codes.
