@@ -100,7 +100,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   ///
   /// - Parameter key: the only key to retry with, or nil for the next untried key. There is no retry if `key` is not
   ///   among the untried keys, or if none are left.
-  private func tryNextKey(preferring key: GossipKey? = nil) -> Bool {
+  private func tryNextKey(restrictedTo key: GossipKey? = nil) -> Bool {
     let remaining = keys.dropFirst().filter { key == nil || $0 == key }
     guard case .awaitingResponse(let connection) = state, !remaining.isEmpty else { return false }
     connection.close()
@@ -116,7 +116,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
     switch message {
     // A peer that cannot decrypt the request responds with an error encrypted with a key of its own. Retry with that
     // key.
-    case .error where key != keys.first && tryNextKey(preferring: key): break
+    case .error where key != keys.first && tryNextKey(restrictedTo: key): break
     case .user(let bytes): finish(KeyResponse(bytes) ?? .refused("did not respond like an Ignareo member"))
     case .error(let text): finish(.refused(text))
     case .ping, .ack, .pushPull: finish(.refused("did not respond like an Ignareo member"))

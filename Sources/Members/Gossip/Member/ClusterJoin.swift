@@ -44,14 +44,16 @@ final class ClusterJoin: @unchecked Sendable {
   ///
   /// - Parameter join: called with all seed addresses as soon as any is known, and again whenever they change, until
   ///   `stop`.
-  func start(seeds names: [Authority], join: @escaping ([Swim.Address]) -> Void) async -> Outcome {
-    guard !names.isEmpty else { return .proceed }
+  func start(seeds seedAuthorities: [Authority], join: @escaping ([Swim.Address]) -> Void) async -> Outcome {
+    guard !seedAuthorities.isEmpty else { return .proceed }
     return await withUnsafeContinuation { (continuation: UnsafeContinuation<Outcome, Never>) in
       let timeout = loop.schedule(after: GossipLimits.firstJoinResponseTimeout) { [weak self] in
         self?.finishStartup(.proceed)
       }
       startup = (continuation, timeout)
-      let seeds = JoinAddresses(names, on: loop, log: log) { [weak self] in self?.handleResolved($0, join: join) }
+      let seeds = JoinAddresses(seedAuthorities, on: loop, log: log) { [weak self] in
+        self?.handleResolved($0, join: join)
+      }
       self.seeds = seeds
       handleResolved(seeds.all, join: join)
     }

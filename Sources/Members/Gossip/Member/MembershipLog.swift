@@ -23,7 +23,7 @@ final class MembershipLog: @unchecked Sendable {
   /// Logs an event of the `Swim` state machine. Events that have a `kind`, such as a member joining or dying, are
   /// rate-limited here. The state machine itself limits how often it emits the other warnings.
   func record(_ event: MemberEvent, join: ClusterJoin) {
-    if let kind = event.kind, !admitsLine(kind) { return }
+    if let kind = event.kind, !admitLine(kind) { return }
     switch event {
     case .joined(let member): logMember("member_joined", member)
     case .updated(let member): log.debug("member_updated", ["name": member.name])
@@ -82,7 +82,7 @@ final class MembershipLog: @unchecked Sendable {
   }
 
   func recordRestart(of member: Member) {
-    guard admitsLine("restarted") else { return }
+    guard admitLine("restarted") else { return }
     logMember("member_restarted", member)
   }
 
@@ -119,7 +119,7 @@ final class MembershipLog: @unchecked Sendable {
 
   /// Counts an event of `kind` against the rate limit and returns whether it may be logged. The first suppressed event
   /// schedules a summary. The limit exists because writing a log line blocks the event loop.
-  private func admitsLine(_ kind: String) -> Bool {
+  private func admitLine(_ kind: String) -> Bool {
     switch rateLimit.admit(kind, at: loop.now) {
     case .log: return true
     case .suppressed(isFirst: false): return false

@@ -63,7 +63,7 @@ struct NameConflict {
   /// Checks the response to a push/pull that this member started. The response is the peer's member list, so a rival in
   /// it counts as listed by the cluster.
   mutating func handleResponse(_ states: [PushPull.State], at now: Instant) -> [Effect] {
-    guard let rival = rival(in: states) else { return expire(at: now) }
+    guard let rival = rival(in: states) else { return resolveIfRivalGone(at: now) }
     switch verdict(on: rival) {
     case .weLose, .listedWins: return lose(to: rival, at: now)
     case .weWin: return notify(rival, at: now)
@@ -126,7 +126,7 @@ struct NameConflict {
   /// Ends a lost conflict once `GossipLimits.warningInterval` has passed since this process last lost to the rival. The
   /// wait is needed because a single response without the rival proves nothing: the responding peer may never have
   /// learned of the rival.
-  private mutating func expire(at now: Instant) -> [Effect] {
+  private mutating func resolveIfRivalGone(at now: Instant) -> [Effect] {
     guard problem != nil, now - lastLost >= GossipLimits.warningInterval else { return [] }
     problem = nil
     lastLogged = nil

@@ -21,7 +21,7 @@ final class PeerTracker: @unchecked Sendable {
   /// The total number of failed saves.
   private var failures = 0
   /// Whether `timer` is scheduled to retry a failed save, rather than to save a new change.
-  private var isRetryPending = false
+  private var isRetryScheduled = false
   private var lastWarning: Instant?
 
   /// Opens the peers file in the data directory `directory`. The read blocks the event loop, which is acceptable
@@ -118,7 +118,7 @@ final class PeerTracker: @unchecked Sendable {
     isSaving = false
     if let failure {
       isDirty = true
-      isRetryPending = true
+      isRetryScheduled = true
       failures += 1
       warn(failure)
     }
@@ -173,7 +173,7 @@ final class PeerTracker: @unchecked Sendable {
   /// Schedules a save unless one is already scheduled or running. As an exception, a scheduled retry of a failed save
   /// is replaced, so that a new change does not wait for the retry's much longer delay.
   private func scheduleSave(after delay: Duration) {
-    if isRetryPending, delay < GossipLimits.warningInterval { cancelTimer() }
+    if isRetryScheduled, delay < GossipLimits.warningInterval { cancelTimer() }
     guard timer == nil, !isSaving, file != nil else { return }
     timer = loop.schedule(after: delay) { [weak self] in
       guard let self else { return }
@@ -185,7 +185,7 @@ final class PeerTracker: @unchecked Sendable {
   private func cancelTimer() {
     timer?.cancel()
     timer = nil
-    isRetryPending = false
+    isRetryScheduled = false
   }
 
   private func warn(_ cause: String) {

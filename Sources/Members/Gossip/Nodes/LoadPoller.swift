@@ -153,8 +153,8 @@ package final class LoadPoller: @unchecked Sendable {
   /// Returns the time since each named node last responded. Nodes that have never responded are omitted.
   func responseAges(of names: [String]) -> [String: Duration] {
     loop.assertCurrent()
-    let failureCount = names.compactMap { name in entries[name]?.history.respondedAt.map { (name, loop.now - $0) } }
-    return Dictionary(uniqueKeysWithValues: failureCount)
+    let ages = names.compactMap { name in entries[name]?.history.respondedAt.map { (name, loop.now - $0) } }
+    return Dictionary(uniqueKeysWithValues: ages)
   }
 
   /// Polls the nodes unless the cached loads are fresh. Calls `done` at once if they are fresh, and otherwise when the

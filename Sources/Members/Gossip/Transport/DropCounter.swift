@@ -41,7 +41,7 @@ package struct DropCounter {
     counts[reason, default: 0] += 1
     unlogged[reason, default: 0] += 1
     if let lastLogged, now - lastLogged < GossipLimits.dropLogInterval { return }
-    guard shouldLog(Source(host: source.ipBytes, reason: reason), at: now) else { return }
+    guard advanceBackoffIfDue(Source(host: source.ipBytes, reason: reason), at: now) else { return }
     let dropped = unlogged.sorted { $0.key < $1.key }
     log.warning(
       "gossip_dropped",
@@ -57,7 +57,7 @@ package struct DropCounter {
   /// Returns whether to log a drop from `source`, and updates the source's backoff. The delay doubles after each logged
   /// line, up to `GossipLimits.maxDropLogInterval`. It resets once nothing has been logged for the source for twice
   /// that interval.
-  private mutating func shouldLog(_ source: Source, at now: Instant) -> Bool {
+  private mutating func advanceBackoffIfDue(_ source: Source, at now: Instant) -> Bool {
     let initialDelay = GossipLimits.dropLogInterval
     guard var backoff = sources[source], now - backoff.lastLogged < GossipLimits.maxDropLogInterval * 2 else {
       if sources.count >= GossipLimits.maxDropSources {
