@@ -37,7 +37,7 @@ package final class Coalescer {
   private let loop: EventLoop
   private var policy: CoalescingPolicy
   private var pendingFlushes: [ObjectIdentifier: () -> Void] = [:]
-  private var scheduledFlush: (at: Instant, timer: LoopTimer)?
+  private var flushTimer: (at: Instant, timer: LoopTimer)?
 
   package init(interval: Duration, on loop: EventLoop) {
     policy = CoalescingPolicy(interval: interval)
@@ -55,14 +55,14 @@ package final class Coalescer {
       return false
     }
     pendingFlushes[ObjectIdentifier(writer)] = flush
-    if let scheduledFlush, scheduledFlush.at <= deadline { return true }
-    scheduledFlush?.timer.cancel()
-    scheduledFlush = (deadline, loop.schedule(at: deadline) { [weak self] in self?.flushAll() })
+    if let flushTimer, flushTimer.at <= deadline { return true }
+    flushTimer?.timer.cancel()
+    flushTimer = (deadline, loop.schedule(at: deadline) { [weak self] in self?.flushAll() })
     return true
   }
 
   private func flushAll() {
-    scheduledFlush = nil
+    flushTimer = nil
     policy.recordFlush(at: loop.now)
     for flush in exchange(&pendingFlushes, with: [:]).values { flush() }
   }

@@ -182,7 +182,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     // connection's delegate may write from its `connectionDrained` callback, which runs during the previous iteration's
     // last flush. No epoll event would wake the loop for that output.
     let isBusy = localQueueHead < localQueue.count || !pendingFlushes.isEmpty
-    poller.wait(until: !canBlock || isBusy ? .zero : timers.earliest ?? .distantFuture, now: iterationEnd)
+    poller.wait(until: !canBlock || isBusy ? .zero : timers.earliestDeadline ?? .distantFuture, now: iterationEnd)
     iterationStart = MonotonicClock.now
     jobBudget = LoopLimits.maxJobsPerIteration
     // Run the jobs and flush the writes of each batch of events before dispatching the next batch. The data is then

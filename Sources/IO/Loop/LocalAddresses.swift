@@ -21,7 +21,7 @@ package enum LocalAddresses {
 
   /// Returns the source address that the routing table selects for `peer`, or nil if there is no route or no socket can
   /// be opened. It connects a UDP socket to find out, which sends nothing.
-  package static func source(toward peer: SocketAddress) -> SocketAddress? {
+  package static func sourceAddress(toward peer: SocketAddress) -> SocketAddress? {
     let descriptor = socket(peer.family, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }

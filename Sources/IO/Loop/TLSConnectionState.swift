@@ -21,11 +21,11 @@ final class TLSConnectionState {
   /// the ciphertext to `stream.pendingOutput`.
   ///
   /// - Returns: the number of plaintext bytes consumed. It is 0 if none are left or a TLS renegotiation is in progress.
-  func encrypt(bytes queue: [UInt8], from start: Int) throws(LoopError) -> Int {
-    let count = min(queue.count - start, LoopLimits.tlsChunkBytes)
+  func encrypt(bytes queue: [UInt8], from offset: Int) throws(LoopError) -> Int {
+    let count = min(queue.count - offset, LoopLimits.tlsChunkBytes)
     guard count > 0 else { return 0 }
     do throws(TLSFailure) {
-      return try stream.encrypt(queue.span.bytes.extracting(start..<start + count)) ? count : 0
+      return try stream.encrypt(queue.span.bytes.extracting(offset..<offset + count)) ? count : 0
     } catch { throw LoopError(error) }
   }
 

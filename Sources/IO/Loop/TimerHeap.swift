@@ -5,15 +5,15 @@ import Clockwork
 ///
 /// Guarded by: the event loop's thread.
 package class HeapTimer: @unchecked Sendable {
-  /// The timer's index in the heap, or `notScheduled` if the timer is not in a heap.
-  fileprivate var index: Int32 = HeapTimer.notScheduled
+  /// The timer's index in the heap, or `notInHeap` if the timer is not in a heap.
+  fileprivate var index: Int32 = HeapTimer.notInHeap
   /// The insertion sequence number, which breaks ties between equal deadlines. It wraps around.
   fileprivate var sequenceNumber: UInt32 = 0
 
-  fileprivate static let notScheduled: Int32 = -1
+  fileprivate static let notInHeap: Int32 = -1
 
   /// Whether the timer is in a heap: it has been inserted, and has neither expired nor been removed.
-  package final var isPending: Bool { index != Self.notScheduled }
+  package final var isPending: Bool { index != Self.notInHeap }
 
   func fire() { preconditionFailure("a timer that does nothing") }
 }
@@ -60,7 +60,7 @@ struct TimerHeap {
   private var entries: [Entry] = []
   private var nextSequenceNumber: UInt32 = 0
 
-  var earliest: Instant? { entries.first?.deadline }
+  var earliestDeadline: Instant? { entries.first?.deadline }
   var count: Int { entries.count }
 
   mutating func insert(_ timer: HeapTimer, at deadline: Instant) {
@@ -80,7 +80,7 @@ struct TimerHeap {
 
   private mutating func removeEntry(at index: Int) {
     entries.swapAt(index, entries.count - 1)
-    entries.removeLast().timer.index = HeapTimer.notScheduled
+    entries.removeLast().timer.index = HeapTimer.notInHeap
     if index < entries.count { sift(index) }
   }
 

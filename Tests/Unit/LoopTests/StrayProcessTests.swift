@@ -14,7 +14,7 @@ import Testing
       let mark = ProcessMark("IGNAREO_TEST_KEEPER")
       var command = ProcessCommand(
         executable: "/bin/sh", arguments: ["sh", "-c", "read -r word; exec setsid --wait \(line)"],
-        environment: [mark.entry, "PATH=/bin:/usr/bin"])
+        environment: [mark.environmentEntry, "PATH=/bin:/usr/bin"])
       (command.input, command.mark) = (.pipe, mark)
       let stray = try ChildProcess(command, on: loop)
       // The child waits for this line, so it continues only after it is marked, like a worker that waits for its first
@@ -36,7 +36,8 @@ import Testing
     let (mark, other) = (ProcessMark("IGNAREO_TEST_MARK"), ProcessMark("IGNAREO_TEST_MARK"))
     let (stray, bystander) = try await loop.spawn { () async throws -> (ChildProcess, ChildProcess) in
       func sleeper(_ mark: ProcessMark) throws -> ChildProcess {
-        let command = ProcessCommand(executable: "/bin/sleep", arguments: ["sleep", "60"], environment: [mark.entry])
+        let command = ProcessCommand(
+          executable: "/bin/sleep", arguments: ["sleep", "60"], environment: [mark.environmentEntry])
         return try ChildProcess(command, on: loop)
       }
       return (try sleeper(mark), try sleeper(other))

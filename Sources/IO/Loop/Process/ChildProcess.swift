@@ -81,7 +81,7 @@ package final class ChildProcess: @unchecked Sendable {
       _ = shim_signal_group_at_close(lifeline.childEnd, pid, signal)
     }
     streams.closeChildEnds()
-    exitWatch = ExitWatch(pid, on: loop, usesPidfd: usesPidfd) { [self] isReapable in exited(isReapable) }
+    exitWatch = ExitWatch(pid, on: loop, usesPidfd: usesPidfd) { [self] isReapable in handleExit(isReapable) }
     attach(streams)
   }
 
@@ -107,13 +107,13 @@ package final class ChildProcess: @unchecked Sendable {
   private func reader(of pipe: ChildPipe, _ stream: Stream) -> PipeReader? {
     try? PipeReader(
       pipe.parentEnd, on: loop, onData: { [unowned self] in delegate?.child(self, wrote: $0, to: stream) },
-      onEnd: { [unowned self] in closed(stream) })
+      onEnd: { [unowned self] in handleStreamClosed(stream) })
   }
 
   /// Closes a pipe that could not be registered. The delegate is notified asynchronously, not from inside `init`.
   private func closeUnregistered(_ pipe: ChildPipe, _ stream: Stream) {
     close(pipe.parentEnd)
-    loop.execute { [self] in closed(stream) }
+    loop.execute { [self] in handleStreamClosed(stream) }
   }
 
   // MARK: Input
@@ -169,7 +169,7 @@ package final class ChildProcess: @unchecked Sendable {
   /// Handles the child's exit.
   ///
   /// - Parameter isReapable: false if other code in this program has already reaped the child.
-  private func exited(_ isReapable: Bool) {
+  private func handleExit(_ isReapable: Bool) {
     switch state {
     // Reap at once instead of waiting for EOF on the output pipes. EOF may never come, because a descendant that has
     // left the process group can keep a pipe open. Descendants that are still in the group are killed by `reap`.
@@ -184,7 +184,7 @@ package final class ChildProcess: @unchecked Sendable {
 
   private var hasOpenOutput: Bool { output?.isOpen == true || errors?.isOpen == true }
 
-  private func closed(_ stream: Stream) {
+  private func handleStreamClosed(_ stream: Stream) {
     delegate?.child(self, closed: stream)
     if case .awaitingGroupExit(let timer) = state, !hasOpenOutput {
       timer.cancel()

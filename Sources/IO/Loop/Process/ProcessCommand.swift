@@ -27,7 +27,7 @@ package struct ProcessCommand: Sendable {
   package var openFileLimit: Int?
   /// A marker that the child and its descendants inherit, so that `StrayProcesses` can find them later. It is stored in
   /// two places: as the value of the `RLIMIT_LOCKS` resource limit, and in an environment variable. `spawn` sets only
-  /// the resource limit; the caller must add `ProcessMark.variable` to `environment`.
+  /// the resource limit; the caller must add `ProcessMark.environmentVariable` to `environment`.
   package var mark: ProcessMark?
 
   package init(executable: String, arguments: [String], environment: [String]) {
@@ -40,7 +40,7 @@ package struct ProcessCommand: Sendable {
   /// `exec`, so that the program replaces the shell instead of running as its child.
   package static func shell(_ line: String, environment: [String]) -> ProcessCommand {
     ProcessCommand(
-      executable: "/bin/sh", arguments: ["sh", "-c", ShellLine.replacingShell(line)], environment: environment)
+      executable: "/bin/sh", arguments: ["sh", "-c", ShellLine.prefixingExec(line)], environment: environment)
   }
 
   /// Returns a copy of this process's environment as `NAME=VALUE` strings.

@@ -30,10 +30,10 @@ package struct ProcessMark: Sendable {
     return mark
   }
 
-  package var variable: (name: String, value: String) { (name, "\(number)") }
+  package var environmentVariable: (name: String, value: String) { (name, "\(number)") }
 
   /// The environment entry, as `NAME=VALUE`.
-  var entry: String { "\(name)=\(number)" }
+  var environmentEntry: String { "\(name)=\(number)" }
 
   /// The `RLIMIT_LOCKS` value: the digits of `number`, followed by `subID` as six digits.
   var limit: UInt { number * Self.subIDCount + subID }
@@ -48,7 +48,7 @@ package struct ProcessMark: Sendable {
     let limit = UInt(String(decoding: softLimit, as: UTF8.self)) ?? 0
     guard subID == 0 else { return limit == self.limit }
     return limit / Self.subIDCount == number
-      || Self.find(Array("\0\(entry)\0".utf8), in: [0] + environment() + [0]) != nil
+      || Self.find(Array("\0\(environmentEntry)\0".utf8), in: [0] + environment() + [0]) != nil
   }
 
   /// Returns the offset of `needle` in `bytes`, or nil if it does not occur. The search is done in C for speed, because

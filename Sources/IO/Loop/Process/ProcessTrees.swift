@@ -34,7 +34,7 @@ package enum ProcessTrees {
   /// - Parameter roots: the PIDs of process group leaders, such as those that `ChildProcess` spawns.
   package static func usage(of roots: [Int32]) -> [Int32: Usage] {
     var usage = Dictionary(uniqueKeysWithValues: roots.map { ($0, Usage()) })
-    for process in processes(of: Set(roots), in: allEntries) {
+    for process in processes(of: Set(roots), in: allStats) {
       usage[process.root]!.memoryBytes += memory(of: process.id, counting: ["Pss_Anon:", "Pss_Shmem:"])
       usage[process.root]!.cpuTime += process.cpuTime
     }
@@ -43,7 +43,7 @@ package enum ProcessTrees {
 
   /// All descendants of this process.
   static var descendants: [TreeProcess] {
-    let entries = allEntries
+    let entries = allStats
     let ownPID = getpid()
     return processes(of: Set(entries.filter { $0.value.parent == ownPID }.keys), in: entries)
   }
@@ -52,7 +52,7 @@ package enum ProcessTrees {
   /// counts as 1/N.
   static func residentBytes(of id: pid_t) -> Int { memory(of: id, counting: ["Pss:"]) }
 
-  private static var allEntries: [pid_t: ProcessStat] {
+  private static var allStats: [pid_t: ProcessStat] {
     var entries: [pid_t: ProcessStat] = [:]
     for id in StrayProcesses.allPIDs { entries[id] = entry(id) }
     return entries

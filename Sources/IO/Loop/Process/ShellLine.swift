@@ -7,7 +7,7 @@ enum ShellLine {
   /// the shell's exit status.
   ///
   /// Any other line, such as a pipeline, a list or an assignment, is returned unchanged.
-  static func replacingShell(_ line: String) -> String { isSimpleCommand(line) ? "exec \(line)" : line }
+  static func prefixingExec(_ line: String) -> String { isSimpleCommand(line) ? "exec \(line)" : line }
 
   /// Returns whether the line is a single external program with arguments. Returns false when in doubt, because `exec`
   /// cannot run a shell builtin or keyword.

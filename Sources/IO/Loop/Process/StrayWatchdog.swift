@@ -32,7 +32,7 @@ package final class StrayWatchdog: ChildProcessDelegate, @unchecked Sendable {
   package init(of mark: ProcessMark, on loop: EventLoop) throws(LoopError) {
     var command = ProcessCommand(
       executable: "/bin/sh",
-      arguments: ["ignareo-strays", "-c", Self.script, "ignareo-strays", mark.entry, "\(mark.number)"],
+      arguments: ["ignareo-strays", "-c", Self.script, "ignareo-strays", mark.environmentEntry, "\(mark.number)"],
       environment: ProcessCommand.environment())
     // The watchdog must not inherit stdout or stderr. It outlives this process by a few seconds, and a reader of this
     // process's output would not see EOF until the watchdog had exited too.

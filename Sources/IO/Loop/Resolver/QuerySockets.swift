@@ -46,13 +46,13 @@ final class QuerySockets {
 
   func send(_ query: [UInt8], id: UInt16, to server: NameServer) {
     do throws(LoopError) {
-      let port = try port(for: server)
-      port.sentCount += 1
-      port.pendingCount += 1
-      socketsByQueryID[id] = port
-      guard Glibc.send(port.descriptor, query, query.count, 0) < 0 else { return }
+      let querySocket = try querySocket(for: server)
+      querySocket.sentCount += 1
+      querySocket.pendingCount += 1
+      socketsByQueryID[id] = querySocket
+      guard Glibc.send(querySocket.descriptor, query, query.count, 0) < 0 else { return }
       // A full send buffer is treated as packet loss, which retransmission handles.
-      if errno != EAGAIN, errno != ENOBUFS, errno != EINTR { fail(port) }
+      if errno != EAGAIN, errno != ENOBUFS, errno != EINTR { fail(querySocket) }
     } catch {
       report(.undeliverable(id: id, LookupFailure(transport: error)))
     }
@@ -60,13 +60,13 @@ final class QuerySockets {
 
   /// Stops waiting for the response to a query, and closes its socket if no other query uses it.
   func forget(_ id: UInt16) {
-    guard let port = socketsByQueryID.removeValue(forKey: id) else { return }
-    port.pendingCount -= 1
-    if port.pendingCount == 0 { close(port) }
+    guard let querySocket = socketsByQueryID.removeValue(forKey: id) else { return }
+    querySocket.pendingCount -= 1
+    if querySocket.pendingCount == 0 { close(querySocket) }
   }
 
   /// Returns the socket for the next query to `server`, and opens one if needed.
-  private func port(for server: NameServer) throws(LoopError) -> QuerySocket {
+  private func querySocket(for server: NameServer) throws(LoopError) -> QuerySocket {
     guard let current = sockets.last(where: { $0.server == server }) else { return try open(to: server) }
     // Switch to a new socket once the current one has sent `queriesPerPort` queries. Do so only if, after the switch,
     // `maxDescriptors` still allows one socket for each of the other name servers.
@@ -79,46 +79,47 @@ final class QuerySockets {
 
   private func open(to server: NameServer) throws(LoopError) -> QuerySocket {
     let address = SocketAddress(server)
-    let port = QuerySocket(server, try Socket.open(address, stream: false))
+    let querySocket = QuerySocket(server, try Socket.open(address, stream: false))
     do throws(LoopError) {
-      Socket.setOption(port.descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
-      guard address.withSockAddr({ connect(port.descriptor, $0, $1) }) == 0 else {
+      Socket.setOption(querySocket.descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
+      guard address.withSockAddr({ connect(querySocket.descriptor, $0, $1) }) == 0 else {
         throw LoopError(errno: errno, "connect to \(address)")
       }
-      port.watch = try loop.watch(port.descriptor, .read) { [self] _ in receive(on: port) }
+      querySocket.watch = try loop.watch(querySocket.descriptor, .read) { [self] _ in receive(on: querySocket) }
     } catch {
-      Glibc.close(port.descriptor)
+      Glibc.close(querySocket.descriptor)
       throw error
     }
-    sockets.append(port)
-    return port
+    sockets.append(querySocket)
+    return querySocket
   }
 
-  private func receive(on port: QuerySocket) {
+  private func receive(on querySocket: QuerySocket) {
     for _ in 0..<LoopLimits.maxDNSResponsesPerEvent {
-      guard port.watch != nil else { return }
-      let count = recv(port.descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
-      guard count >= 0 else { return errno == EAGAIN || errno == EINTR ? () : fail(port) }
+      guard querySocket.watch != nil else { return }
+      let count = recv(querySocket.descriptor, loop.receiveBuffer.baseAddress, loop.receiveBuffer.count, 0)
+      guard count >= 0 else { return errno == EAGAIN || errno == EINTR ? () : fail(querySocket) }
       guard count >= 2 else { continue }
       // A DNS message starts with its 16-bit ID.
       let id = UInt16(loop.receiveBuffer[0]) << 8 | UInt16(loop.receiveBuffer[1])
-      if socketsByQueryID[id] === port { report(.received(Array(loop.receiveBuffer[..<count]), id: id)) }
+      if socketsByQueryID[id] === querySocket { report(.received(Array(loop.receiveBuffer[..<count]), id: id)) }
     }
   }
 
   /// Closes the socket and reports all of its queries as undeliverable.
-  private func fail(_ port: QuerySocket) {
-    close(port)
-    for id in socketsByQueryID.keys.filter({ socketsByQueryID[$0] === port }) where socketsByQueryID[id] === port {
+  private func fail(_ querySocket: QuerySocket) {
+    close(querySocket)
+    for id in socketsByQueryID.keys.filter({ socketsByQueryID[$0] === querySocket })
+    where socketsByQueryID[id] === querySocket {
       report(.undeliverable(id: id, .unreachable))
     }
   }
 
-  private func close(_ port: QuerySocket) {
-    guard let watch = port.watch.take() else { return }
+  private func close(_ querySocket: QuerySocket) {
+    guard let watch = querySocket.watch.take() else { return }
     watch.cancel()
-    Glibc.close(port.descriptor)
-    sockets.removeAll { $0 === port }
+    Glibc.close(querySocket.descriptor)
+    sockets.removeAll { $0 === querySocket }
   }
 }
 

@@ -13,7 +13,7 @@ final class SystemResolver: Sendable {
   /// The queued lookups and the number of pool threads. All threads take from this one queue, so a lookup never waits
   /// for a slow one while another thread is free.
   private struct Backlog {
-    var calls = FIFO<SystemLookup>()
+    var lookups = FIFO<SystemLookup>()
     var threadCount = 0
   }
 
@@ -30,19 +30,19 @@ final class SystemResolver: Sendable {
   ///     by `LoopLimits.resolverQueueTimeout`.
   ///   - completion: called once, asynchronously, on `loop`.
   func lookUp(_ host: String, on loop: EventLoop, timeout: Duration, completion: @escaping (Outcome) -> Void) {
-    let call = SystemLookup(host, loop, timeout, completion)
+    let lookup = SystemLookup(host, loop, timeout, completion)
     let (isQueued, needsThread) = backlog.withLock { backlog in
-      guard backlog.calls.count < LoopLimits.resolverQueueCapacity else { return (false, false) }
-      backlog.calls.append(call)
+      guard backlog.lookups.count < LoopLimits.resolverQueueCapacity else { return (false, false) }
+      backlog.lookups.append(lookup)
       guard backlog.threadCount < LoopLimits.maxResolverThreads else { return (true, false) }
       backlog.threadCount += 1
       return (true, true)
     }
     guard isQueued else {
       let context = "resolve \(host): \(LoopLimits.resolverQueueCapacity) lookups are queued already"
-      return loop.execute { call.finish(.failure(LoopError(.exhausted, context))) }
+      return loop.execute { lookup.finish(.failure(LoopError(.exhausted, context))) }
     }
-    call.setTimeout(LoopLimits.resolverQueueTimeout, "wait for a thread to resolve \(host)")
+    lookup.setTimeout(LoopLimits.resolverQueueTimeout, "wait for a thread to resolve \(host)")
     guard needsThread else { return }
     // Use a dedicated thread. A `DispatchQueue` runs only about one thread per core, even when those threads are
     // blocked, so a few slow lookups would stall all others.
@@ -56,22 +56,22 @@ final class SystemResolver: Sendable {
     let stranded: [SystemLookup] = backlog.withLock { backlog in
       backlog.threadCount -= 1
       var stranded: [SystemLookup] = []
-      while backlog.threadCount == 0, let call = backlog.calls.popFirst() { stranded.append(call) }
+      while backlog.threadCount == 0, let lookup = backlog.lookups.popFirst() { stranded.append(lookup) }
       return stranded
     }
-    for call in stranded {
-      let error = LoopError(errno: errno, "start a thread to resolve \(call.host)")
-      call.loop.execute { call.finish(.failure(error)) }
+    for lookup in stranded {
+      let error = LoopError(errno: errno, "start a thread to resolve \(lookup.host)")
+      lookup.loop.execute { lookup.finish(.failure(error)) }
     }
   }
 
   /// The body of a pool thread: runs queued lookups, and returns when the queue is empty.
   private func runWorker() {
-    while let call = dequeueLookup() {
-      guard !call.isFinished.load(ordering: .relaxed) else { continue }
-      call.loop.execute { call.setTimeout(call.timeout, "resolve \(call.host)") }
-      let result = blockingLookup(call.host)
-      call.loop.execute { call.finish(result) }
+    while let lookup = dequeueLookup() {
+      guard !lookup.isFinished.load(ordering: .relaxed) else { continue }
+      lookup.loop.execute { lookup.setTimeout(lookup.timeout, "resolve \(lookup.host)") }
+      let result = blockingLookup(lookup.host)
+      lookup.loop.execute { lookup.finish(result) }
     }
   }
 
@@ -79,7 +79,7 @@ final class SystemResolver: Sendable {
   /// exit.
   private func dequeueLookup() -> SystemLookup? {
     backlog.withLock { backlog in
-      if let call = backlog.calls.popFirst() { return call }
+      if let lookup = backlog.lookups.popFirst() { return lookup }
       backlog.threadCount -= 1
       return nil
     }

@@ -117,7 +117,7 @@ struct AdvertisedHost {
     var found = (try? await Resolver.resolve(host: name, port: 0, on: loop, timeout: hintTimeout)) ?? []
     for seed in options.join where !found.contains(where: \.isRoutable) {
       let peers = try? await Resolver.resolve(host: seed.host, port: seed.port, on: loop, timeout: hintTimeout)
-      found += (peers ?? []).compactMap(LocalAddresses.source(toward:))
+      found += (peers ?? []).compactMap(LocalAddresses.sourceAddress(toward:))
     }
     return (found + LocalAddresses.ofDefaultRoute).filter(\.isRoutable)
   }
@@ -133,7 +133,7 @@ struct AdvertisedHost {
     for seed in seeds where seed.hostIsIPAddress || loop.now < deadline {
       let timeout = max(deadline - loop.now, .milliseconds(1))
       let peers = try? await Resolver.resolve(host: seed.host, port: seed.port, on: loop, timeout: timeout)
-      let sources = (peers ?? []).compactMap(LocalAddresses.source(toward:))
+      let sources = (peers ?? []).compactMap(LocalAddresses.sourceAddress(toward:))
       let found = sources.filter { $0.isIPv6 == listening.isIPv6 && ($0.isPrivate || $0.isInSharedAddressSpace) }
         .filter { !InterfaceChoice.isAvoidableBridgeAddress($0, among: LocalAddresses.all) }
       if !found.isEmpty { return found }

@@ -118,7 +118,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       specification.command,
       environment: ProcessCommand.environment(
         setting: [
-          ("IGNAREO_WORKER", specification.name), ("IGNAREO_WORKER_NUMBER", "\(number)"), WorkerPools.mark.variable,
+          ("IGNAREO_WORKER", specification.name), ("IGNAREO_WORKER_NUMBER", "\(number)"),
+          WorkerPools.mark.environmentVariable,
           // Released nodes ignore a response's `add`.
           ("IGNAREO_WORKER_CAN_ADD", "1"),
           // Released nodes take `hello` for noise, and a `log` line for a response.
