@@ -12,7 +12,7 @@ package final class RequestAuthenticator: @unchecked Sendable {
   /// Maps the names in a client certificate to a role, or to nil if the certificate grants no access.
   private let certificateRole: (CertifiedNames) -> AccessRole?
   private let log: Log
-  private var failures = AuthenticationThrottle()
+  private var failureThrottle = AuthenticationThrottle()
   private static let bearer = "bearer"
 
   package init(tokens: TokenList, log: Log, certificateRole: @escaping (CertifiedNames) -> AccessRole? = { _ in nil }) {
@@ -65,7 +65,7 @@ package final class RequestAuthenticator: @unchecked Sendable {
   /// Records a failed authentication attempt and calls `respond`, after a delay if the client's address has failed
   /// repeatedly.
   func throttle(_ exchange: HTTPExchange, _ respond: @escaping () -> Void) {
-    let (delay, countToLog) = failures.recordFailure(exchange.peer, at: exchange.loop.now)
+    let (delay, countToLog) = failureThrottle.recordFailure(exchange.peer, at: exchange.loop.now)
     if let countToLog {
       log.warning(
         "token_refused",

@@ -47,7 +47,7 @@ package struct MetricsWriter: Sendable {
   /// Writes a gauge, a value that can go up and down.
   package mutating func gauge(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(!name.hasSuffix("_total"), "\(name) is called like a counter")
-    writeFamily(name, samples: name, "gauge", help, body)
+    writeFamily(name, sampleName: name, "gauge", help, body)
   }
 
   package mutating func gauge(_ name: String, _ help: String, _ value: Int) {
@@ -62,7 +62,7 @@ package struct MetricsWriter: Sendable {
   package mutating func counter(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(name.hasSuffix("_total"), "the counter \(name) does not end in _total")
     // In OpenMetrics, the `_total` suffix is part of the sample name but not of the family name.
-    writeFamily(format == .openMetrics ? String(name.dropLast(6)) : name, samples: name, "counter", help, body)
+    writeFamily(format == .openMetrics ? String(name.dropLast(6)) : name, sampleName: name, "counter", help, body)
   }
 
   package mutating func counter(_ name: String, _ help: String, _ value: Int) {
@@ -71,7 +71,7 @@ package struct MetricsWriter: Sendable {
 
   package mutating func histogram(_ name: String, _ help: String, _ body: (inout Samples) -> Void) {
     precondition(name.hasSuffix("_seconds"), "the histogram \(name) is one of durations and does not say so")
-    writeFamily(name, samples: name, "histogram", help, body)
+    writeFamily(name, sampleName: name, "histogram", help, body)
   }
 
   /// Finishes the output and returns it.
@@ -82,14 +82,14 @@ package struct MetricsWriter: Sendable {
   }
 
   private mutating func writeFamily(
-    _ name: String, samples: String, _ type: String, _ help: String, _ body: (inout Samples) -> Void
+    _ name: String, sampleName: String, _ type: String, _ help: String, _ body: (inout Samples) -> Void
   ) {
     precondition(Self.isValidName(name), "'\(name)' names no metric")
     precondition(families.insert(name).inserted, "the metric \(name) is written twice")
     bytes += "# HELP \(name) ".utf8
-    append(help, escapingQuotes: format == .openMetrics)
+    appendEscaped(help, escapingQuotes: format == .openMetrics)
     bytes += "\n# TYPE \(name) \(type)\n".utf8
-    var familyWriter = Samples(writer: self, name: samples)
+    var familyWriter = Samples(writer: self, name: sampleName)
     // Drop this writer's reference to the buffer, so that the copy in `familyWriter` owns it uniquely and appending
     // does not trigger a copy-on-write.
     bytes = []
@@ -105,23 +105,23 @@ package struct MetricsWriter: Sendable {
     var separator = UInt8(ascii: "{")
     for (label, text) in labels {
       precondition(Self.isValidName(label) && label != "le", "'\(label)' names no label of \(name)")
-      append(label, text, after: &separator)
+      appendLabel(label, text, after: &separator)
     }
-    if let bound { append("le", bound, after: &separator) }
+    if let bound { appendLabel("le", bound, after: &separator) }
     if separator == UInt8(ascii: ",") { bytes.append(UInt8(ascii: "}")) }
     bytes += " \(value)\n".utf8
   }
 
-  private mutating func append(_ label: String, _ text: String, after separator: inout UInt8) {
+  private mutating func appendLabel(_ label: String, _ text: String, after separator: inout UInt8) {
     bytes.append(separator)
     separator = UInt8(ascii: ",")
     bytes += label.utf8
     bytes += "=\"".utf8
-    append(text, escapingQuotes: true)
+    appendEscaped(text, escapingQuotes: true)
     bytes.append(UInt8(ascii: "\""))
   }
 
-  private mutating func append(_ text: String, escapingQuotes: Bool) {
+  private mutating func appendEscaped(_ text: String, escapingQuotes: Bool) {
     for byte in text.utf8 {
       switch byte {
       case UInt8(ascii: "\\"): bytes += #"\\"#.utf8

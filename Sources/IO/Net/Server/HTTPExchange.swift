@@ -344,7 +344,7 @@ package final class HTTPExchange: @unchecked Sendable {
   var isEnding: Bool { if case .ending = responseState { true } else { false } }
   /// The number of response bytes that the handler has written, but that wait in `backlog` for space in the
   /// connection's write queue.
-  package var backlogBytes: Int { backlog.bytes }
+  package var backlogBytes: Int { backlog.byteCount }
   var isResponseComplete: Bool { if case .complete = responseState { true } else { false } }
 
   /// Whether the request body has been completely received or has failed.

@@ -13,13 +13,13 @@ struct ResponseBacklog {
   /// The number of bytes of the first part that have already been dequeued.
   private var firstPartOffset = 0
   /// The number of bytes in the backlog.
-  private(set) var bytes = 0
+  private(set) var byteCount = 0
 
-  var isEmpty: Bool { bytes == 0 }
+  var isEmpty: Bool { byteCount == 0 }
 
   mutating func append(_ part: ArraySlice<UInt8>) {
     parts.append(part)
-    bytes += part.count
+    byteCount += part.count
   }
 
   /// Removes and returns the next chunk, or nil if the backlog is empty.
@@ -27,7 +27,7 @@ struct ResponseBacklog {
     guard let first = parts.first else { return nil }
     let chunk = first.dropFirst(firstPartOffset).prefix(Self.maxChunkBytes)
     firstPartOffset += chunk.count
-    bytes -= chunk.count
+    byteCount -= chunk.count
     if firstPartOffset == first.count {
       _ = parts.popFirst()
       firstPartOffset = 0

@@ -53,7 +53,7 @@ import Testing
     while let piece = backlog.next() {
       #expect(1...ResponseBacklog.maxChunkBytes ~= piece.count)
       bytes += piece
-      #expect(backlog.bytes == Self.body.count - 97 - bytes.count)
+      #expect(backlog.byteCount == Self.body.count - 97 - bytes.count)
     }
     #expect(bytes == Self.body[100...] + [1, 2, 3] && backlog.isEmpty)
   }

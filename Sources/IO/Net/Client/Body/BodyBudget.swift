@@ -33,7 +33,7 @@ package final class BodyBudget: Sendable {
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
   /// Whether one `BodyReservation` currently has the permission to exceed the limit.
-  var isExceeded: Bool { hasOverLimitReservation.load(ordering: .relaxed) }
+  var isReservationOverLimit: Bool { hasOverLimitReservation.load(ordering: .relaxed) }
 
   fileprivate func hasCapacity(for bytes: Int) -> Bool { reservedBytes + bytes <= limit }
 

@@ -32,9 +32,9 @@ final class BodyThrottle {
     // A transfer that is receiving a body can be in no list other than `paused`, so `isLinked` means that it is already
     // paused.
     guard budget.isFull, !transfer.link.isLinked else { return }
-    // `isExceeded` means that a `BodyReservation` has been allowed to exceed the limit. No download may exceed it at
-    // the same time, so even the exempt one is paused.
-    if !budget.isExceeded, exempt?.transfer === transfer || exempt == nil && paused.isEmpty {
+    // `isReservationOverLimit` means that a `BodyReservation` has been allowed to exceed the limit. No download may
+    // exceed it at the same time, so even the exempt one is paused.
+    if !budget.isReservationOverLimit, exempt?.transfer === transfer || exempt == nil && paused.isEmpty {
       exempt = (transfer, loop.now, (exempt?.bytes ?? 0) + bytes)
       return
     }
@@ -65,11 +65,12 @@ final class BodyThrottle {
   }
 
   /// Makes the first paused transfer exempt and resumes it, if no transfer is exempt or the exempt one has stalled. A
-  /// stalled transfer keeps the exemption while the budget `isOverdrawn`. Does nothing while the budget `isExceeded`.
+  /// stalled transfer keeps the exemption while the budget `isOverdrawn`. Does nothing while the budget
+  /// `isReservationOverLimit`.
   private func passExemption() {
     let canReassign =
       exempt.map { loop.now - $0.lastGrowthTime >= ClientLimits.bodyStallTimeout && !budget.isOverdrawn } ?? true
-    guard canReassign, !budget.isExceeded, let next = paused.popFirst() else { return }
+    guard canReassign, !budget.isReservationOverLimit, let next = paused.popFirst() else { return }
     if let stalled = exchange(&exempt, with: (next, loop.now, 0)) {
       overdrafts[ObjectIdentifier(stalled.transfer), default: 0] += stalled.bytes
       budget.changeOverdraft(by: stalled.bytes)

@@ -110,7 +110,7 @@ final class CurlExchange {
   /// Returns true if the TLS handshake failed because `options` restricted ALPN to HTTP/1.1 and the server rejected
   /// that protocol. In that case, this also records that the origin requires HTTP/2, and the caller should restart the
   /// request.
-  func switchesToHTTP2(after result: CURLcode) -> Bool {
+  func switchToHTTP2IfRequired(after result: CURLcode) -> Bool {
     guard result == CURLE_SSL_CONNECT_ERROR, transfer.request.version == .automatic, handle?.options?.version == .http1,
       handle?.lacksCommonProtocol == true
     else { return false }
@@ -232,7 +232,7 @@ final class CurlExchange {
     case .malformed: return transfer.fail(.protocolError, "its status line cannot be read")
     case .head(let status, let version, let headers):
       handle.connection?.recordResponse(isMultiplexed: version == "2")
-      if let reason = framingError(headers, status, version) { return transfer.fail(.protocolError, reason) }
+      if let reason = validateFraming(headers, status, version) { return transfer.fail(.protocolError, reason) }
       mustFinishRequestBody = transfer.request.mustFinishBody(after: status, headers)
       if status >= 300 {
         // After an error or a redirect, libcurl sends no more of the request body. But it does not finish the transfer
@@ -269,7 +269,7 @@ final class CurlExchange {
   ///
   /// libcurl's own checks would allow response smuggling: it accepts the last of several `Content-Length` values, and
   /// reuses a connection after ambiguous framing.
-  private func framingError(_ headers: HTTPHeaders, _ status: Int, _ version: String) -> String? {
+  private func validateFraming(_ headers: HTTPHeaders, _ status: Int, _ version: String) -> String? {
     guard version.hasPrefix("1") else { return nil }
     do throws(HTTPError) {
       let isUnambiguous = try HTTPResponseHead.check(

@@ -26,7 +26,7 @@ extension EasyHandle {
   /// Before returning true, this prepares the request, for example by rewinding its body; the caller must then call
   /// `restart()`. Before returning false, it may fail the transfer with a more specific error than `result`.
   func shouldRestart(after result: CURLcode) -> Bool {
-    guard let exchange, exchange.transfer.isActive, case .none = relayAddress else { return false }
+    guard let exchange, exchange.transfer.isActive, case .none = relayState else { return false }
     let transfer = exchange.transfer
     // After a 417 (Expectation Failed), the request must be resent without its `Expect` header. libcurl does not resend
     // it if the 417 arrives after the whole request body was sent, so it is restarted here.
@@ -40,9 +40,9 @@ extension EasyHandle {
       return restartCount < Self.maxRestarts
         || transfer.fail(.closed, "every connection to it closed before the request could be sent")
     }
-    if exchange.switchesToHTTP2(after: result) { return true }
+    if exchange.switchToHTTP2IfRequired(after: result) { return true }
     guard result == CURLE_OK || CurlFailure.isConnectionLoss(result) else { return false }
-    return wasRefused ? mayRestart(refused: exchange) : mayRestart(lost: exchange)
+    return wasRefused ? prepareRestart(refused: exchange) : prepareRestart(lost: exchange)
   }
 
   /// Whether the server is known not to have processed the request. Either the server's GOAWAY frame excludes the
@@ -54,7 +54,7 @@ extension EasyHandle {
 
   /// Decides whether to restart a request that the server refused without processing it. Either rewinds the request
   /// body and returns true, or fails the transfer and returns false.
-  private func mayRestart(refused exchange: CurlExchange) -> Bool {
+  private func prepareRestart(refused exchange: CurlExchange) -> Bool {
     resetSentBytes()
     guard restartCount < Self.maxRestarts, exchange.rewindBody(to: 0) else {
       return exchange.transfer.fail(
@@ -69,7 +69,7 @@ extension EasyHandle {
 
   /// Decides whether to restart a request whose connection was lost, and if so rewinds its body. The server may have
   /// processed the request, so this fails the transfer if the request was sent and is not safe to resend.
-  private func mayRestart(lost exchange: CurlExchange) -> Bool {
+  private func prepareRestart(lost exchange: CurlExchange) -> Bool {
     // Only a request on a reused connection is restarted, since such a connection may have gone stale while idle. If
     // the connection never delivered a response, the server or the request caused the failure.
     guard let connection, connection.responseCount > 0 else { return false }

@@ -11,7 +11,7 @@ import Loop
 final class EasyHandle: @unchecked Sendable {
   /// The state of the handle's connection to a `CurlRelay`. When the built-in HTTP/1.1 engine receives a response that
   /// it cannot process, the relay passes that response to libcurl over a local socket.
-  enum RelayAddress {
+  enum RelayState {
     /// The transfer uses no relay.
     case none
     /// libcurl has yet to connect to this local socket address.
@@ -47,7 +47,7 @@ final class EasyHandle: @unchecked Sendable {
   /// The head of a 417 (Expectation Failed) response. It is withheld from the caller, because the request may be resent
   /// without its `Expect` header and get another response.
   var withheldHead: HTTPClientResponse.Head?
-  private(set) var relayAddress = RelayAddress.none
+  private(set) var relayState = RelayState.none
   private var forcesFreshConnection = false
   private var forbidsReuse = false
   private var isVerbose = false
@@ -226,7 +226,7 @@ final class EasyHandle: @unchecked Sendable {
   /// Makes libcurl connect to the `CurlRelay` at the local socket address `address`, instead of to the host in the
   /// request's URL. libcurl may open only one connection, and does not reuse it.
   func relay(through address: [UInt8]) {
-    relayAddress = .toDial(address)
+    relayState = .toDial(address)
     // The real URL is replaced with a placeholder. It uses `http` because the relayed bytes are already decrypted, and
     // an IP literal so that libcurl does no DNS lookup. `open` substitutes the relay's address.
     url = ""
@@ -236,15 +236,15 @@ final class EasyHandle: @unchecked Sendable {
   }
 
   func endRelay() {
-    if case .none = relayAddress { return }
-    relayAddress = .none
+    if case .none = relayState { return }
+    relayState = .none
     forceFreshConnection(false)
     forbidReuse(false)
   }
 
   /// Opens a socket for libcurl (`CURLOPT_OPENSOCKETFUNCTION`). Returns -1 and sets `errno` on failure or denial.
   fileprivate func open(_ address: UnsafeMutablePointer<curl_sockaddr>) -> Int32 {
-    switch relayAddress {
+    switch relayState {
     case .none:
       guard exchange?.mayDial(address) != false else {
         errno = EACCES
@@ -259,7 +259,7 @@ final class EasyHandle: @unchecked Sendable {
     case .toDial(let local):
       let descriptor = InProcessListener.openClientSocket()
       guard descriptor >= 0 else { return -1 }
-      relayAddress = .dialed
+      relayState = .dialed
       // Guarded by: libcurl, which keeps `address` valid until this callback returns.
       local.withUnsafeBytes { shim_set_local_address(address, $0.baseAddress, UInt32($0.count)) }
       sockets.adoptRelaySocket(descriptor)

@@ -31,8 +31,8 @@ final class Backpressure {
 
   /// Returns whether `pool` may start one request now, and if so deducts that request from `allowance`. On false, the
   /// pool is queued, and its `serve()` is called when its turn comes.
-  func admits(_ pool: HTTP1ConnectionPool) -> Bool {
-    if pools.admits(pool, isAvailable: allowance > 0 && !isCongested()) {
+  func admitOrEnqueue(_ pool: HTTP1ConnectionPool) -> Bool {
+    if pools.admitOrEnqueue(pool, isAvailable: allowance > 0 && !isCongested()) {
       allowance -= 1
       return true
     }

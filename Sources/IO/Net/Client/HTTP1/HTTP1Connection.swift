@@ -139,10 +139,10 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   /// Sends more of the upload. Called when the upload has new data or the connection's write buffer has drained.
   func sendUpload(of transfer: HTTPTransfer) {
-    guard isRunning(transfer), let progress = upload?.send(on: tcp) else { return }
+    guard isServing(transfer), let progress = upload?.send(on: tcp) else { return }
     transfer.recordActivity()
     if case .upload(let source) = transfer.request.body, source.shouldNotifyDrain { source.onDrain?() }
-    if case .tooShort(let sent, let expected) = progress, isRunning(transfer) {
+    if case .tooShort(let sent, let expected) = progress, isServing(transfer) {
       transfer.fail(.badRequest, "the upload ended after \(sent) of \(expected) bytes")
     }
   }
@@ -156,7 +156,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     }
   }
 
-  private func isRunning(_ transfer: HTTPTransfer) -> Bool {
+  private func isServing(_ transfer: HTTPTransfer) -> Bool {
     if case .busy(let current) = state { current === transfer } else { false }
   }
 
@@ -209,15 +209,15 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   /// Resumes reading a paused response body, starting with the buffered bytes.
   func resume(_ transfer: HTTPTransfer) {
-    guard isRunning(transfer), let bytes = backlog.take() else { return }
+    guard isServing(transfer), let bytes = backlog.take() else { return }
     read(bytes.span, transfer)
-    if isRunning(transfer), backlog == nil { tcp.startReading() }
+    if isServing(transfer), backlog == nil { tcp.startReading() }
   }
 
   private func read(_ bytes: Span<UInt8>, _ transfer: HTTPTransfer) {
     var offset = 0
     let progress = transfer.client.reentrancy.withEngineOnStack { advance(bytes, &offset, transfer) }
-    guard isRunning(transfer) else { return }
+    guard isServing(transfer) else { return }
     switch progress {
     case .needsMore, .failed: break
     case .paused:
@@ -321,7 +321,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// Polls, with exponential backoff, until the server has acknowledged the whole request, and then calls `finish`.
   /// Fails the transfer if the connection closes first. The transfer's timeouts bound the wait.
   private func awaitDelivery(of transfer: HTTPTransfer, pollingAfter delay: Duration) {
-    guard isRunning(transfer) else { return }
+    guard isServing(transfer) else { return }
     if isRequestDelivered { return finish(transfer, isReusable: true) }
     guard tcp.isOpen else { return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered) }
     tcp.loop.schedule(after: delay) { [self] in

@@ -60,8 +60,8 @@ final class HTTP1ConnectionPool {
 
   /// Gives `transfer` an idle connection, or queues it.
   func acquire(for transfer: HTTPTransfer) {
-    if queue.isEmpty, hasIdleConnection(for: transfer), engine.backpressure?.admits(self) ?? true {
-      if transfer.mayStart() { takeIdle().assign(to: transfer) }
+    if queue.isEmpty, hasIdleConnection(for: transfer), engine.backpressure?.admitOrEnqueue(self) ?? true {
+      if transfer.confirmStart() { takeIdle().assign(to: transfer) }
       return
     }
     queue.append(transfer)
@@ -78,11 +78,11 @@ final class HTTP1ConnectionPool {
     while let transfer = queue.first {
       let canReuse = hasIdleConnection(for: transfer)
       guard canReuse || mayDial(for: transfer) else { return }
-      guard engine.backpressure?.admits(self) ?? true else { return }
+      guard engine.backpressure?.admitOrEnqueue(self) ?? true else { return }
       let handshakes = canReuse || key == .plain ? nil : engine.handshakes
       guard handshakes?.acquire(for: self) ?? true else { return }
       queue.remove(transfer)
-      if !transfer.mayStart() {
+      if !transfer.confirmStart() {
         handshakes?.release()
       } else if canReuse {
         takeIdle().assign(to: transfer)
@@ -247,7 +247,7 @@ final class HTTP1ConnectionPool {
   /// even one that must not be resent.
   private func nextTransferForUnclaimedDial() -> HTTPTransfer? {
     while let transfer = queue.popFirst() {
-      if transfer.mayStart() { return transfer }
+      if transfer.confirmStart() { return transfer }
     }
     return nil
   }

@@ -18,7 +18,7 @@ final class HandshakeQueue {
   /// Acquires a handshake slot for `pool`, and returns true. If no slot is free or other pools are ahead in the queue,
   /// it returns false instead. The pool is then queued, and its `serve()` is called when its turn comes.
   func acquire(for pool: HTTP1ConnectionPool) -> Bool {
-    guard pools.admits(pool, isAvailable: activeCount < limit) else { return false }
+    guard pools.admitOrEnqueue(pool, isAvailable: activeCount < limit) else { return false }
     activeCount += 1
     return true
   }

@@ -14,7 +14,7 @@ final class PoolQueue {
 
   /// Returns true if `pool` may use the resource now: the resource is available, and either it is this pool's turn or
   /// no pool is waiting. This uses up the turn. In every other case, enqueues the pool and returns false.
-  func admits(_ pool: HTTP1ConnectionPool, isAvailable: Bool) -> Bool {
+  func admitOrEnqueue(_ pool: HTTP1ConnectionPool, isAvailable: Bool) -> Bool {
     if isAvailable, waiting.isEmpty || current === pool {
       current = nil
       return true
@@ -23,8 +23,8 @@ final class PoolQueue {
     return false
   }
 
-  /// Dequeues the first pool and calls its `serve()`. During that call it is the pool's turn: `admits` lets it go ahead
-  /// of the waiting pools once.
+  /// Dequeues the first pool and calls its `serve()`. During that call it is the pool's turn: `admitOrEnqueue` lets it
+  /// go ahead of the waiting pools once.
   func serveNext() {
     guard let pool = waiting.popFirst() else { return }
     waitingIDs.remove(ObjectIdentifier(pool))

@@ -27,7 +27,7 @@ struct AddressCache {
   ///
   /// Returning `needsRefresh` marks the refresh as started, so later calls do not request it again. The caller must
   /// therefore start a lookup, and report the result with `store` or `refreshDidFail`.
-  mutating func status(at now: Instant) -> Status {
+  mutating func checkStatus(at now: Instant) -> Status {
     guard now < usableUntil else { return .missing }
     guard now >= refreshAt else { return .usable }
     refreshAt = .distantFuture

@@ -20,7 +20,7 @@ final class HostLookup {
   /// Returns whether the origin's cached addresses can be used immediately. As a side effect, starts a background
   /// lookup if they are usable but due for a refresh.
   static func canUseCachedAddresses(for origin: Origin, group: Int, in client: HTTPClient) -> Bool {
-    let status = origin.addresses.status(at: client.loop.now)
+    let status = origin.addresses.checkStatus(at: client.loop.now)
     if status == .needsRefresh {
       _ = HostLookup(origin, group: group, in: client) { [loop = client.loop] failure in
         if failure != nil { origin.addresses.refreshDidFail(at: loop.now) }

@@ -133,7 +133,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   ///
   /// Returns false if the transfer is already ending. If the observer refuses the start, this cancels the transfer and
   /// returns false too.
-  func mayStart() -> Bool {
+  func confirmStart() -> Bool {
     if machine.isActive, observer?.transferMayStart() == false { failSoon(.cancelled, "cancelled") }
     return machine.isActive
   }
@@ -324,7 +324,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   private func requestConnection(_ hop: Hop) {
     if case .upload(let upload) = request.body { upload.transfer = self }
     guard client.configuration.engines == .both, HTTP1Engine.canHandle(self, on: hop.route) else {
-      guard mayStart() else { return }
+      guard confirmStart() else { return }
       client.http1.closeSurplusIdleConnections()
       hop.stage = .curl(CurlExchange(self, hop))
       return handle(.connectionAssigned)
