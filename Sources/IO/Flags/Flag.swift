@@ -59,7 +59,7 @@ package struct Flag: Sendable {
   }
 
   /// Formats the flags as a two-column table for a help page.
-  package static func table(_ flags: [Flag], width: Int = HelpTable.helpColumns) -> String {
+  package static func table(_ flags: [Flag], width: Int = HelpTable.maxHelpWidth) -> String {
     var table = HelpTable()
     for flag in flags { table.add(flag.usage, flag.summary) }
     return table.text(indent: 2, width: width)

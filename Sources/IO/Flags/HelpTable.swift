@@ -4,7 +4,7 @@ import Clockwork
 package struct HelpTable {
   /// The maximum width of help text, in columns. Help is wrapped to this width if the output is not a terminal, or if
   /// the terminal is wider than this.
-  package static let helpColumns = 100
+  package static let maxHelpWidth = 100
 
   /// The number of spaces between the two columns.
   private static let gap = 2
@@ -49,9 +49,9 @@ package struct HelpTable {
   /// consists of a name, at least two spaces and a description. If the description starts within the first half of
   /// `width`, continuation lines align with the description.
   ///
-  /// - Parameter width: the available width in terminal columns; `.max` selects `helpColumns`.
+  /// - Parameter width: the available width in terminal columns; `.max` selects `maxHelpWidth`.
   package static func wrappingLongLines(_ text: String, to width: Int) -> String {
-    let width = width == .max ? helpColumns : width
+    let width = width == .max ? maxHelpWidth : width
     return text.split(separator: "\n", omittingEmptySubsequences: false).flatMap { line -> [String] in
       guard TextWidth.of(String(line)) > width else { return [String(line)] }
       let leadingSpaces = line.prefix { $0 == " " }.count

@@ -53,9 +53,9 @@ package enum ListeningAddress {
   /// case, this function retries for up to `bindTimeout`. It fails immediately if another socket is listening on the
   /// port, since waiting would not help.
   ///
-  /// - Parameter datagrams: whether the port is also needed for UDP.
+  /// - Parameter includingUDP: whether the port is also needed for UDP.
   package static func bind<Bound>(
-    _ authority: Authority, flag: String, datagrams: Bool = false, on loop: EventLoop, log: Log,
+    _ authority: Authority, flag: String, includingUDP: Bool = false, on loop: EventLoop, log: Log,
     _ bind: () throws(LoopError) -> Bound
   ) async throws(StartError) -> Bound {
     let deadline = loop.now + bindTimeout
@@ -64,7 +64,7 @@ package enum ListeningAddress {
       let failure: LoopError
       do throws(LoopError) { return try bind() } catch { failure = error }
       guard failure.code == .addressInUse, authority.port != 0, loop.now < deadline,
-        await isHeldByOutgoingConnection(authority.port, datagrams, on: loop)
+        await isHeldByOutgoingConnection(authority.port, includingUDP, on: loop)
       else { throw StartError(flag: flag, authority: authority, because: failure) }
       if !isLogged {
         log.warning(
@@ -86,9 +86,10 @@ package enum ListeningAddress {
 
   /// Returns whether `port` has no listening socket. Call this after binding failed with "address in use": with no
   /// listener, the port is assumed to be the source port of an outgoing connection. Returns false if the check fails.
-  private static func isHeldByOutgoingConnection(_ port: UInt16, _ datagrams: Bool, on loop: EventLoop) async -> Bool {
+  private static func isHeldByOutgoingConnection(_ port: UInt16, _ includingUDP: Bool, on loop: EventLoop) async -> Bool
+  {
     let hasListener = try? await BlockingCall.run("port-use", on: loop) {
-      PortUsage.hasListener(port, includingUDP: datagrams)
+      PortUsage.hasListener(port, includingUDP: includingUDP)
     }
     return hasListener == false
   }

@@ -65,7 +65,7 @@ struct Command: Sendable {
 
   /// - Parameter width: the columns that there are.
   func page(width: Int) -> String {
-    let width = min(width, HelpTable.helpColumns)
+    let width = min(width, HelpTable.maxHelpWidth)
     let head = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
     var sections = [head, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
     if !examples.isEmpty { sections.append("Examples:\n  " + examples.joined(separator: "\n  ")) }

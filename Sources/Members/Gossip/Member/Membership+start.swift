@@ -66,7 +66,7 @@ extension Membership {
       loop: loop, envelope: envelope, timeout: configuration.streamTimeout, log: log
     ) { arrivals.membership?.receive($0) }
     let bound = try await ListeningAddress.bind(
-      options.gossip, flag: "--gossip", datagrams: true, on: loop, log: log
+      options.gossip, flag: "--gossip", includingUDP: true, on: loop, log: log
     ) {
       () throws(LoopError) in try transport.bind(address)
     }

@@ -64,7 +64,7 @@ package enum NodeRole {
       SIGTERM or SIGINT: stops accepting tasks, drains, leaves the cluster. A second signal exits immediately.
 
       """
-    return HelpTable.wrappingLongLines(page, to: HelpTable.helpColumns)
+    return HelpTable.wrappingLongLines(page, to: HelpTable.maxHelpWidth)
   }
 
   static func loops(_ count: Int, first: EventLoop) throws(StartError) -> [EventLoop] {

@@ -6,7 +6,7 @@ extension Command {
     examples: ["ignareo help run", "ignareo help tasks http"],
     details: "`ignareo help tasks http` explains each argument of a task type: http, flow, echo, sleep or fail."
   ) { flags in
-    let width = min(Terminal.outputColumns, HelpTable.helpColumns)
+    let width = min(Terminal.outputColumns, HelpTable.maxHelpWidth)
     if flags.operands.first == "tasks", let name = flags.operands.dropFirst().first {
       try flags.expectOperands(atMost: 2)
       Terminal.write(try TaskTypePage(builtIn: name).text(width: width))
@@ -24,7 +24,7 @@ enum HelpCommand {
 
   /// - Parameter width: the columns that there are.
   static func overview(width: Int) -> String {
-    let width = min(width, HelpTable.helpColumns)
+    let width = min(width, HelpTable.maxHelpWidth)
     let widestName = Command.all.map { $0.name.count }.max() ?? 0
     let groups = Command.groups.map { group -> String in
       var table = HelpTable()
