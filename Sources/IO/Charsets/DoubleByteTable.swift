@@ -25,11 +25,11 @@ package struct DoubleByteTable: Sendable {
   ///
   /// - Parameters:
   ///   - prefix: A byte to put before each pair, for a table of three-byte sequences that all start with that byte.
-  ///   - symbols: The name of an `iconv` encoding to try before `charset` for the lead bytes 0xA1 to 0xA3. In Big5,
-  ///     those lead bytes hold punctuation and symbols.
-  private init?(_ charset: String, prefix: UInt8? = nil, symbols: String? = nil) {
+  ///   - symbolCharset: The name of an `iconv` encoding to try before `charset` for the lead bytes 0xA1 to 0xA3. In
+  ///     Big5, those lead bytes hold punctuation and symbols.
+  private init?(_ charset: String, prefix: UInt8? = nil, symbolCharset: String? = nil) {
     guard let decoder = IconvDecoder(charset) else { return nil }
-    let symbolDecoder = symbols.flatMap { IconvDecoder($0) }
+    let symbolDecoder = symbolCharset.flatMap { IconvDecoder($0) }
     var characters: [UInt32] = []
     characters.reserveCapacity(Self.leads.count * Self.trails.count)
     for lead in Self.leads {
@@ -51,7 +51,7 @@ package struct DoubleByteTable: Sendable {
   // block.
   private static let gb18030 = DoubleByteTable("GB18030")
   // The Big5 table includes the Hong Kong supplement (HKSCS). Its symbols come from Windows code page 950.
-  private static let big5 = DoubleByteTable("BIG5-HKSCS", symbols: "CP950")
+  private static let big5 = DoubleByteTable("BIG5-HKSCS", symbolCharset: "CP950")
   private static let korean = DoubleByteTable("UHC")
   private static let japanese = DoubleByteTable("CP932")
   /// The table for JIS X 0212, which EUC-JP encodes as three bytes with the prefix 0x8F.
