@@ -6,7 +6,7 @@ package enum HTTPVersion: Sendable, Equatable {
   /// if the major version is not 1.
   init(_ span: Span<UInt8>, _ range: Range<Int>) throws(HTTPError) {
     let start = range.lowerBound
-    guard range.count == 8, Self.prefixMatches(span, start), Octet.isDigit(span[start + 5]),
+    guard range.count == 8, Self.hasHTTPPrefix(span, start), Octet.isDigit(span[start + 5]),
       span[start + 6] == Octet.dot, Octet.isDigit(span[start + 7])
     else { throw .malformed("the start line has no protocol version of the form HTTP/1.1") }
     guard span[start + 5] == UInt8(ascii: "1") else {
@@ -15,7 +15,7 @@ package enum HTTPVersion: Sendable, Equatable {
     self = span[start + 7] == Octet.zero ? .http10 : .http11
   }
 
-  private static func prefixMatches(_ span: Span<UInt8>, _ start: Int) -> Bool {
+  private static func hasHTTPPrefix(_ span: Span<UInt8>, _ start: Int) -> Bool {
     span[start] == UInt8(ascii: "H") && span[start + 1] == UInt8(ascii: "T") && span[start + 2] == UInt8(ascii: "T")
       && span[start + 3] == UInt8(ascii: "P") && span[start + 4] == Octet.slash
   }

@@ -20,7 +20,7 @@ package enum OriginPolicy {
   /// and the origin's host must be an allowed host; if either check fails, throws an error with status 403.
   ///
   /// - Parameter allowedHosts: this server's host names, in lowercase. IP addresses and `localhost` are always allowed.
-  package static func check(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
+  package static func checkOrigin(_ head: HTTPRequestHead, allowedHosts: Set<String>) throws(HTTPError) {
     let origins = head.headers.values("Origin")
     guard let origin = origins.first else { return }
     guard origins.count == 1, let page = site(ofOrigin: origin), isSameOrigin(head, as: page) else {

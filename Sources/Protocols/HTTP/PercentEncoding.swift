@@ -36,7 +36,7 @@ package enum PercentEncoding {
       if isUnreserved(byte) {
         encoded.append(byte)
       } else {
-        append(byte, to: &encoded)
+        appendEscaped(byte, to: &encoded)
       }
     }
     return String(decoding: encoded, as: UTF8.self)
@@ -71,15 +71,15 @@ package enum PercentEncoding {
       // `default` so that it is always encoded. Browsers encode it in a query, so `'` and `%27` must normalize to the
       // same bytes.
       case ":", "/", "?", "[", "]", "@", "!", "$", "&", "(", ")", "*", "+", ",", ";", "=":
-        if isEscaped { append(byte, to: &normal) } else { normal.append(byte) }
-      default: append(byte, to: &normal)
+        if isEscaped { appendEscaped(byte, to: &normal) } else { normal.append(byte) }
+      default: appendEscaped(byte, to: &normal)
       }
     }
     return normal
   }
 
   /// Appends `byte` as `%XX`.
-  static func append(_ byte: UInt8, to bytes: inout [UInt8]) {
+  static func appendEscaped(_ byte: UInt8, to bytes: inout [UInt8]) {
     func digit(_ value: UInt8) -> UInt8 { value < 10 ? Octet.zero + value : UInt8(ascii: "A") + value - 10 }
     bytes.append(Octet.percent)
     bytes.append(digit(byte >> 4))

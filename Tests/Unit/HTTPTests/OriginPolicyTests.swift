@@ -10,7 +10,7 @@ struct OriginPolicyTests {
     let lines = ["GET \(target) HTTP/1.1", "Host: \(host)"] + origins.map { "Origin: \($0)" }
     let head = try head(lines.joined(separator: "\r\n") + "\r\n\r\n")
     do throws(HTTPError) {
-      try OriginPolicy.check(head, allowedHosts: ownNames)
+      try OriginPolicy.checkOrigin(head, allowedHosts: ownNames)
       return nil
     } catch {
       return error
@@ -42,7 +42,7 @@ struct OriginPolicyTests {
     ])
   func replacedHost(origin: String, site: String, isAllowed: Bool) throws {
     let head = try head("POST / HTTP/1.0\r\nHost: 127.0.0.1:1\r\nOrigin: \(origin)\r\nSec-Fetch-Site: \(site)\r\n\r\n")
-    #expect(((try? OriginPolicy.check(head, allowedHosts: ["a.example"])) != nil) == isAllowed)
+    #expect(((try? OriginPolicy.checkOrigin(head, allowedHosts: ["a.example"])) != nil) == isAllowed)
   }
 
   @Test("the Origin is compared with the host of an absolute-form target, not with the Host field")

@@ -328,7 +328,7 @@ package final class HTTPExchange: @unchecked Sendable {
   /// Throws if the request comes from a web page of an origin that is not allowed (see `OriginPolicy`).
   func checkOrigin() throws(HTTPError) {
     guard let connection else { return }
-    try OriginPolicy.check(request, allowedHosts: connection.allowedHosts)
+    try OriginPolicy.checkOrigin(request, allowedHosts: connection.allowedHosts)
   }
 
   /// Whether the response has started but is not complete.

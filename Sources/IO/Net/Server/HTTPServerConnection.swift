@@ -199,7 +199,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     // unsafe methods such as POST. A web page from another origin must not be able to read or change anything.
     do throws(HTTPError) {
       try OriginPolicy.checkHost(head, allowedHosts: server.allowedHosts)
-      if !head.isSafe { try OriginPolicy.check(head, allowedHosts: server.allowedHosts) }
+      if !head.isSafe { try OriginPolicy.checkOrigin(head, allowedHosts: server.allowedHosts) }
     } catch {
       return exchange.respond(error)
     }

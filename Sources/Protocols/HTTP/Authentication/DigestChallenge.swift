@@ -66,14 +66,16 @@ package struct DigestChallenge: Sendable, Equatable {
     user: String, password: String, method: String, target: String, clientNonce: String,
     digest: (Hash, [UInt8]) -> [UInt8]
   ) -> String {
-    func hex(_ text: String) -> String { Self.hex(digest(hash, Array(text.utf8))) }
+    func hexDigest(_ text: String) -> String { Self.hex(digest(hash, Array(text.utf8))) }
     // HA1 and HA2 are the hashes of the RFC's A1 (the credentials) and A2 (the request); see sections 3.4.2 and 3.4.3.
-    var ha1 = hex("\(user):\(realm):\(password)")
-    if algorithm?.lowercased().hasSuffix(Self.sessionSuffix) == true { ha1 = hex("\(ha1):\(nonce):\(clientNonce)") }
-    let ha2 = hex("\(method):\(target)")
-    let response = hex(
+    var ha1 = hexDigest("\(user):\(realm):\(password)")
+    if algorithm?.lowercased().hasSuffix(Self.sessionSuffix) == true {
+      ha1 = hexDigest("\(ha1):\(nonce):\(clientNonce)")
+    }
+    let ha2 = hexDigest("\(method):\(target)")
+    let response = hexDigest(
       hasQOP ? "\(ha1):\(nonce):\(Self.nonceCount):\(clientNonce):auth:\(ha2)" : "\(ha1):\(nonce):\(ha2)")
-    let name = usesUserHash ? hex("\(user):\(realm)") : Self.escaped(user)
+    let name = usesUserHash ? hexDigest("\(user):\(realm)") : Self.escaped(user)
     var field = "Digest username=\"\(name)\", realm=\"\(realm)\", nonce=\"\(nonce)\", uri=\"\(target)\""
     if hasQOP || algorithm?.lowercased().hasSuffix(Self.sessionSuffix) == true {
       field += ", cnonce=\"\(clientNonce)\""

@@ -71,7 +71,7 @@ struct BitReader {
   }
 
   /// Skips to the next byte boundary.
-  mutating func align() { drop(count & 7) }
+  mutating func alignToByte() { drop(count & 7) }
 
   /// Discards the buffered bits and the rest of the input.
   mutating func skipAll() {

@@ -21,7 +21,7 @@ package final class ContentDecoder {
   private var backlogOffset = 0
   private var isPaused = false
   /// The number of decompressed bytes delivered so far.
-  package private(set) var count = 0
+  package private(set) var outputByteCount = 0
   /// Whether `decode` or an `output` callback is running. The decoder must not be reused for another body during that
   /// time.
   private(set) var isBusy = false
@@ -37,7 +37,7 @@ package final class ContentDecoder {
     backlog = []
     backlogOffset = 0
     isPaused = false
-    count = 0
+    outputByteCount = 0
   }
 
   /// Decompresses `bytes` and delivers the output in chunks of at most 64 KiB.
@@ -103,7 +103,7 @@ package final class ContentDecoder {
         } else if !deliver(chunk, to: output) {
           return false
         }
-      } catch { throw ContentError(error, after: count) }
+      } catch { throw ContentError(error, after: outputByteCount) }
     }
     return true
   }
@@ -111,7 +111,7 @@ package final class ContentDecoder {
   private func deliver(_ chunk: UnsafeRawBufferPointer, to output: (UnsafeRawBufferPointer) -> Bool) -> Bool {
     isBusy = true
     defer { isBusy = false }
-    count += chunk.count
+    outputByteCount += chunk.count
     return output(chunk)
   }
 
@@ -123,11 +123,11 @@ package final class ContentDecoder {
       for _ in 0..<Self.maxChunksPerCall {
         guard let chunk = try next(layers.count - 1, input, &offset) else { return true }
         if chunk.isEmpty { continue }
-        count += chunk.count
+        outputByteCount += chunk.count
         guard output(chunk) else { return false }
       }
       return false
-    } catch { throw ContentError(error, after: count) }
+    } catch { throw ContentError(error, after: outputByteCount) }
   }
 
   /// Returns the next output chunk of layer `index`, or nil if more input is needed. An empty chunk means that only an

@@ -102,7 +102,7 @@ struct Decompressor: ~Copyable {
       case .gzipHeader(var header):
         while !header.isComplete {
           guard let byte = reader.readBits(8) else { return state = .gzipHeader(header) }
-          try header.parse(UInt8(byte), isFirst: memberCount == 0)
+          try header.parse(UInt8(byte), isFirstMember: memberCount == 0)
         }
         beginData()
       case .zlibHeader:
@@ -116,7 +116,7 @@ struct Decompressor: ~Copyable {
         state = .trailer(word | UInt64(byte) << UInt64(8 * count), count: count + 1)
         if count + 1 == trailerBytes { try endMember() }
       case .afterMember:
-        guard let begins = Self.memberBegins(&reader) else { return }
+        guard let begins = Self.skipPaddingAndDetectMember(&reader) else { return }
         state = begins ? .gzipHeader(GzipHeader()) : .finished
       case .finished: return reader.skipAll()
       case .failed: return
@@ -134,7 +134,7 @@ struct Decompressor: ~Copyable {
   }
 
   private mutating func beginData() {
-    inflater.begin()
+    inflater.beginStream()
     crc = CRC32()
     adler = Adler32()
     length = 0
@@ -147,7 +147,7 @@ struct Decompressor: ~Copyable {
       throw .data(error)
     }
     updateChecksum()
-    reader.align()
+    reader.alignToByte()
     state = trailerBytes == 0 ? .finished : .trailer(0, count: 0)
     return true
   }
@@ -190,7 +190,7 @@ struct Decompressor: ~Copyable {
 
   /// Consumes any zero padding, then returns whether the next bytes begin a gzip member. Returns nil if more input is
   /// needed to decide.
-  private static func memberBegins(_ reader: inout BitReader) -> Bool? {
+  private static func skipPaddingAndDetectMember(_ reader: inout BitReader) -> Bool? {
     while true {
       reader.refill()
       guard reader.count >= 8 else { return nil }

@@ -40,15 +40,15 @@ struct GzipHeader {
 
   /// Consumes the next byte of the header.
   ///
-  /// - Parameter isFirst: whether this is the first member of the stream.
-  mutating func parse(_ byte: UInt8, isFirst: Bool) throws(GzipError.Cause) {
+  /// - Parameter isFirstMember: whether this is the first member of the stream.
+  mutating func parse(_ byte: UInt8, isFirstMember: Bool) throws(GzipError.Cause) {
     count += 1
     guard count <= Self.maxBytes else { throw .headerTooLong }
-    if case .checksum(let low) = part { return try check(low, byte) }
+    if case .checksum(let low) = part { return try readChecksum(low, byte) }
     crc.update(byte)
     switch part {
     case .fixed(let offset):
-      try check(fixed: byte, at: offset, isFirst: isFirst)
+      try check(fixed: byte, at: offset, isFirstMember: isFirstMember)
       // Offset 9 is the last byte of the fixed part. No optional field has been read yet, so `part(after:)` is passed a
       // value below `Flag.extra`, which makes it consider all of them.
       part = offset == 9 ? part(after: Flag.extra >> 1) : .fixed(offset + 1)
@@ -63,9 +63,9 @@ struct GzipHeader {
     }
   }
 
-  private mutating func check(fixed byte: UInt8, at offset: Int, isFirst: Bool) throws(GzipError.Cause) {
+  private mutating func check(fixed byte: UInt8, at offset: Int, isFirstMember: Bool) throws(GzipError.Cause) {
     switch offset {
-    case 0, 1: guard byte == Self.magic[offset] else { throw .badMagic(isFirst: isFirst) }
+    case 0, 1: guard byte == Self.magic[offset] else { throw .badMagic(isFirst: isFirstMember) }
     case 2: guard byte == Self.magic[offset] else { throw .unsupportedMethod(byte) }
     case 3:
       guard byte & Flag.reserved == 0 else { throw .reservedFlags }
@@ -76,7 +76,7 @@ struct GzipHeader {
 
   /// Consumes one byte of the header's CRC16, and verifies the CRC16 once both bytes have been read. `low` is the first
   /// byte, or nil if `byte` is the first. The CRC16 is the low 16 bits of the CRC-32 of the preceding header bytes.
-  private mutating func check(_ low: UInt8?, _ byte: UInt8) throws(GzipError.Cause) {
+  private mutating func readChecksum(_ low: UInt8?, _ byte: UInt8) throws(GzipError.Cause) {
     guard let low else { return part = .checksum(low: byte) }
     guard UInt32(low) | UInt32(byte) << 8 == crc.value & 0xffff else { throw .headerChecksumMismatch }
     part = .complete

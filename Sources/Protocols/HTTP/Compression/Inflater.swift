@@ -61,7 +61,7 @@ struct Inflater: ~Copyable {
 
   /// Starts a new stream whose output follows that of the previous stream. Matches in the new stream cannot refer to
   /// the previous stream's output.
-  mutating func begin() {
+  mutating func beginStream() {
     state = .blockHeader
     start = end
     isFlushed = false
@@ -70,7 +70,7 @@ struct Inflater: ~Copyable {
   /// Discards all output and starts a new stream.
   mutating func reset() {
     end = 0
-    begin()
+    beginStream()
   }
 
   /// Returns the bytes of the output buffer from `offset` to `end`. They are valid until the next mutating call.
@@ -131,7 +131,7 @@ struct Inflater: ~Copyable {
     isFlushed = false
     switch header >> 1 {
     case 0:
-      reader.align()
+      reader.alignToByte()
       state = .storedLength
     case 1:
       codes = Codes(literals: DeflateAlphabets.fixed.literals, distances: DeflateAlphabets.fixed.distances)

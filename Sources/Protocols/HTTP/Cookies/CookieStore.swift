@@ -95,7 +95,7 @@ package struct CookieStore: Sendable {
     let start = host.count - domain.count
     // A cookie may not be shared with subdomains if the host is an IP address or `domain` is a public suffix, such as
     // `co.uk`. Such a cookie is accepted only if `domain` is the host itself (`start == 0`), and is then host-only.
-    let includesSubdomains = !origin.hostIsIPAddress && suffixes().allow(domainFrom: start, of: host.span)
+    let includesSubdomains = !origin.hostIsIPAddress && suffixes().allowsCookies(domainFrom: start, of: host.span)
     return includesSubdomains || start == 0 ? (domain, includesSubdomains) : nil
   }
 

@@ -39,7 +39,7 @@ package struct PublicSuffixes: Sendable {
   /// Returns whether `host` may set cookies for the domain `host[start...]`, which is either `host` itself or one of
   /// its parent domains. This is allowed only if that domain is longer than the public suffix of `host`. For example,
   /// `a.shop.co.uk` may set cookies for `shop.co.uk`, but not for `co.uk`.
-  func allow(domainFrom start: Int, of host: Span<UInt8>) -> Bool {
+  func allowsCookies(domainFrom start: Int, of host: Span<UInt8>) -> Bool {
     // The rules do not cover a host name with a trailing dot, so such a host is denied.
     guard host.count > 0, host[host.count - 1] != Octet.dot else { return false }
     return start < suffixStart(of: host)

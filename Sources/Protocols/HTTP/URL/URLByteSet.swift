@@ -34,7 +34,7 @@ struct URLByteSet {
     guard let first = text.firstIndex(where: contains) else { return bytes.append(contentsOf: text) }
     bytes.append(contentsOf: text[..<first])
     for byte in text[first...] {
-      if contains(byte) { PercentEncoding.append(byte, to: &bytes) } else { bytes.append(byte) }
+      if contains(byte) { PercentEncoding.appendEscaped(byte, to: &bytes) } else { bytes.append(byte) }
     }
   }
 }

@@ -89,7 +89,7 @@ struct URLParser {
     URLByteSet.controls.encode(head, to: &bytes)
     // This is an opaque path, as in `mailto:ann@example.com`. A space at its end is percent-encoded. If the query and
     // fragment were later removed, a literal space would end the URL, and parsing that URL again would strip the space.
-    if bytes.last == Octet.space { PercentEncoding.append(bytes.removeLast(), to: &bytes) }
+    if bytes.last == Octet.space { PercentEncoding.appendEscaped(bytes.removeLast(), to: &bytes) }
   }
 
   /// Replaces the output with the scheme, authority and path that result from resolving `head` against `base`.

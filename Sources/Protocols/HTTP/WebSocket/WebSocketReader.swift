@@ -37,7 +37,7 @@ package struct WebSocketReader: Sendable {
   /// - Parameter role: the role of this endpoint. A server expects masked frames and a client unmasked ones.
   package init(role: WebSocketRole, limits: WebSocketLimits = .standard) {
     self.limits = limits
-    expectsMask = role.readsMasked
+    expectsMask = role.expectsMaskedFrames
   }
 
   /// The number of bytes buffered for an incomplete message, or nil if no message is in progress.
@@ -69,7 +69,7 @@ package struct WebSocketReader: Sendable {
           state = .header(reader)
           return nil
         }
-        try begin(frame)
+        try beginFrame(frame)
         state = .payload(frame, consumed: 0)
       case .payload(let frame, let consumed):
         let count = min(frame.length - consumed, span.count - offset)
@@ -80,7 +80,7 @@ package struct WebSocketReader: Sendable {
           return nil
         }
         state = .header(WebSocketFrameHeaderReader())
-        if let event = try end(frame) { return event }
+        if let event = try endFrame(frame) { return event }
       case .closed:
         offset = span.count
         return nil
@@ -89,7 +89,7 @@ package struct WebSocketReader: Sendable {
     }
   }
 
-  private mutating func begin(_ frame: WebSocketFrameHeader) throws(WebSocketError) {
+  private mutating func beginFrame(_ frame: WebSocketFrameHeader) throws(WebSocketError) {
     guard !frame.opcode.isControl else { return controlPayload.removeAll(keepingCapacity: true) }
     var message = partial ?? PartialMessage(isText: frame.opcode == .text)
     message.fragments += 1
@@ -115,7 +115,7 @@ package struct WebSocketReader: Sendable {
     partial?.validator = validator
   }
 
-  private mutating func end(_ frame: WebSocketFrameHeader) throws(WebSocketError) -> WebSocketEvent? {
+  private mutating func endFrame(_ frame: WebSocketFrameHeader) throws(WebSocketError) -> WebSocketEvent? {
     switch frame.opcode {
     case .ping: return .ping(controlPayload)
     case .pong: return .pong(controlPayload)

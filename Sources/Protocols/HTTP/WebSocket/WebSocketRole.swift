@@ -10,7 +10,7 @@ package enum WebSocketRole: Sendable {
   case client(maskingKeys: SplitMix64)
 
   /// Whether the frames that this endpoint receives must be masked.
-  var readsMasked: Bool {
+  var expectsMaskedFrames: Bool {
     switch self {
     case .server: true
     case .client: false

@@ -158,7 +158,7 @@ import Testing
     var isUsed = try bytes.withUnsafeBytes { try decoder.decode($0, take) }
     #expect(calls == 1 && !isUsed)
     while !isUsed { isUsed = try decoder.resume(take) }
-    #expect(largest <= 64 << 10 && decoder.count == 1 << 20 && calls >= 16)
+    #expect(largest <= 64 << 10 && decoder.outputByteCount == 1 << 20 && calls >= 16)
     #expect(try decoder.end(take))
   }
 
@@ -180,7 +180,7 @@ import Testing
       isUsed = try decoder.resume { _ in true }
       turns += 1
     }
-    #expect(turns > 2 && decoder.count == 0)
+    #expect(turns > 2 && decoder.outputByteCount == 0)
   }
 
   @Test("a decoder that is returned to the pool during its own callback is not reused")

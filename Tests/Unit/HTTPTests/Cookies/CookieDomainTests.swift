@@ -48,7 +48,7 @@ struct CookieDomainTests {
   func withoutList() {
     let suffixes = PublicSuffixes.fallback
     func allows(_ domain: String, for host: String) -> Bool {
-      suffixes.allow(domainFrom: host.utf8.count - domain.utf8.count, of: host.utf8.span)
+      suffixes.allowsCookies(domainFrom: host.utf8.count - domain.utf8.count, of: host.utf8.span)
     }
     #expect(allows("shop.com", for: "www.shop.com") && allows("shop.co.uk", for: "www.shop.co.uk"))
     #expect(allows("gmx.de", for: "www.gmx.de") && allows("org.example", for: "www.org.example"))
