@@ -55,13 +55,13 @@ package enum DNSLimits {
   /// bound, and doubles after each round through the servers.
   static let backoff: ClosedRange<Duration> = .milliseconds(50)...(.seconds(1))
   /// The maximum number of rounds through all servers for a query that gets REFUSED. While this resolver is loaded, as
-  /// defined by `load`, a refusal probably means that the server is overloaded, so more retries are worthwhile. At
-  /// other times (`idle`), a refusal probably reflects the server's policy.
+  /// defined by `loadThreshold`, a refusal probably means that the server is overloaded, so more retries are
+  /// worthwhile. At other times (`idle`), a refusal probably reflects the server's policy.
   static let maxRefusalRounds = (idle: 3, loaded: 12)
   /// The threshold at which the resolver counts as loaded: at least `queries` concurrent queries at some point within
   /// the last `time`. `QueryMachine` also uses `time` as the period for which it expects more packet loss after a lost
   /// query.
-  static let load = (queries: 8, time: Duration.seconds(5))
+  static let loadThreshold = (queries: 8, time: Duration.seconds(5))
   /// How long new queries avoid a name server that has stopped responding.
   static let demotionPeriod: Duration = .seconds(30)
 }

@@ -117,7 +117,7 @@ struct QueryMachine {
     lastNumber += 1
     let id = QueryID(number: lastNumber)
     let timeout = min(settings.timeout * max(settings.attempts, settings.servers.count), DNSLimits.maxQueryTimeout)
-    enqueue(Query(id: id, host: host, question: question, server: serverOrder.first(at: now), timeout: timeout))
+    enqueue(Query(id: id, host: host, question: question, server: serverOrder.chooseServer(at: now), timeout: timeout))
     return id
   }
 
@@ -157,7 +157,7 @@ struct QueryMachine {
       // `backOff` has already shrunk the window for it.
       let wasDropped = index > 0 && query.transmissions[index - 1].server == server
       let wasRejected = query.rejections >= settings.servers.count && !query.hasShrunkWindow
-      if wasDropped { lossyUntil = now + DNSLimits.load.time }
+      if wasDropped { lossyUntil = now + DNSLimits.loadThreshold.time }
       if wasDropped || wasRejected { window.shrink(at: now) }
       if let mark = query.transmissions[index].mark { window.recordResponse(to: mark, at: now) }
       complete(query, resolution, into: &effects)
@@ -208,7 +208,7 @@ struct QueryMachine {
 
   /// Sends queued queries while slots are available.
   mutating func send(at now: Instant, into effects: inout [ResolverEffect]) {
-    if queries.count >= DNSLimits.load.queries { loadedUntil = now + DNSLimits.load.time }
+    if queries.count >= DNSLimits.loadThreshold.queries { loadedUntil = now + DNSLimits.loadThreshold.time }
     while window.hasSlot, let id = udpQueue.popFirst() {
       // Skip a query that a late, truncated response has moved to the TCP queue while it was still in this one.
       if let query = queries[id], !query.usesTCP { transmit(query, at: now, into: &effects) }

@@ -20,7 +20,7 @@ struct ServerOrder {
 
   /// Returns the index of the server that a new query starts with. With `options rotate`, each call advances the
   /// rotation.
-  mutating func first(at now: Instant) -> Int {
+  mutating func chooseServer(at now: Instant) -> Int {
     let count = demotedUntil.count
     if rotates { preferredIndex = (preferredIndex + 1) % count }
     // Skip a demoted server only if another server has responded more recently and is not demoted itself. If no server
