@@ -59,12 +59,13 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
     // pgbouncer reports a wrong password as a protocol violation (08P01), not as `invalid_password` (28P01).
     let isPoolerAuthenticationFailure = notice.code == "08P01" && notice.message.hasSuffix("authentication failed")
     let refusesOptions = notice.message.hasPrefix("unsupported startup parameter")
-    let fix =
-      (refusesOptions ? Self.poolerAdvice : Self.fixes[isPoolerAuthenticationFailure ? "28P01" : notice.code]).map {
+    let adviceSuffix =
+      (refusesOptions
+      ? Self.poolerAdvice : Self.adviceBySQLState[isPoolerAuthenticationFailure ? "28P01" : notice.code]).map {
         "; \($0)"
       } ?? ""
     self.init(
-      sqlState: notice.code, message: "\(notice.text) (SQLSTATE \(notice.code))\(fix)",
+      sqlState: notice.code, message: "\(notice.text) (SQLSTATE \(notice.code))\(adviceSuffix)",
       isAuthenticationFailure: notice.code.hasPrefix("28") || isPoolerAuthenticationFailure)
   }
 
@@ -79,7 +80,7 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
   package static let poolerAdvice = "behind a connection pooler, replace PGOPTIONS and ?options= with ALTER ROLE … SET"
   private static let promotionAdvice = "no host is writable: add the primary to the URL, or promote a replica"
   /// The advice that is appended to a server's error message, by SQLSTATE.
-  private static let fixes = [
+  private static let adviceBySQLState = [
     "28P01": "check the user name, and the password in the URL, PGPASSWORD or the password file",
     "28000": "check the user name, sslmode and the server's pg_hba.conf",
     "3D000": "create the database, or correct its name in the URL",
