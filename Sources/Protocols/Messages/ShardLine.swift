@@ -20,8 +20,8 @@ package enum ShardLine: Sendable {
 
   /// Parses a line. Returns nil if it matches none of the cases.
   package init?(_ bytes: ArraySlice<UInt8>) {
-    if let end = Self.parseFastPath(bytes) {
-      self = .attempt(end)
+    if let result = Self.parseFastPath(bytes) {
+      self = .attempt(result)
       return
     }
     var members = ParsedMembers()
@@ -35,8 +35,8 @@ package enum ShardLine: Sendable {
       self = .load
     } else if members.isEnd {
       self = .end
-    } else if let end = members.attempt {
-      self = .attempt(end)
+    } else if let result = members.attempt {
+      self = .attempt(result)
     } else {
       return nil
     }
@@ -182,17 +182,17 @@ package enum ShardLine: Sendable {
 
     var attempt: AttemptResult? {
       guard let index, index >= 0, let outcome else { return nil }
-      var end = AttemptResult(
+      var result = AttemptResult(
         index: index, outcome: outcome, startedMilliseconds: startedMilliseconds + heldMilliseconds,
         durationMilliseconds: durationMilliseconds, heldMilliseconds: heldMilliseconds)
-      end.lateMilliseconds = lateMilliseconds
-      end.stepRetries = stepRetries
-      end.worker = worker
-      end.warnings = warnings
-      guard case .ok = outcome, let additions else { return end }
+      result.lateMilliseconds = lateMilliseconds
+      result.stepRetries = stepRetries
+      result.worker = worker
+      result.warnings = warnings
+      guard case .ok = outcome, let additions else { return result }
       // If the added tasks are invalid, the whole line is rejected: a result must not be recorded without them.
-      end.additions = TaskAdditions(json: additions)
-      return end.additions == nil ? nil : end
+      result.additions = TaskAdditions(json: additions)
+      return result.additions == nil ? nil : result
     }
 
     private var outcome: AttemptResult.Outcome? {

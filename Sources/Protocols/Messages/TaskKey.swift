@@ -25,7 +25,7 @@
 
   /// Returns a node's rendezvous hashing score for this key. The node with the highest score is the preferred one.
   /// See Thaler and Ravishankar, "A name-based mapping scheme for rendezvous" (1996).
-  @inlinable package func rank(ofNodeWithSeed seed: UInt64) -> UInt64 { Self.mix(hash ^ seed) }
+  @inlinable package func score(ofNodeWithSeed seed: UInt64) -> UInt64 { Self.mix(hash ^ seed) }
 
   /// Applies the SplitMix64 finalizer.
   @inlinable package static func mix(_ value: UInt64) -> UInt64 {

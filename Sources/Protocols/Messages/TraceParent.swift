@@ -9,8 +9,8 @@ package struct TraceParent: Sendable, Equatable {
 
   /// Parses a header value; returns nil if it is invalid. If the version is later than `00`, the fields that version
   /// `00` defines are parsed and the rest is ignored (W3C Trace Context, section 3.2.4).
-  package init?(_ field: String) {
-    let bytes = Array(field.utf8.prefix(56))
+  package init?(_ value: String) {
+    let bytes = Array(value.utf8.prefix(56))
     let isLonger = bytes.count > 55
     guard bytes.count >= 55, [2, 35, 52].allSatisfy({ bytes[$0] == UInt8(ascii: "-") }),
       !isLonger || bytes[55] == UInt8(ascii: "-")

@@ -62,7 +62,7 @@ private struct Bench {
   {
     var record = ClaimRecord()
     (record.holder, record.durableBytes) = (ClaimHolder(epoch: epoch, token: token), [batch: bytes])
-    record.isActive = isActive
+    record.isHolderAlive = isActive
     return take(.inspected(node, request: requests[node] ?? 0, record))
   }
 

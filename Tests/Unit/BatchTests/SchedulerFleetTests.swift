@@ -27,7 +27,7 @@ import Testing
   private static func home(of host: Int, among nodes: some Sequence<Int>) -> String? {
     let key = HostAddress(integerLiteral: host).key
     return nodes.map { "n\($0)" }.max {
-      key.rank(ofNodeWithSeed: TaskKey($0.utf8).hash) < key.rank(ofNodeWithSeed: TaskKey($1.utf8).hash)
+      key.score(ofNodeWithSeed: TaskKey($0.utf8).hash) < key.score(ofNodeWithSeed: TaskKey($1.utf8).hash)
     }
   }
 

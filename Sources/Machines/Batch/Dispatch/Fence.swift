@@ -164,7 +164,7 @@ package struct Fence: Sendable {
 
   private mutating func take(_ record: ClaimRecord?, of name: String, at now: Instant) {
     guard let record else { return backOff(name, at: now) }
-    let hearsTwin = record.isActive && record.holder?.token != term.token && standing != .active
+    let hearsTwin = record.isHolderAlive && record.holder?.token != term.token && standing != .active
     nodes[name]?.phase = .inspected(record)
     nodes[name]?.hearsTwin = hearsTwin
     if hearsTwin { backOff(name, at: now) }

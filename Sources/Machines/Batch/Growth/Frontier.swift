@@ -87,7 +87,7 @@ struct Frontier: Sendable {
       return false
     }
     guard slots?.isFull(given: contains) != true else {
-      skip(key, for: SiteQuota.reason, staging: &update)
+      skip(key, for: SiteQuota.skipReason, staging: &update)
       return false
     }
     guard take(key, staging: &update) else { return false }

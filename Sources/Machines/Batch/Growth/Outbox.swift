@@ -74,7 +74,7 @@ struct Outbox {
       children.append(child)
     }
     var skipped: [TaskAdditions.Skipped] = []
-    for group in additions.skipped + (surplus.isEmpty ? [] : [.init(reason: SiteQuota.reason, keys: surplus)]) {
+    for group in additions.skipped + (surplus.isEmpty ? [] : [.init(reason: SiteQuota.skipReason, keys: surplus)]) {
       let unseen = frontier.unseen(among: group.keys)
       if !unseen.isEmpty { skipped.append(TaskAdditions.Skipped(reason: group.reason, keys: unseen)) }
     }

@@ -127,7 +127,7 @@ package struct RedactedTask: Sendable {
     let bytes = Array(text.utf8)
     let ranges = CredentialScanner(text: bytes, isRequest: true).ranges
     for range in ranges { learn(String(decoding: bytes[range], as: UTF8.self)) }
-    return Redactor.masking(ranges + redactor.knownValues(in: bytes), in: bytes)
+    return Redactor.masking(ranges + redactor.rangesOfKnownValues(in: bytes), in: bytes)
   }
 
   private mutating func mask(_ value: JSONValue) -> JSONValue { Redactor.masked(value) { learn($0) } }

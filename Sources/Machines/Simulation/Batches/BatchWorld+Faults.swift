@@ -65,7 +65,7 @@ extension BatchWorld {
     let candidates = UInt32(100)..<1_000
     let found = candidates.first { host in
       let key = TaskKey(VirtualTask.name(ofHost: host).utf8)
-      let ranks = workers.map { key.rank(ofNodeWithSeed: TaskKey($0.name.utf8).hash) }
+      let ranks = workers.map { key.score(ofNodeWithSeed: TaskKey($0.name.utf8).hash) }
       return zip(workers, ranks).max { $0.1 < $1.1 }?.0.defect != nil
     }
     return found ?? candidates.lowerBound

@@ -103,8 +103,9 @@ extension FailoverWorld {
     var due = now + process.latencies[node]
     let holder = processes.first { $0.sender.token == record.holder?.token }
     if probes, fault != .missesTwin, let holder, holder.isAlive, !holder.fence.standing.isDeposed {
-      record.isActive = holder.backlog == nil && !holder.hasLostStore
-      due = due + (record.isActive ? holder.latencies[node] * 2 : generator.jitter(upTo: ClaimRequest.probeTimeout))
+      record.isHolderAlive = holder.backlog == nil && !holder.hasLostStore
+      due =
+        due + (record.isHolderAlive ? holder.latencies[node] * 2 : generator.jitter(upTo: ClaimRequest.probeTimeout))
     }
     plan(.fence(.inspected(nodes[node].name, request: number, isLost(process) ? nil : record)), process, at: due)
   }

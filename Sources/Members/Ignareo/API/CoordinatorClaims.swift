@@ -40,7 +40,7 @@ final class CoordinatorClaims {
     let identity = exchange.request.query["coordinator"] ?? ""
     let respond = { [self] (isActive: Bool) in
       var record = table.record(of: identity)
-      record.isActive = isActive
+      record.isHolderAlive = isActive
       if exchange.isOpen { exchange.respond(json: record.bytes) }
     }
     let probe = exchange.request.query["probe"] ?? "false"

@@ -66,7 +66,7 @@ struct SkippedList {
   ///   - hasReachedLimit: the batch has skipped URLs for `max_pages`.
   /// - Returns: how many URLs it has listed.
   func write(isComplete: Bool, hasReachedLimit: Bool) throws(Failure) -> Int {
-    let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.reason : SkipReason.maxPages.rawValue
+    let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.skipReason : SkipReason.maxPages.rawValue
     if let failure { throw Failure(failure) }
     return try file.write { add throws(Failure) in
       let reader = LineFile.Reader(spool)

@@ -3,7 +3,7 @@ import JSON
 /// A limit on the number of child tasks (tasks added by results, as in a crawl) that a batch accepts for one site.
 package struct SiteQuota: Equatable, Sendable {
   /// The reason that the batch records when it skips a child that exceeds the quota.
-  package static let reason = "max_pages_per_site"
+  package static let skipReason = "max_pages_per_site"
 
   /// The hash that identifies the site.
   package let site: OnceKey

@@ -19,7 +19,7 @@ package struct ClaimRecord: Sendable, Equatable {
   package var durableBytes: [UUIDv7: Int] = [:]
   /// Whether the holder responded to a liveness probe. The node sends a probe only if the request has `probe=true`;
   /// without a probe, the value is false.
-  package var isActive = false
+  package var isHolderAlive = false
 
   package init() {}
 
@@ -28,7 +28,7 @@ package struct ClaimRecord: Sendable, Equatable {
       return nil
     }
     self.revision = revision
-    isActive = value["active"]?.bool ?? false
+    isHolderAlive = value["active"]?.bool ?? false
     holder = value["epoch"]?.int.map {
       ClaimHolder(epoch: $0, token: value["term"]?.string.flatMap { UInt64($0, radix: 16) })
     }
@@ -45,7 +45,7 @@ package struct ClaimRecord: Sendable, Equatable {
       object.member("epoch", ifPresent: holder?.epoch)
       object.member("term", ifPresent: holder?.token.map { String($0, radix: 16) })
       object.member("revision", revision)
-      object.member("active", isActive)
+      object.member("active", isHolderAlive)
       object.object("durable_bytes") { lengths in
         for (batch, length) in durableBytes.sorted(by: { $0.key < $1.key }) { lengths.member(batch.text, length) }
       }

@@ -45,7 +45,7 @@ package struct Redactor: Sendable {
   /// Returns the text with its credentials masked.
   package func text(_ text: String) -> String {
     let bytes = Array(text.utf8)
-    let ranges = CredentialScanner(text: bytes, isRequest: false).ranges + knownValues(in: bytes)
+    let ranges = CredentialScanner(text: bytes, isRequest: false).ranges + rangesOfKnownValues(in: bytes)
     return ranges.isEmpty ? text : Self.masking(ranges, in: bytes)
   }
 
@@ -75,7 +75,7 @@ package struct Redactor: Sendable {
 
   /// Returns the ranges at which known credential values occur in the text. A prefix of a value also matches if it has
   /// `sufficientPrefixLength` bytes, or if it has `minValueLength` bytes and an ellipsis follows it.
-  package func knownValues(in text: [UInt8]) -> [Range<Int>] {
+  package func rangesOfKnownValues(in text: [UInt8]) -> [Range<Int>] {
     guard valueCount > 0 else { return [] }
     var found: [Range<Int>] = []
     var offset = 0

@@ -36,7 +36,7 @@ struct NodeRanking: Sendable {
     seeds.withUnsafeBufferPointer { seeds in
       var offset = end &- 1
       while offset >= 0 {
-        let rank = key.rank(ofNodeWithSeed: seeds[offset])
+        let rank = key.score(ofNodeWithSeed: seeds[offset])
         if rank >= least { return (offset, rank) }
         offset &-= 1
       }

@@ -81,7 +81,7 @@ struct Admission {
       return false
     }
     guard profile.target.hasCustomKey, let key = profile.target.key else { return true }
-    return key.rank(ofNodeWithSeed: ledger.nodes[node].seed) >= key.rank(ofNodeWithSeed: ledger.nodes[home].seed)
+    return key.score(ofNodeWithSeed: ledger.nodes[node].seed) >= key.score(ofNodeWithSeed: ledger.nodes[home].seed)
   }
 
   private func canStart(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
