@@ -5,7 +5,7 @@ extension JSONValue: Equatable {
     if left.isIdentical(to: right) { return true }
     let left = ComparedText(left.bytes)
     let right = ComparedText(right.bytes)
-    return left.isEqual(at: .start, to: right, at: .start) != nil
+    return left.compare(at: .start, to: right, at: .start) != nil
   }
 
   /// Returns whether the two values have byte-for-byte the same text.
@@ -22,13 +22,14 @@ extension JSONValue: Equatable {
 /// their values. The index makes skipping an array or object take constant time. Without it, a nested value would be
 /// scanned once for each enclosing object.
 private struct ComparedText {
-  /// A position in the text. `offset` is in bytes. `opened` counts the arrays and objects that start before `offset`,
-  /// including those already closed. If an array or object starts at `offset`, `opened` is thus its index in `ends`.
+  /// A position in the text. `offset` is in bytes. `containerCount` counts the arrays and objects that start before
+  /// `offset`, including those already closed. If an array or object starts at `offset`, `containerCount` is thus its
+  /// index in `ends`.
   struct Cursor {
     var offset: Int
-    var opened: Int
+    var containerCount: Int
 
-    static let start = Cursor(offset: 0, opened: 0)
+    static let start = Cursor(offset: 0, containerCount: 0)
   }
 
   private let bytes: ArraySlice<UInt8>
@@ -53,7 +54,7 @@ private struct ComparedText {
         open.append(ends.count)
         ends.append(.start)
       case ASCII.closeBrace, ASCII.closeBracket:
-        if let opening = open.popLast() { ends[opening] = Cursor(offset: offset + 1, opened: ends.count) }
+        if let opening = open.popLast() { ends[opening] = Cursor(offset: offset + 1, containerCount: ends.count) }
       default: break
       }
       offset += 1
@@ -65,7 +66,7 @@ private struct ComparedText {
   ///
   /// - Returns: nil if the values differ. If they are equal, the positions just after them: `here` in this text and
   ///   `there` in `other`.
-  func isEqual(
+  func compare(
     at start: Cursor, to other: ComparedText, at otherStart: Cursor
   ) -> (here: Cursor, there: Cursor)? {
     let span = bytes.span
@@ -85,8 +86,8 @@ private struct ComparedText {
 
   private func skipValue(_ cursor: Cursor) -> Cursor {
     switch bytes.span[cursor.offset] {
-    case ASCII.openBrace, ASCII.openBracket: ends[cursor.opened]
-    default: Cursor(offset: Skip.value(bytes.span, from: cursor.offset), opened: cursor.opened)
+    case ASCII.openBrace, ASCII.openBracket: ends[cursor.containerCount]
+    default: Cursor(offset: Skip.value(bytes.span, from: cursor.offset), containerCount: cursor.containerCount)
     }
   }
 
@@ -97,12 +98,13 @@ private struct ComparedText {
     let offset = Grammar.skipWhitespace(span, from: cursor.offset)
     return Cursor(
       offset: span[offset] == ASCII.comma ? Grammar.skipWhitespace(span, from: offset + 1) : offset,
-      opened: cursor.opened)
+      containerCount: cursor.containerCount)
   }
 
   /// Returns the position of the first token inside the array or object at `cursor`.
   private func inside(_ cursor: Cursor) -> Cursor {
-    Cursor(offset: Grammar.skipWhitespace(bytes.span, from: cursor.offset + 1), opened: cursor.opened + 1)
+    Cursor(
+      offset: Grammar.skipWhitespace(bytes.span, from: cursor.offset + 1), containerCount: cursor.containerCount + 1)
   }
 
   private func isEnd(_ cursor: Cursor) -> Bool {
@@ -115,11 +117,11 @@ private struct ComparedText {
     var left = inside(start)
     var right = other.inside(otherStart)
     while !isEnd(left), !other.isEnd(right) {
-      guard let after = isEqual(at: left, to: other, at: right) else { return nil }
+      guard let after = compare(at: left, to: other, at: right) else { return nil }
       left = next(after: after.here)
       right = other.next(after: after.there)
     }
-    return isEnd(left) && other.isEnd(right) ? (ends[start.opened], other.ends[otherStart.opened]) : nil
+    return isEnd(left) && other.isEnd(right) ? (ends[start.containerCount], other.ends[otherStart.containerCount]) : nil
   }
 
   private func members(
@@ -140,9 +142,9 @@ private struct ComparedText {
     }
     if hasExtraMember { return nil }
     for (value, match) in zip(values, matches) {
-      guard let match, isEqual(at: value, to: other, at: match) != nil else { return nil }
+      guard let match, compare(at: value, to: other, at: match) != nil else { return nil }
     }
-    return (ends[start.opened], other.ends[otherStart.opened])
+    return (ends[start.containerCount], other.ends[otherStart.containerCount])
   }
 
   private func forEachMember(at start: Cursor, _ body: (MemberName, Cursor) -> Void) {
