@@ -63,7 +63,7 @@ enum BoilerplateSignal: Hashable {
   /// Classifies an element. Returns nil if nothing in its markup suggests boilerplate.
   init?(_ element: PageOutline.Element, parent: PageOutline.Element, in document: borrowing HTMLDocument) {
     let markup = Attributes(of: element.node, in: document)
-    let name = markup.classes ?? (Self.isDescribed(element, by: markup.id, in: document) ? markup.id : [])
+    let name = markup.classes ?? (Self.isClassifiable(element, by: markup.id, in: document) ? markup.id : [])
     func has(_ words: Set<Word>) -> Bool {
       Self.first(of: words, in: name) ?? Self.first(of: words, in: markup.role) != nil
     }
@@ -101,7 +101,9 @@ enum BoilerplateSignal: Hashable {
   /// If the element starts with a heading, the ID must also consist only of letters, because an ID with separators is
   /// often generated from the heading's text. For example, `cookie-objects` is a section about cookies and not a cookie
   /// banner.
-  private static func isDescribed(_ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument)
+  private static func isClassifiable(
+    _ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument
+  )
     -> Bool
   {
     guard !id.isEmpty, element.tag == .div || element.role == .list else { return false }

@@ -71,13 +71,13 @@ struct ContentExtractor {
   mutating func applyHeuristics() {
     // Reader comments and sidebars contain prose too, and could be mistaken for the main text. So all candidates for
     // boilerplate are removed while the main text is located, and the unconfirmed ones are restored afterward.
-    let suspects = BoilerplateCandidates(signals, in: outline, root: root)
-    let removed = suspects.all(in: outline, root: root)
+    let candidates = BoilerplateCandidates(signals, in: outline, root: root)
+    let removed = candidates.all(in: outline, root: root)
     let complete = outline
     outline.remove(removed, from: root)
     narrowToArticle()
     removeOtherColumns()
-    let confirmed = suspects.confirmed(in: complete, root: root, text: TextExtent(of: root, in: outline))
+    let confirmed = candidates.confirmed(in: complete, root: root, text: TextExtent(of: root, in: outline))
     outline.remove(confirmed, insteadOf: removed, from: root)
     removeLinkBlocks()
   }

@@ -7,7 +7,7 @@ package struct CodeBlock {
   /// The values that highlighters use in place of a language when there is none.
   private static let unnamedLanguages = ["default", "none"].map { ArraySlice($0.utf8) }
   /// The classes that highlighters give to the line number gutter.
-  private static let gutters = ["gutter", "line-number", "lineno", "linenos", "linenumber", "ln", "lnt"].map {
+  private static let gutterClasses = ["gutter", "line-number", "lineno", "linenos", "linenumber", "ln", "lnt"].map {
     ArraySlice($0.utf8)
   }
   /// The number of ancestors of `pre` to search for a language or a gutter class. Highlighters put the language on
@@ -66,7 +66,7 @@ package struct CodeBlock {
   private static func isGutter(_ node: Node, in document: HTMLDocument) -> Bool {
     document.attributes(of: node).prefix(attributeLimit.count).contains { name, value in
       name == .class
-        && value.prefix(attributeLimit.bytes).split(whereSeparator: \.isSpace).contains(where: gutters.contains)
+        && value.prefix(attributeLimit.bytes).split(whereSeparator: \.isSpace).contains(where: gutterClasses.contains)
     }
   }
 

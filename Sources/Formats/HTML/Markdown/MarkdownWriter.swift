@@ -97,7 +97,7 @@ struct MarkdownWriter {
       if line.isEmpty { icons.text(of: node, in: document, work: &work).withUnsafeBufferPointer { line.append($0) } }
       addCell(node)
     case .row: grid?.endRow()
-    case .tableSection: grid?.endSection()
+    case .tableSection: grid?.endRowGroup()
     case .table:
       if let markup = grid?.markup(work: &work), !markup.isEmpty { blocks.write(markup, as: .other, work: &work) }
       grid = nil
@@ -175,7 +175,7 @@ struct MarkdownWriter {
   private mutating func url(_ reference: ArraySlice<UInt8>?, of node: Node, _ resolve: URLResolver) -> String? {
     guard let reference, reference.isLinkable else { return nil }
     let url = resolve(String(decoding: reference, as: UTF8.self), document.bases(of: node, work: &work))
-    work -= SelectorOutput.urlSteps + reference.count + url.utf8.count
+    work -= SelectorOutput.urlResolutionCost + reference.count + url.utf8.count
     return url.utf8.isLinkable ? url : nil
   }
 
@@ -214,7 +214,7 @@ struct MarkdownWriter {
 
   private mutating func startItem(_ node: Node) -> EndAction {
     guard let last = lists.indices.last else { return blocks.open(.item(list: 0, number: nil)) ? .container : .block }
-    let item = lists[last].next(node, in: document)
+    let item = lists[last].startItem(node, in: document)
     guard lists[last].element == document.parent(of: node) else { return blocks.open(item) ? .container : .block }
     if lists[last].hasOpenItem { blocks.close() }
     lists[last].hasOpenItem = blocks.open(item)

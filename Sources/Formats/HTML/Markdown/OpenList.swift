@@ -21,7 +21,7 @@ struct OpenList {
   }
 
   /// Advances the numbering, and returns the container for `item`, which is the list's next `li`.
-  mutating func next(_ item: Node, in document: HTMLDocument) -> BlockWriter.Container {
+  mutating func startItem(_ item: Node, in document: HTMLDocument) -> BlockWriter.Container {
     let itemNumber = number.map { min(max(0, document.number(in: .value, of: item) ?? $0), Self.maxNumber) }
     number = itemNumber.map { $0 + step }
     return .item(list: element, number: itemNumber)

@@ -34,7 +34,7 @@ struct TableGrid {
   }
 
   /// Ends a row group (`thead`, `tbody` or `tfoot`), which also ends every `rowspan`.
-  mutating func endSection() { for index in firstFreeRow.indices { firstFreeRow[index] = 0 } }
+  mutating func endRowGroup() { for index in firstFreeRow.indices { firstFreeRow[index] = 0 } }
 
   /// Returns the table as Markdown. The first non-empty row becomes the header, because the syntax requires one.
   ///

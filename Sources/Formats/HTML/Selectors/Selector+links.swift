@@ -38,17 +38,17 @@ extension Selector {
     document.walk(0) { node, visit in
       if visit == .end, node == container { container = nil }
       guard visit == .start, matcher.work >= 0, document.kind(of: node) == .element else { return node == 0 }
-      var isMatch = false
+      var isContainerMatch = false
       for group in groups where matcher.matches(anyOf: group.subjects, node) {
         if let name = group.output.attribute {
           add(matcher.attribute(name, of: node), of: node)
         } else {
-          isMatch = true
+          isContainerMatch = true
         }
       }
       let tag = Tag(document.name(of: node))
-      if isMatch, tag != .template { container = container ?? node }
-      let name = tag == .frame || tag == .iframe ? src : isMatch || tag == .a || tag == .area ? href : nil
+      if isContainerMatch, tag != .template { container = container ?? node }
+      let name = tag == .frame || tag == .iframe ? src : isContainerMatch || tag == .a || tag == .area ? href : nil
       if container != nil, let name {
         matcher.work -= document.attributes(of: node).count / 4
         add(document.attribute(name, of: node), of: node)

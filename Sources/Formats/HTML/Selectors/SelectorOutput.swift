@@ -19,7 +19,7 @@ enum SelectorOutput: Equatable, Sendable {
 
   /// The fixed cost of resolving one URL. It is subtracted from the work budget (`SelectorMatcher.work`) in addition to
   /// the URL's length, because parsing a URL costs more than copying it.
-  static let urlSteps = 32
+  static let urlResolutionCost = 32
 
   var attribute: Int? {
     switch self {
@@ -59,7 +59,7 @@ enum SelectorOutput: Equatable, Sendable {
       let text = String(decoding: bytes, as: UTF8.self)
       guard isURL else { return text }
       let url = resolve(text, matcher.document.bases(of: element, work: &matcher.work))
-      matcher.work -= Self.urlSteps + url.utf8.count
+      matcher.work -= Self.urlResolutionCost + url.utf8.count
       return url
     }
   }

@@ -22,11 +22,11 @@ extension TreeBuilder {
   private mutating func startStructure(_ kind: Tag, _ tag: StartTag) -> Bool {
     var hasBody: Bool { editor.open.count > 1 && editor.open[1].tag == .body }
     switch kind {
-    case .html: if !isInTemplate { mergeAttributes(of: tag, into: editor.open[0].node) }
+    case .html: if !isInTemplate { deferAttributes(of: tag, into: editor.open[0].node) }
     case .body:
       guard hasBody, !isInTemplate else { break }
       allowsFrameset = false
-      mergeAttributes(of: tag, into: editor.open[1].node)
+      deferAttributes(of: tag, into: editor.open[1].node)
     case .frameset:
       guard hasBody, allowsFrameset else { break }
       editor.tree.detach(editor.open[1].node)

@@ -48,9 +48,9 @@ struct TreeBuilder {
       guard builder.reader.offset >= checkpoint, builder.mode == .inBody, builder.editor.formatting.indices.isEmpty
       else { continue }
       checkpoint = 2 * builder.reader.offset
-      let start = HTMLDocument(builder.editor.tree, openElement: builder.editor.open.current.node)
-      guard builder.isAppendOnly, shouldStop?(start) == true else { continue }
-      guard builder.reader.mayHaveRootTags else { return start }
+      let partialDocument = HTMLDocument(builder.editor.tree, openElement: builder.editor.open.current.node)
+      guard builder.isAppendOnly, shouldStop?(partialDocument) == true else { continue }
+      guard builder.reader.mayHaveRootTags else { return partialDocument }
       checkpoint = .max
     }
     for (node, ranges) in builder.pendingAttributes.sorted(by: { $0.key < $1.key }) {
@@ -184,7 +184,7 @@ struct TreeBuilder {
   }
 
   /// Records the tag's attributes, which are added to `node` at the end of the input.
-  mutating func mergeAttributes(of tag: StartTag, into node: Node) {
+  mutating func deferAttributes(of tag: StartTag, into node: Node) {
     if !tag.attributes.isEmpty { pendingAttributes[node, default: []].append(tag.attributes) }
   }
 

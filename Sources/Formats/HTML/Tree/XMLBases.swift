@@ -42,7 +42,7 @@ struct XMLBases: Sendable {
     }
     // The caller resolves these URLs, and that cost is charged here too. It is quadratic, because each base is resolved
     // against the result of all the previous ones.
-    work -= bases.count * bases.reduce(SelectorOutput.urlSteps) { $0 + $1.utf8.count }
+    work -= bases.count * bases.reduce(SelectorOutput.urlResolutionCost) { $0 + $1.utf8.count }
     return bases
   }
 }
