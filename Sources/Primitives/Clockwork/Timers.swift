@@ -26,7 +26,7 @@
   @inlinable package var kinds: [Kind] { heap.elements.map(\.kind) }
 
   /// Adds a timer. It does not replace a pending timer of the same kind.
-  @inlinable package mutating func set(_ deadline: Instant, _ kind: Kind) {
+  @inlinable package mutating func add(_ deadline: Instant, _ kind: Kind) {
     heap.insert(Timer(deadline: deadline, kind: kind))
   }
 
@@ -43,7 +43,7 @@
   /// requested wakeup is never postponed, because waking too early is harmless.
   ///
   /// - Parameter other: a deadline that the caller tracks itself. It is considered along with the timers' deadlines.
-  @inlinable package mutating func nextWakeup(or other: Instant? = nil) -> Instant? {
+  @inlinable package mutating func takeWakeupRequest(or other: Instant? = nil) -> Instant? {
     guard let deadline = heap.first.map({ min($0.deadline, other ?? $0.deadline) }) ?? other else { return nil }
     if let requestedWakeup, requestedWakeup <= deadline { return nil }
     requestedWakeup = deadline

@@ -72,7 +72,7 @@ extension DispatchMachine {
       // A node that has not come back yet is waited for by itself.
       if !way.isUnseen { cancellation.tries = isAwaited && way.outage.deadline != nil ? 0 : cancellation.tries + 1 }
       cancellations[number] = cancellation
-      timers.set(now + DispatchLimits.cancelRetry, .cancel(number))
+      timers.add(now + DispatchLimits.cancelRetry, .cancel(number))
     } else {
       effects.append(.breakOff(cancellation.shard))
       end(cancellation.shard, .broken, "the cancellation could not be delivered", into: &effects)

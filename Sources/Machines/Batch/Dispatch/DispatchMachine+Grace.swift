@@ -35,7 +35,7 @@ extension DispatchMachine {
   mutating func beginOutage(of id: ShardID, at now: Instant) {
     guard ways[id]?.outage.deadline == nil else { return }
     let wait = isWorthWaiting(for: id) ? grace : min(grace, DispatchLimits.defaultGrace)
-    if let deadline = ways[id]?.outage.begin(at: now, grace: wait) { timers.set(deadline, .graceEnds(id)) }
+    if let deadline = ways[id]?.outage.begin(at: now, grace: wait) { timers.add(deadline, .graceEnds(id)) }
   }
 
   mutating func endGrace(of id: ShardID, at now: Instant, into effects: inout [Effect]) {
@@ -44,7 +44,7 @@ extension DispatchMachine {
       let end: ShardEnd = nodes[way.shard.node]?.leavesBy == nil ? .broken : .left
       return give(up: id, end, "its node was unreachable for longer than --grace", into: &effects)
     }
-    timers.set(extended, .graceEnds(id))
+    timers.add(extended, .graceEnds(id))
     reattach(id, into: &effects)
   }
 

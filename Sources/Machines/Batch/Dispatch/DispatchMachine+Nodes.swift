@@ -28,7 +28,7 @@ extension DispatchMachine {
     see(report, at: now, into: &effects)
     guard hasShardOut(report.name) else { return endLeave(of: report.name, into: &effects) }
     nodes[report.name]?.leavesBy = now + DispatchLimits.leaveDeadline
-    timers.set(now + DispatchLimits.leaveDeadline, .leave(report.name))
+    timers.add(now + DispatchLimits.leaveDeadline, .leave(report.name))
   }
 
   mutating func endLeave(of name: String, into effects: inout [Effect]) {

@@ -176,7 +176,7 @@ extension DispatchMachine {
       return end(id, hasLeft ? .left : isRefused ? .died : .broken, why, into: &effects)
     }
     ways[id]?.phase = .waiting(until: now + pause)
-    timers.set(now + pause, .takeUp(id))
+    timers.add(now + pause, .takeUp(id))
     guard ways[id]?.outage.isTold == false else { return }
     ways[id]?.outage.isTold = true
     effects.append(.tell(.detached(shard, why: why)))

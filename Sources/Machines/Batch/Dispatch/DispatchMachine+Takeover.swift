@@ -7,7 +7,7 @@ extension DispatchMachine {
   mutating func beginTakeover(at now: Instant, into effects: inout [Effect]) {
     guard takeover.count > 0 else { return }
     takeover.begin()
-    timers.set(now + grace, .forgetUnseen)
+    timers.add(now + grace, .forgetUnseen)
     if expectedNodes != nil { limitWaiting(at: now) }
     for node in nodes.keys.sorted() { ask(node, at: now, into: &effects) }
     giveOutIfReady(into: &effects)
@@ -17,7 +17,7 @@ extension DispatchMachine {
   private mutating func limitWaiting(at now: Instant) {
     guard !takeover.isLimited else { return }
     takeover.isLimited = true
-    timers.set(now + DispatchLimits.takeoverWait, .giveOut)
+    timers.add(now + DispatchLimits.takeoverWait, .giveOut)
   }
 
   /// Asks a node what it holds of an earlier coordinator, when it is seen for the first time.
@@ -43,7 +43,7 @@ extension DispatchMachine {
     guard takeover.isCurrent(inquiry, of: node), let pause = takeover.pauseBeforeAsking(node, grace: grace, at: now)
     else { return }
     effects.append(.tell(.notAsked(node, why: why)))
-    timers.set(now + pause, .ask(node, inquiry: inquiry))
+    timers.add(now + pause, .ask(node, inquiry: inquiry))
   }
 
   mutating func askAgain(_ node: String, _ inquiry: Int, into effects: inout [Effect]) {
@@ -99,7 +99,7 @@ extension DispatchMachine {
     guard takeover.count == 0 else {
       // What the scheduler makes of these is known when it has them.
       giveOut(into: &effects)
-      return timers.set(now + .nanoseconds(1), .forgetUnseen)
+      return timers.add(now + .nanoseconds(1), .forgetUnseen)
     }
     takeover.end()
     var gone: Set<String> = []

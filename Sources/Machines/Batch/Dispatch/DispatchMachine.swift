@@ -103,7 +103,7 @@ package struct DispatchMachine: Sendable {
     case .wake, .deposed: break
     }
     runScheduler(at: now, into: &effects)
-    if let due = timers.nextWakeup(or: schedulerWakesAt) { effects.append(.wake(at: due)) }
+    if let due = timers.takeWakeupRequest(or: schedulerWakesAt) { effects.append(.wake(at: due)) }
   }
 
   private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable, _ change: BatchChange) {

@@ -82,7 +82,7 @@ package struct Fence: Sendable {
     (self.inherited, hasLostCommits) = (inherited, term.isRestored && !term.mayHaveTwin)
     barrier = ClaimBarrier(isNeeded: term.mayHaveTwin && !durableBytes.isEmpty)
     nextTerm.isUnsaved = false
-    if term.isTransient { standing = .active } else { timers.set(quietUntil, .review) }
+    if term.isTransient { standing = .active } else { timers.add(quietUntil, .review) }
   }
 
   package var sender: ShardSender { ShardSender(name: term.identity, epoch: term.epoch, token: term.token) }
@@ -113,7 +113,7 @@ package struct Fence: Sendable {
     }
     sendsWebhooks = standing == .active || standing == .checking && !doubtsData(at: now)
     if before != (standing, sendsWebhooks, dataDoubt) { effects.append(.changed) }
-    if let due = timers.nextWakeup() { effects.append(.wake(at: due)) }
+    if let due = timers.takeWakeupRequest() { effects.append(.wake(at: due)) }
   }
 
   private mutating func take(_ input: Input, at now: Instant, into effects: inout [Effect]) {
@@ -133,7 +133,7 @@ package struct Fence: Sendable {
     case .nodeRestarted(let name, let process): if obedient[name] != nil { noteObedience(of: name, process: process) }
     case .refused(let name, let holder): takeRefusal(by: name, holder)
     case .stored(let isDurable):
-      guard isDurable else { return timers.set(now + Self.storePause, .store) }
+      guard isDurable else { return timers.add(now + Self.storePause, .store) }
       term = storing.take() ?? term
     case .doubted: (doubt.isDurable, nextTerm.isRestored) = (true, false)
     case .takeOver(let reusesItems): takeOver(reusesItems: reusesItems, into: &effects)
@@ -172,7 +172,7 @@ package struct Fence: Sendable {
 
   private mutating func backOff(_ name: String, at now: Instant) {
     nodes[name]?.phase = .backingOff(until: now + Self.inspectionPause)
-    timers.set(now + Self.inspectionPause, .inspect(name))
+    timers.add(now + Self.inspectionPause, .inspect(name))
   }
 
   /// Whether the record shows data that this process does not have.
@@ -196,7 +196,7 @@ package struct Fence: Sendable {
     guard !nodes.isEmpty else { return }
     if checkEnds == nil {
       checkEnds = now + Self.checkWait
-      timers.set(now + Self.checkWait, .review)
+      timers.add(now + Self.checkWait, .review)
     }
     // A journal that has never been used has nothing to compare.
     let isNew = term.earlier.isEmpty && durableBytes.isEmpty
@@ -291,7 +291,7 @@ package struct Fence: Sendable {
     }
     guard nextReview ?? now <= now else { return }
     nextReview = now + ClaimBarrier.reviewInterval
-    timers.set(now + ClaimBarrier.reviewInterval, .review)
+    timers.add(now + ClaimBarrier.reviewInterval, .review)
   }
 
   private mutating func admit(_ name: String, hasObeyed: Bool, into effects: inout [Effect]) {

@@ -59,7 +59,7 @@ package struct AccusationReview: Sendable {
     case .removed(let name): nodes[name] = nil
     case .wake: while let name = timers.popExpired(at: now) { review(name, at: now, into: &effects) }
     }
-    if let due = timers.nextWakeup() { effects.append(.wake(due)) }
+    if let due = timers.takeWakeupRequest() { effects.append(.wake(due)) }
   }
 
   /// The state that scheduling uses.
@@ -116,6 +116,6 @@ package struct AccusationReview: Sendable {
       effects.append(.challenge(name, overStream: attempt > 1 && respondsUntil != nil))
     }
     let due = min(accusation.nextReview, respondsUntil ?? accusation.nextReview)
-    if exchange(&node.timerDue, with: due) != due { timers.set(due, name) }
+    if exchange(&node.timerDue, with: due) != due { timers.add(due, name) }
   }
 }

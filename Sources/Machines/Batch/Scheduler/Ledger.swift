@@ -357,20 +357,20 @@ struct Ledger: Sendable {
 
   mutating func backOff(_ node: NodeID, atLeast least: Duration = .zero) {
     nodes[node].backOff(atLeast: least, at: now)
-    timers.set(nodes[node].backoffUntil, .node(node))
+    timers.add(nodes[node].backoffUntil, .node(node))
     // Other nodes may now relieve it.
     agenda.touchAllNodes()
   }
 
   mutating func wake(_ key: KeyID, at due: Instant) {
-    if keys[key].setAlarm(due, at: now) { timers.set(due, .key(key)) }
+    if keys[key].setAlarm(due, at: now) { timers.add(due, .key(key)) }
   }
 
   /// - Parameter earliest: lets the loop run between two slices of tasks that are due.
   mutating func arm(_ kind: BatchSchedule.Kind, of batch: BatchID, notBefore earliest: Instant = .zero) {
     let origin = batches[batch].addedAt
     guard let due = batches[batch].schedule[kind].arm(origin: origin, notBefore: earliest) else { return }
-    timers.set(due, .scheduled(batch, kind))
+    timers.add(due, .scheduled(batch, kind))
   }
 
   /// - Returns: whether the key was not paused before.

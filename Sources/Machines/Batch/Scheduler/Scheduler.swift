@@ -61,7 +61,7 @@ package struct Scheduler: Sendable {
     }
     handleEvents()
     starts.arm(&ledger)
-    if let due = ledger.timers.nextWakeup() { ledger.effects.append(.wake(at: due)) }
+    if let due = ledger.timers.takeWakeupRequest() { ledger.effects.append(.wake(at: due)) }
     assert(Audit.smallBatchesHold(ledger), "the scheduler's counts do not match its tasks")
   }
 
@@ -299,7 +299,7 @@ package struct Scheduler: Sendable {
     case .withheld:
       guard hasTasks, ledger.batches.isActive(batch), !ledger.batches[batch].isSuspended else { break }
       ledger.batches[batch].setWithheld(true)
-      ledger.timers.set(ledger.now + SchedulerLimits.withheldBackoff, .withheld(batch))
+      ledger.timers.add(ledger.now + SchedulerLimits.withheldBackoff, .withheld(batch))
     case .refused(let retryAfter): ledger.backOff(node, atLeast: retryAfter)
     case .finished, .broken, .died, .garbled, .notSent: ledger.backOff(node)
     }

@@ -83,7 +83,7 @@ package struct LeaseTable: Sendable {
     lastSerial += 1
     let session = Session(node: node, serial: lastSerial)
     peers[session] = Peer(heardAt: now)
-    timers.set(now + GateLimits.expiry, .silence(session))
+    timers.add(now + GateLimits.expiry, .silence(session))
     requestWakeup(into: &effects)
     return session
   }
@@ -139,11 +139,11 @@ package struct LeaseTable: Sendable {
       switch timer {
       case .settled(let key): if let expiry = leases[key]?.expiry, expiry <= now { leases[key] = nil }
       case .remainders:
-        if remaindersSettled > now { timers.set(remaindersSettled, timer) } else { (remainders, nextSweep) = ([:], 0) }
+        if remaindersSettled > now { timers.add(remaindersSettled, timer) } else { (remainders, nextSweep) = ([:], 0) }
       case .silence(let session):
         guard let heardAt = peers[session]?.heardAt else { continue }
         if heardAt + GateLimits.expiry > now {
-          timers.set(heardAt + GateLimits.expiry, timer)
+          timers.add(heardAt + GateLimits.expiry, timer)
         } else {
           close(session, at: now, into: &effects)
           effects.append(.expired(session))
@@ -174,14 +174,14 @@ package struct LeaseTable: Sendable {
     if let expiry = lease.expiry {
       guard expiry > now else { return }
       guard leases.count < GateLimits.comfortableKeys else { return compact(lease, of: key, at: now) }
-      timers.set(expiry.roundedUp(toNanoseconds: 250_000_000), .settled(key))
+      timers.add(expiry.roundedUp(toNanoseconds: 250_000_000), .settled(key))
     }
     leases[key] = lease
   }
 
   private mutating func compact(_ lease: Lease, of key: TaskKey, at now: Instant) {
     remaindersSettled = max(remaindersSettled, lease.remainder.settled)
-    if nextSweep == 0 { timers.set(remaindersSettled, .remainders) }
+    if nextSweep == 0 { timers.add(remaindersSettled, .remainders) }
     if remainders.count >= nextSweep {
       remainders = remainders.filter { $0.value.settled > now }
       nextSweep = remainders.count * 2 + GateLimits.comfortableKeys
@@ -190,6 +190,6 @@ package struct LeaseTable: Sendable {
   }
 
   private mutating func requestWakeup(into effects: inout [Effect]) {
-    if let due = timers.nextWakeup() { effects.append(.wake(due)) }
+    if let due = timers.takeWakeupRequest() { effects.append(.wake(due)) }
   }
 }

@@ -189,7 +189,7 @@ package struct HostGate: Sendable {
     guard due != .distantFuture else { return false }
     due = min(due, (now + Self.longestTimer).roundedUp(toNanoseconds: 500_000_000))
     guard gates[index].setAlarm(due) else { return false }
-    timers.set(due, key)
+    timers.add(due, key)
     return true
   }
 
@@ -200,7 +200,7 @@ package struct HostGate: Sendable {
   }
 
   private mutating func requestWakeup(into effects: inout [Effect]) {
-    guard let due = timers.nextWakeup() else { return }
+    guard let due = timers.takeWakeupRequest() else { return }
     nextWakeup = due
     effects.append(.wake(due))
   }

@@ -35,7 +35,7 @@ struct Abandonment: Sendable {
     state.isArmed = state.isUnderWay(tasks: count)
     ledger.batches[batch].abandonment = state
     if state.isArmed {
-      ledger.timers.set(ledger.now + (state.cursor < end ? typeWait : .nanoseconds(1)), .abandoning(batch))
+      ledger.timers.add(ledger.now + (state.cursor < end ? typeWait : .nanoseconds(1)), .abandoning(batch))
     }
     return !state.isArmed
   }

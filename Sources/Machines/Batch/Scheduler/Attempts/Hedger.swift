@@ -58,7 +58,7 @@ struct Hedger: Sendable {
 
   private func arm(_ batch: BatchID, _ due: Instant, _ ledger: inout Ledger) {
     if let due = ledger.batches[batch].stragglers.arm(for: due, at: ledger.now) {
-      ledger.timers.set(due, .stragglers(batch))
+      ledger.timers.add(due, .stragglers(batch))
     }
   }
 

@@ -86,7 +86,7 @@ struct Recaller: Sendable {
   mutating func scheduleReview(_ ledger: inout Ledger) {
     guard !isReviewPending, !queued.isEmpty else { return }
     isReviewPending = true
-    ledger.timers.set(ledger.now + SchedulerLimits.heldTooLong, .review)
+    ledger.timers.add(ledger.now + SchedulerLimits.heldTooLong, .review)
   }
 
   /// Runs after dispatch, so no queued task needs the free slots.

@@ -55,6 +55,6 @@ struct StartTracker: Sendable {
     guard needsTimer, timerDue.map({ $0 <= ledger.now }) ?? true, let shard = silent.first else { return }
     let sentAt = ledger.shards.contains(shard) ? ledger.shards[shard].sentAt : ledger.now
     timerDue = sentAt + SchedulerLimits.silenceMeansStarted
-    ledger.timers.set(sentAt + SchedulerLimits.silenceMeansStarted, .silence)
+    ledger.timers.add(sentAt + SchedulerLimits.silenceMeansStarted, .silence)
   }
 }

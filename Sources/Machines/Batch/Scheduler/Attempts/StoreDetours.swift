@@ -60,7 +60,7 @@ struct StoreDetours: Sendable {
   func timerFired(for store: String, on node: NodeID, _ ledger: inout Ledger) {
     guard let entry = ledger.failedStores.entry(for: store, on: node) else { return }
     if ledger.now < entry.until {
-      ledger.timers.set(entry.until, .failedStore(store, node))
+      ledger.timers.add(entry.until, .failedStore(store, node))
     } else if tried.hasWaitingTask(thatTried: node, ledger) {
       renew(store, on: node, &ledger)
     } else {
@@ -79,7 +79,7 @@ struct StoreDetours: Sendable {
     let until = ledger.now + SchedulerLimits.failedStore
     ledger.failedStores.insert(store, on: node, message: message, until: until)
     guard isNew else { return false }
-    ledger.timers.set(until, .failedStore(store, node))
+    ledger.timers.add(until, .failedStore(store, node))
     ledger.agenda.add(.demoted(node))
     return true
   }

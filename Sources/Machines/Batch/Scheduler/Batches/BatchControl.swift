@@ -115,7 +115,7 @@ enum BatchControl {
       if state == .queued || state == .backoff { ledger.cancelWaiting(index, in: batch, .none) }
     }
     if slice.upperBound < ledger.batches[batch].tasks.count {
-      ledger.timers.set(ledger.now + .nanoseconds(1), .cancelling(batch))
+      ledger.timers.add(ledger.now + .nanoseconds(1), .cancelling(batch))
     }
     ledger.endIfDone(batch)
   }

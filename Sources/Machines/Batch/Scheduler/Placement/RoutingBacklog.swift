@@ -12,7 +12,7 @@ struct RoutingBacklog: Sendable {
   private var lingersSince: Instant?
 
   mutating func append(_ more: ArraySlice<LaneRef>, _ ledger: inout Ledger) {
-    if lanes.isEmpty { ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing) }
+    if lanes.isEmpty { ledger.timers.add(ledger.now + SchedulerLimits.routingGap, .routing) }
     for ref in more { lanes.append(ref) }
   }
 
@@ -23,7 +23,7 @@ struct RoutingBacklog: Sendable {
     if lanes.isEmpty {
       lanes = FIFO()
     } else {
-      ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing)
+      ledger.timers.add(ledger.now + SchedulerLimits.routingGap, .routing)
     }
     return slice
   }

@@ -71,7 +71,7 @@ struct ShardPlanner: Sendable {
       serve(nodes, &ledger)
       if shardsLeft > 0, router.queues.hasHomeQueues { relieve(after: nodes, &ledger) }
       guard shardsLeft <= 0 else { continue }
-      if postponed.isEmpty, !set.isEmpty { ledger.timers.set(ledger.now + .nanoseconds(1), .dispatch) }
+      if postponed.isEmpty, !set.isEmpty { ledger.timers.add(ledger.now + .nanoseconds(1), .dispatch) }
       postponed.formUnion(set)
     }
   }
@@ -169,7 +169,7 @@ struct ShardPlanner: Sendable {
 
   private func linger(_ node: NodeID, for credit: Int, _ ledger: inout Ledger) {
     guard ledger.nodes[node].linger.wait(for: credit, at: ledger.now) else { return }
-    ledger.timers.set(ledger.now + SchedulerLimits.linger, .node(node))
+    ledger.timers.add(ledger.now + SchedulerLimits.linger, .node(node))
   }
 
   // MARK: Relief

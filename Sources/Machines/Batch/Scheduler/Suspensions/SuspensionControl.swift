@@ -37,7 +37,7 @@ enum SuspensionControl {
     guard let suspension = ledger.suspensions[scope, node], suspension.reviewAt == nil else { return }
     let due = min(start + suspension.survival, ledger.now + SuspensionLimits.longestReviewDelay)
     ledger.suspensions.update(node, for: scope) { $0.reviewAt = due }
-    ledger.timers.set(due, .suspendedNode(node))
+    ledger.timers.add(due, .suspendedNode(node))
   }
 
   /// Names a node whose suspension is proven.
