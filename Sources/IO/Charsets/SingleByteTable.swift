@@ -172,7 +172,7 @@ enum SingleByteTable {
     // A list that expands to 96 code points starts at 0xA0, so prepend the 32 C1 control characters.
     if codePoints.count == 96 { codePoints = (0x80...0x9f) + codePoints }
     for index in 0..<32 where codePoints[index] == 0xfffd { codePoints[index] = 0x80 + UInt16(index) }
-    precondition(codePoints.count == 128, "a table of letters has \(codePoints.count)")
+    precondition(codePoints.count == 128, "a table needs 128 code points, not \(codePoints.count)")
     return codePoints
   }
 }

@@ -89,8 +89,8 @@ package final class SwiftTaskPool: @unchecked Sendable {
   /// Removes the handle of the calling task, which has just started, from `unstartedTasks` and returns it. Tasks start
   /// in creation order, so the caller's handle is the first in that queue.
   fileprivate func takeUnstartedTask() -> PooledTask {
-    guard let task = unstartedTasks.popFirst() else { preconditionFailure("a carrier begins that nobody has made") }
-    assert(withUnsafeCurrentTask { $0?.hashValue } == task.hashValue, "carriers begin in another order than that")
+    guard let task = unstartedTasks.popFirst() else { preconditionFailure("an unknown pooled task started") }
+    assert(withUnsafeCurrentTask { $0?.hashValue } == task.hashValue, "pooled tasks started out of order")
     return task
   }
 

@@ -57,7 +57,7 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   /// The local socket address that libcurl must connect to. Read it only before libcurl has connected; it traps
   /// afterward.
   var address: [UInt8] {
-    guard case .waiting(let listener, _, _) = state else { preconditionFailure("a relay is dialled twice") }
+    guard case .waiting(let listener, _, _) = state else { preconditionFailure("a relay is dialed twice") }
     return listener.address
   }
 
@@ -66,12 +66,12 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   func write(_ bytes: Span<UInt8>) {
     switch state {
     case .waiting(let listener, var buffered, let closesAfterFlush):
-      // Guarded by: the call's scope; the bytes are copied before it returns.
+      // The bytes are valid during this call, which copies them.
       bytes.withUnsafeBufferPointer { buffered.append(contentsOf: $0) }
       state = .waiting(listener, bytes: buffered, closesAfterFlush: closesAfterFlush)
       upstream?.pauseForRelay()
     case .open(let connection):
-      // Guarded by: the call's scope; the bytes are copied before it returns.
+      // The bytes are valid during this call, which copies them.
       connection.write { output in bytes.withUnsafeBufferPointer { output.append(contentsOf: $0) } }
       if connection.isCongested { upstream?.pauseForRelay() }
     case .closed: break
