@@ -60,7 +60,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
     _ = ipBytes.withUnsafeBytes {
       inet_ntop(isIPv6 ? AF_INET6 : AF_INET, $0.baseAddress, &text, socklen_t(text.count))
     }
-    return text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }  // Guarded by: inet_ntop's trailing NUL.
+    return text.withUnsafeBufferPointer { String(cString: $0.baseAddress!) }  // inet_ntop ends the text with NUL.
   }
 
   /// `127.0.0.1:80` or `[::1]:80`.

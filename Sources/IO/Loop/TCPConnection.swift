@@ -214,7 +214,7 @@ package final class TCPConnection: @unchecked Sendable {
     tlsState.notifyHandshakeIfComplete()
     guard state == .open else { return }
     if plaintextCount > 0 {
-      // Guarded by: the event loop owns the buffer, which is valid until the delegate returns.
+      // The event loop owns the buffer, which is valid until the delegate returns.
       let bytes = UnsafeRawBufferPointer(plaintext)[..<plaintextCount]
       delegate?.connection(self, received: Span(_unsafeBytes: bytes))
     }

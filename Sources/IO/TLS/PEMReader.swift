@@ -105,7 +105,7 @@ enum PEMReader {
     precondition(write(memory) == 1, "OpenSSL cannot write a PEM text")
     var count = 0
     let bytes = shim_text_of(memory, &count)
-    // Guarded by: the bytes are copied before the BIO is freed.
+    // The bytes are copied before the BIO is freed.
     return String(decoding: UnsafeRawBufferPointer(start: bytes, count: count), as: UTF8.self)
   }
 

@@ -182,7 +182,7 @@ private let verifyServerCertificate: @convention(c) (OpaquePointer?, UnsafeMutab
 
 private let alpnSelectCallback: SSL_CTX_alpn_select_cb_func = {
   _, chosen, chosenCount, offered, offeredCount, context in
-  // Guarded by: the `TLSStream` in this handshake retains the context, so the pointer is valid.
+  // The `TLSStream` in this handshake retains the context, so the pointer is valid.
   let context = Unmanaged<TLSContext>.fromOpaque(context!).takeUnretainedValue()
   let names = UnsafeBufferPointer(start: offered, count: Int(offeredCount))
   guard let (name, count) = context.selectProtocol(among: names) else { return SSL_TLSEXT_ERR_ALERT_FATAL }

@@ -220,7 +220,7 @@ package final class TLSTicket {
 
 /// A custom OpenSSL BIO that reads from and writes to the buffers of a `TLSStream` instead of a socket.
 private enum StreamBIO {
-  /// The BIO's method table. Guarded by: it is immutable after initialization, and never freed.
+  /// The BIO's method table. Guarded by: immutability after initialization. It is never freed.
   nonisolated(unsafe) static let method: OpaquePointer = {
     guard let method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "wire") else {
       fatalError("OpenSSL has no memory")
@@ -246,7 +246,7 @@ private enum StreamBIO {
         shim_retry_read(bio)
         return 0
       }
-      // Guarded by: both buffers are valid for the duration of this callback.
+      // Both buffers are valid for the duration of this callback.
       UnsafeMutableRawPointer(target!).copyMemory(from: stream.input.baseAddress!, byteCount: count)
       stream.input = UnsafeRawBufferPointer(rebasing: stream.input[count...])
       transferred!.pointee = count

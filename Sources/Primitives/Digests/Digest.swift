@@ -3,7 +3,7 @@ import COpenSSL
 /// An incremental SHA-256 hash, plus one-shot hash and HMAC functions, all backed by OpenSSL.
 package final class Digest {
   /// The SHA-256 implementation, fetched once because OpenSSL otherwise looks it up under a lock for every hash.
-  /// Guarded by: it is immutable and never freed.
+  /// Guarded by: immutability. It is never freed.
   private nonisolated(unsafe) static let algorithm = EVP_MD_fetch(nil, "SHA256", nil)
 
   private let context = EVP_MD_CTX_new()

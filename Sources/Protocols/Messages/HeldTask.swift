@@ -1,8 +1,15 @@
 /// The reason why a node has not started a task yet.
 package enum HoldReason: String, CaseIterable, Sendable {
-  /// The task waits for, respectively: free capacity on the node, its rate or concurrency limit, the end of a backoff
-  /// for its host, a DNS lookup, or a connection.
-  case capacity, limit, backoff, dns, connection
+  /// The task waits for free capacity on the node.
+  case capacity
+  /// The task waits for its rate or concurrency limit.
+  case limit
+  /// The task waits for the end of a backoff for its host.
+  case backoff
+  /// The task waits for a DNS lookup.
+  case dns
+  /// The task waits for a connection.
+  case connection
   /// The task waits for its target host to recover from an outage.
   case hostDown = "host_down"
 }

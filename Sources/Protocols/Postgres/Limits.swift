@@ -1,7 +1,7 @@
 /// The limits of the PostgreSQL client.
 package enum PostgresLimits {
-  /// The maximum body size of a server message other than DataRow. Rows are rejected before authentication, so this
-  /// also limits how much an unauthenticated server can make the client buffer.
+  /// The maximum body size of a server message other than DataRow. A row that arrives before authentication is
+  /// rejected, so this also limits how much an unauthenticated server can make the client buffer.
   static let maxMessageBytes = 1 << 20
   /// The maximum size of one request (its statements and parameters). The same limit applies separately to the rows of
   /// one result.

@@ -6,18 +6,19 @@
 struct XMLBases: Sendable {
   private static let attribute = "xml:base"
 
-  /// The `xml:base` values of the XML elements that have children. An ancestor's value applies only if it is in this
+  /// The `xml:base` values of all XML elements that have children. An ancestor's value applies only if it is in this
   /// set: the HTML parser leaves an empty element such as `<summary/>` open, so its later siblings wrongly appear to be
   /// its descendants.
-  private let basesOfParents: Set<ArraySlice<UInt8>>
-  /// The values that applied around the fragment in the XML document. Empty unless the tree was built from a fragment.
+  private let basesOfNonEmptyElements: Set<ArraySlice<UInt8>>
+  /// If the tree was built from the content of one XML element, the values of that element and its ancestors. Otherwise
+  /// empty.
   private var inheritedBases: [String] = []
 
   /// Returns nil if the document has no `xml:base` attribute.
   init?(of xml: HTMLDocument) {
     guard let name = xml.nameID(Self.attribute) else { return nil }
     let parents = (0..<Node(xml.nodeCount)).lazy.filter { xml.firstChild(of: $0) != nil }
-    basesOfParents = Set(parents.compactMap { xml.attribute(name, of: $0) })
+    basesOfNonEmptyElements = Set(parents.compactMap { xml.attribute(name, of: $0) })
   }
 
   /// Returns the bases for a tree that is built from the content of `node`.
@@ -35,7 +36,7 @@ struct XMLBases: Sendable {
       for node in Array(sequence(first: element, next: document.parent)).reversed() {
         let base = document.attribute(name, of: node)
         work -= 1 + document.attributes(of: node).count + (base?.count ?? 0)
-        if let base, node == element || basesOfParents.contains(base) {
+        if let base, node == element || basesOfNonEmptyElements.contains(base) {
           bases.append(String(decoding: base, as: UTF8.self))
         }
       }

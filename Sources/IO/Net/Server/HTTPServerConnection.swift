@@ -117,7 +117,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   }
 
   private func bufferInput(_ bytes: Span<UInt8>) {
-    bytes.withUnsafeBufferPointer { unparsedInput.append(contentsOf: $0) }  // Guarded by: copied within the call.
+    bytes.withUnsafeBufferPointer { unparsedInput.append(contentsOf: $0) }  // The bytes are copied while valid.
   }
 
   /// Parses buffered input while it has a consumer, then pauses or resumes reading from the socket. The parser runs
@@ -179,7 +179,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
       if exchange.isResponseComplete { return discard(range.count) }
       bodyBytes += range.count
       if bodyBytes >= server.limits.bodyBytesPerTimeout { resetBodyTimeout() }
-      // Guarded by: copied within the call.
+      // The bytes are copied while valid.
       exchange.bodyArrived(bytes.extracting(range).withUnsafeBufferPointer { Array($0) })
     case .end:
       clearReadDeadline()

@@ -11,7 +11,7 @@ struct WebSocketInputBuffer {
   var range: Range<Int> { readerIndex..<bytes.count }
 
   mutating func append(_ more: Span<UInt8>) {
-    more.withUnsafeBufferPointer { bytes.append(contentsOf: $0) }  // Guarded by: copied within the call.
+    more.withUnsafeBufferPointer { bytes.append(contentsOf: $0) }  // The bytes are copied while valid.
   }
 
   /// Marks the next `count` bytes as consumed.

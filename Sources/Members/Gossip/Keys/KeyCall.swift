@@ -67,7 +67,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    bytes.withUnsafeBufferPointer { decoder.append($0) }  // Guarded by: the bytes live until this call returns.
+    bytes.withUnsafeBufferPointer { decoder.append($0) }  // The pointer is valid only during this call.
     do throws(WireError) {
       guard let event = try decoder.next() else {
         guard decoder.estimatedMemoryBytes <= 2 * GossipLimits.maxKeyRequestBytes else {

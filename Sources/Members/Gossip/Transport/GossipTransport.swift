@@ -101,7 +101,7 @@ final class GossipTransport: @unchecked Sendable {
   }
 
   private func receive(_ bytes: Span<UInt8>, from source: SocketAddress) {
-    var plain = bytes.withUnsafeBufferPointer { Array($0) }  // Guarded by: the bytes live until this call returns.
+    var plain = bytes.withUnsafeBufferPointer { Array($0) }  // The pointer is valid only during this call.
     do throws(EnvelopeError) {
       plain = try envelope.open(datagram: plain)
     } catch {

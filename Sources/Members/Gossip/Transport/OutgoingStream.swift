@@ -54,7 +54,7 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    bytes.withUnsafeBufferPointer { decoder.append($0) }  // Guarded by: the bytes live until this call returns.
+    bytes.withUnsafeBufferPointer { decoder.append($0) }  // The pointer is valid only during this call.
     do throws(WireError) {
       while let event = try decoder.next() { transport.handle(event, of: self, from: connection.peer) }
     } catch {

@@ -9,7 +9,7 @@ enum DeflateAlphabets {
   /// The literal/length alphabet, as one table entry per symbol (see `PrefixCode` for the bit layout): 256 literals,
   /// the end-of-block symbol, 29 symbols for the match lengths 3 to 258, and two invalid symbols.
   ///
-  /// Guarded by: it is immutable and never freed.
+  /// Guarded by: immutability. It is never freed.
   nonisolated(unsafe) static let literals = PrefixCode.Alphabet(
     (0..<256).map { PrefixCode.literal | $0 << 16 } + [PrefixCode.exception | PrefixCode.endOfBlock]
       + ranges(from: 3, extraBits: lengthExtraBits) + [258 << 16, PrefixCode.exception, PrefixCode.exception],
@@ -17,7 +17,7 @@ enum DeflateAlphabets {
   /// The distance alphabet: 30 symbols that each stand for a range of match distances, together covering 1 to 32,768,
   /// and two invalid symbols.
   ///
-  /// Guarded by: it is immutable and never freed.
+  /// Guarded by: immutability. It is never freed.
   nonisolated(unsafe) static let distances = PrefixCode.Alphabet(
     ranges(from: 1, extraBits: (0..<30).map { $0 < 4 ? 0 : $0 / 2 - 1 }) + [
       PrefixCode.exception, PrefixCode.exception,
@@ -25,13 +25,13 @@ enum DeflateAlphabets {
     rootBits: 8)
   /// The code length alphabet, in which a dynamic block encodes its code lengths (RFC 1951, section 3.2.7).
   ///
-  /// Guarded by: it is immutable and never freed.
+  /// Guarded by: immutability. It is never freed.
   nonisolated(unsafe) static let codeLengths = PrefixCode.Alphabet(
     (0..<19).map { PrefixCode.literal | $0 << 16 }, rootBits: 7)
 
   /// The fixed Huffman codes (section 3.2.6).
   ///
-  /// Guarded by: the tables are immutable and never freed.
+  /// Guarded by: immutability. The tables are never freed.
   nonisolated(unsafe) static let fixed: (literals: PrefixCode, distances: PrefixCode) = {
     let lengths: [UInt8] =
       Array(repeating: 8, count: 144) + Array(repeating: 9, count: 112) + Array(repeating: 7, count: 24)

@@ -1,5 +1,6 @@
-/// Functions that build the `Cookie` header of a request. They merge the explicit cookies, which the caller set on the
-/// request, with the cookies from a cookie jar. The result is a single header, because servers read only one.
+/// Functions for cookie headers. They build the `Cookie` header of a request by merging the explicit cookies, which the
+/// caller set on the request, with the cookies from a cookie jar. The result is a single header, because servers read
+/// only one.
 package enum CookieField {
   /// Returns the value of the `Cookie` header, or nil if there are no cookies.
   ///

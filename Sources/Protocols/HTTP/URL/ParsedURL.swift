@@ -104,7 +104,7 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   package static func == (left: ParsedURL, right: ParsedURL) -> Bool { left.bytes == right.bytes }
 
   package func hash(into hasher: inout Hasher) {
-    // Guarded by: the closure's scope; the pointer does not escape it.
+    // The pointer is valid within this closure, and does not escape it.
     bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
   }
 

@@ -100,7 +100,7 @@ package enum PlainURL {
     layout.pathEnd = prefixLength + pathEnd - start
     layout.queryEnd = prefixLength + queryEnd - start
     let count = prefixLength + text.count - start
-    // Guarded by: `count`, which is exactly the number of bytes that the two `initialize` calls write.
+    // The access is valid because `count` is exactly the number of bytes that the two `initialize` calls write.
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
       _ = buffer.initialize(fromContentsOf: base.bytes[..<prefixLength])
       _ = buffer[prefixLength...].initialize(fromContentsOf: link.dropFirst(start))

@@ -7,7 +7,7 @@ package enum RequestTarget {
   ///
   /// The check is conservative: false means only that the URL must be parsed. A URL with a fragment always gives false.
   package static func isNormalized(_ url: UnsafeBufferPointer<UInt8>, from start: Int) -> Bool {
-    // Guarded by: the caller, which owns the bytes and keeps them valid until this function returns.
+    // The caller owns the bytes and keeps them valid until this function returns.
     let bytes = UnsafeRawBufferPointer(url)
     guard bytes.count > 16 else { return isNormalized(short: url[start...]) }
     var offset = start

@@ -1,16 +1,19 @@
 import JSON
 
-/// A limit on the number of child tasks (tasks added by results, as in a crawl) that a batch accepts for one site.
+/// The per-site page limit that accompanies a child task.
+///
+/// A finished task can add child tasks to its batch, as a crawl does for each link on a page. The batch counts the
+/// children of each site, and skips a child whose site has reached `limit`.
 package struct SiteQuota: Equatable, Sendable {
   /// The reason that the batch records when it skips a child that exceeds the quota.
   package static let skipReason = "max_pages_per_site"
 
-  /// The hash that identifies the site.
+  /// A 64-bit hash that identifies the child's site.
   package let site: OnceKey
   package let limit: Int
-  /// The deduplication key of an earlier task whose URL redirected to this child's URL. The child replaces that task,
-  /// so the earlier task stops counting toward the quota. It is subtracted from the count exactly once, even if the
-  /// child is dropped as a duplicate.
+  /// If the child is the target of a redirect, the 64-bit hash that identifies the task that was redirected. That task
+  /// then stops counting toward the limit. The count is reduced for it exactly once, even if the child is dropped as a
+  /// duplicate.
   package let replaced: OnceKey?
 
   package init(site: OnceKey, limit: Int, replaced: OnceKey? = nil) {

@@ -3,8 +3,9 @@ package import Clockwork
 /// A node's fencing state, which lets the node reject work from a coordinator process that has been replaced.
 ///
 /// Several processes can share one coordinator identity, as after a restart or failover. The node accepts requests from
-/// only one of them, the holder of the claim. For each identity, the table records the holder and how much of the
-/// holder's journal is durable. A process with a higher epoch (generation number) replaces the holder.
+/// only one of them, the holder of the claim. For each identity, the table records the holder, and how many bytes of
+/// each batch's results log the holder has made durable. A process with a higher epoch (generation number) replaces the
+/// holder.
 package struct ClaimTable: Sendable {
   private struct Entry: Sendable {
     var holder: ClaimHolder
@@ -68,9 +69,9 @@ package struct ClaimTable: Sendable {
     entries[sender.name]?.usedAt = useCount
   }
 
-  /// Tries to make the sender the holder, and returns whether it succeeded. If another process is the holder, the claim
-  /// succeeds only if the sender's epoch is higher and the entry has not changed since the sender read it. In all other
-  /// cases it succeeds, so a successful claim can be repeated.
+  /// Tries to make the sender the holder, and returns whether it succeeded. It succeeds if there is no holder or the
+  /// sender already is the holder, so a claim can be repeated. To replace another process, the sender needs a higher
+  /// epoch, and the entry must not have changed since the sender read it.
   package mutating func claim(_ request: ClaimRequest, live: @autoclosure () -> Set<String>) -> Bool {
     if let entry = entries[request.sender.name], !Self.isSameProcess(entry.holder, request.sender) {
       guard entry.revision == request.revision, request.sender.epoch > entry.holder.epoch else { return false }

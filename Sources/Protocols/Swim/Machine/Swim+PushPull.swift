@@ -138,8 +138,8 @@ extension Swim {
     return true
   }
 
-  /// Merges one entry of a peer's member list. A member that the peer lists as dead is only suspected, so that this
-  /// member gets a chance to refute.
+  /// Merges one entry of a peer's member list. A member that the peer lists as dead is only suspected here, which
+  /// gives the accused member a chance to refute.
   private mutating func merge(_ state: PushPull.State) {
     if state.name == me.name, state.address != me.address { scheduleNameReclaim(remoteState: state.state) }
     switch state.state {

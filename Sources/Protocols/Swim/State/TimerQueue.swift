@@ -33,7 +33,7 @@ enum Timer: Sendable, Equatable {
   case reclaimName
   /// Checks whether the graceful leave is complete.
   case leave
-  /// Drops members from the member list that died or left more than `Swim.Limits.tombstoneListingTime` ago.
+  /// Stops listing the members that died or left more than `Swim.Limits.tombstoneListingTime` ago.
   case housekeeping
 }
 

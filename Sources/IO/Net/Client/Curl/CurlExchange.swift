@@ -94,7 +94,7 @@ final class CurlExchange {
   /// Returns whether the SSRF rules allow the address for which libcurl is about to open a socket. A denial is saved in
   /// `dialError` for the error message, and libcurl then tries the next address.
   func mayDial(_ address: UnsafePointer<curl_sockaddr>) -> Bool {
-    // Guarded by: libcurl, which keeps the address valid until its callback returns. The `addr` field is declared as a
+    // libcurl keeps the address valid until its callback returns. The `addr` field is declared as a
     // `sockaddr`, which is too short for IPv6, so `addrlen` bytes are read through a raw pointer.
     let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
     let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))

@@ -11,8 +11,9 @@ extension EasyHandle {
     loadRequest(of: exchange)
     resetConnectionState()
     setVerbose(isOn: false)
-    // During a keep-alive trial, it is still unknown whether the server keeps idle connections open. A request sent on
-    // one could be lost, so a request that must not be resent gets a new connection.
+    // `CurlConnection` tests whether a server keeps idle connections open by leaving one idle briefly (a keep-alive
+    // trial). Until the result is in, a request on a reused connection could be lost, so a request that must not be
+    // resent gets a new connection.
     forceFreshConnection(
       wantsFreshConnection || options?.wantsFreshConnections == true
         || !exchange.transfer.request.isRetryable && sockets.isAwaitingKeepAliveTrial(exchange.route.dialed))

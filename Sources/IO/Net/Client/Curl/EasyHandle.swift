@@ -260,7 +260,7 @@ final class EasyHandle: @unchecked Sendable {
       let descriptor = InProcessListener.openClientSocket()
       guard descriptor >= 0 else { return -1 }
       relayState = .dialed
-      // Guarded by: libcurl, which keeps `address` valid until this callback returns.
+      // libcurl keeps `address` valid until this callback returns.
       local.withUnsafeBytes { shim_set_local_address(address, $0.baseAddress, UInt32($0.count)) }
       sockets.adoptRelaySocket(descriptor)
       return descriptor

@@ -95,7 +95,7 @@ struct ResponseHeadReader {
       var nameEnd = colon
       var start = colon + 1
       while nameEnd > line.lowerBound, text[nameEnd - 1] == UInt8(ascii: " ") { nameEnd -= 1 }
-      // Guarded by: the caller, which keeps `text` valid until this function returns.
+      // The caller keeps `text` valid until this function returns.
       guard HTTPHeaders.isValidName(UnsafeBufferPointer(rebasing: text[line.lowerBound..<nameEnd])) else { return }
       while start < line.upperBound, text[start] <= 0x20 { start += 1 }
       fields.append(HTTPHeaders.Field(name: line.lowerBound..<nameEnd, value: start..<max(start, line.upperBound)))

@@ -235,7 +235,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func appendToBacklog(_ bytes: Span<UInt8>, from offset: Int) {
-    // Guarded by: the closure's scope; the bytes are copied before it returns.
+    // The bytes are valid within this closure, which copies them.
     bytes.extracting(offset..<bytes.count).withUnsafeBufferPointer { backlog?.append(contentsOf: $0) }
   }
 
@@ -257,7 +257,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
         case .head(let head):
           if let reason = CurlRelay.Reason(head, for: transfer) { return .relayed(reason, head: head.bytes) }
           deliver(head, to: transfer)
-        // Guarded by: the event loop's receive buffer, which stays valid until this call returns.
+        // The event loop's receive buffer stays valid until this call returns.
         case .body(let range): _ = bytes.extracting(range).withUnsafeBytes { body?.append($0) }
         case .end: responseState = .complete
         }

@@ -114,7 +114,7 @@ enum HTTP1RequestHead {
   private static func appendTarget(_ url: String, from start: Int, to bytes: inout [UInt8]) {
     var url = url
     url.withUTF8 { text in
-      // Guarded by: `url`, which owns the bytes until this closure returns.
+      // `url` owns the bytes until this closure returns.
       let target = UnsafeRawBufferPointer(text).dropFirst(start)
       if target.first != UInt8(ascii: "/") { bytes.append(UInt8(ascii: "/")) }
       bytes += target.prefix(bytesBeforeFragment(UnsafeRawBufferPointer(rebasing: target)))

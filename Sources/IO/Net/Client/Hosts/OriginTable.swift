@@ -102,7 +102,7 @@ final class OriginTable {
   private static func isNormalized(_ url: String, after start: [UInt8]) -> Bool {
     var url = url
     return url.withUTF8 { url in
-      // Guarded by: `url` and `start`, whose buffers outlive the call.
+      // The buffers of `url` and `start` outlive the call.
       guard url.count >= start.count, memcmp(url.baseAddress!, start, start.count) == 0 else { return false }
       guard url.count > start.count else { return true }
       let next = url[start.count]
