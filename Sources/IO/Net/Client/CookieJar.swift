@@ -15,7 +15,8 @@ package final class CookieJar: CookieSource, @unchecked Sendable {
 
   package init() {}
 
-  /// Stores the cookies in a response's `Set-Cookie` headers.
+  /// Stores the cookies in a response's `Set-Cookie` headers. `context` is the URL of the request, which determines the
+  /// cookies that the response may set.
   package func storeCookies(_ headers: HTTPHeaders, from context: @autoclosure () -> CookieOrigin) {
     guard headers.contains("set-cookie") else { return }
     parsePending()

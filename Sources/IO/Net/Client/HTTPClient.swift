@@ -14,10 +14,14 @@ package import Loop
 package final class HTTPClient: @unchecked Sendable {
   package let loop: EventLoop
   package let configuration: HTTPClientConfiguration
+  /// Postpones work that is unsafe inside an engine's callbacks, such as closing a connection that is being parsed.
+  /// Work passed to `runOrDefer` during a `withEngineOnStack` call runs when the outermost such call returns.
   let reentrancy = ReentrancyGuard()
   let decoders = ContentDecoderPool()
   let origins: OriginTable
+  /// The limits on requests in flight, per host and in total. Each running hop holds one slot.
   let slots: ConnectionSlots
+  /// Pauses downloads while the memory budget for response bodies is full; nil if there is no budget.
   let throttle: BodyThrottle?
   let http1: HTTP1Engine
   let curl: CurlEngine
@@ -151,8 +155,8 @@ package final class HTTPClient: @unchecked Sendable {
 
   /// Returns the reason why a hop must not start, or nil if it may. There are two kinds of reason:
   /// - The SSRF rules forbid the resolved addresses that the hop would connect to.
-  /// - The request goes to a cluster member, but `HTTP1Engine` cannot send it. Only that engine verifies the
-  ///   certificate against the member's name.
+  /// - The request goes to a cluster member (a process of this program's own cluster), but `HTTP1Engine` cannot send
+  ///   it. Only that engine verifies the certificate against the member's name.
   func denial(of route: Route, for transfer: HTTPTransfer) -> String? {
     if transfer.request.memberName != nil, configuration.engines == .libcurl || route.dialed.addresses.all.isEmpty {
       return "the built-in HTTP client cannot connect to this member's address"

@@ -1,7 +1,8 @@
 package import Clockwork
 package import HTTP
 
-/// An HTTP request with its options: timeouts, size limits, redirects, proxy and TLS.
+/// An HTTP request with its options: timeouts, size limits, redirects, proxy and TLS. `HTTPClient` runs it as a
+/// transfer (`HTTPTransfer`), which covers the request and its redirects.
 package struct HTTPClientRequest: Sendable {
   package enum Body: Sendable {
     case none
@@ -77,8 +78,8 @@ package struct HTTPClientRequest: Sendable {
   package var body: Body
 
   /// The total timeout, from the creation of the `HTTPTransfer` to the last byte of the response, redirects included;
-  /// nil means unlimited. Time spent in the client's queues counts toward it, unless the request has a `gate` or its
-  /// transfer has a `TransferObserver`.
+  /// nil means unlimited. Time spent in the client's queues counts toward it, unless the request has a `gate` (see
+  /// below) or its transfer has a `TransferObserver`, which is notified of such waits.
   package var timeout: Duration? = .seconds(60)
   /// The timeout from dialing to the end of the TLS handshake. It restarts for each redirect, and its expiry fails the
   /// request with the code `connect`.
@@ -87,8 +88,8 @@ package struct HTTPClientRequest: Sendable {
   /// paused.
   package var idleTimeout: Duration?
   /// Whether a successful response is accepted only once the server has received the whole request body. Requests
-  /// between cluster members leave this off, because a member that does not need a request's body responds without
-  /// reading that body.
+  /// between cluster members (the processes of this program's own cluster) leave this off, because a member that does
+  /// not need a request's body responds without reading that body.
   package var requiresCompleteUpload = false
   package var followsRedirects = true
   /// A callback that runs on the event loop before a redirect changes the method to GET. It returns nil to allow the

@@ -20,6 +20,7 @@ package final class HTTPUpload: @unchecked Sendable {
   private var readIndex = 0
   private var isFinished = false
   private var wasCongested = false
+  /// The HTTP request in progress that sends this body; nil until that request needs a connection.
   weak var transfer: HTTPTransfer?
   /// The callback that runs when the queue falls to its low watermark after `isCongested` was true.
   package var onDrain: (() -> Void)?

@@ -1,5 +1,5 @@
-/// An intrusive doubly linked list, used as a queue. Removal at any position takes constant time, and appending does
-/// not allocate.
+/// An intrusive doubly linked list, which the HTTP client uses as a queue, for example of requests that wait for a
+/// connection. Removal at any position takes constant time, and appending does not allocate.
 struct LinkedList<Element: ListElement> {
   private(set) var first: Element?
   /// The last element, which is not retained here.

@@ -2,7 +2,8 @@ import Synchronization
 
 /// A limit on the memory that response bodies, and the values parsed from them, may occupy. Several HTTP clients share
 /// it. Without it, a thousand slow downloads of one megabyte each would use a gigabyte before the first one is
-/// complete.
+/// complete. Memory is charged to the budget through a `BodyReservation` (below), and each client's `BodyThrottle`
+/// pauses downloads while the budget is full.
 ///
 /// If all downloads and reservations waited while the budget is full, none would complete and free memory. The limit
 /// can therefore be exceeded in two ways:

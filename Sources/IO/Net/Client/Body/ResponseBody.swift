@@ -1,16 +1,20 @@
 import HTTP
 import Loop
 
-/// The body of one response, fed by an engine (`HTTP1Engine` or `CurlEngine`). It decompresses the body incrementally,
-/// enforces the size limit, and collects, streams or discards the bytes.
+/// The body of the response to a transfer (an HTTP request in progress). It is fed by an engine, one of the client's
+/// two HTTP implementations (`HTTP1Engine` or `CurlEngine`). It decompresses the body incrementally, enforces the size
+/// limit, and collects, streams or discards the bytes. A large collected body is charged to a shared memory budget;
+/// `BodyThrottle` pauses downloads while that budget is full.
 ///
 /// Guarded by: the event loop of its client. The methods that receive bytes run inside
-/// `ReentrancyGuard.withEngineOnStack`. If the transfer fails during such a method, it is torn down only after the
-/// method has returned.
+/// `ReentrancyGuard.withEngineOnStack`, which defers teardown: if the transfer fails during such a method, it is torn
+/// down only after the method has returned.
 final class ResponseBody {
   /// The transfer, which owns this body and so outlives it. A checked `unowned` reference would force every transfer
   /// onto the runtime's slow deallocation path.
   private unowned(unsafe) let transfer: HTTPTransfer
+  /// How much of the body the caller wants: all of it (`kept`), up to `maxBytes` (`truncated`), a short prefix
+  /// (`prefixOnly`), only its size (`counted`) or nothing (`dropped`).
   private let use: HTTPClientRequest.BodyUse
   private let stream: (([UInt8]) -> Void)?
   /// A callback that receives a copy of every chunk, regardless of `use`.

@@ -1,8 +1,8 @@
 import Loop
 
-/// A queue of updates that copy the client's own DNS results into libcurl's DNS cache. Without these updates, libcurl
-/// would resolve each name itself, starting a thread for each lookup. The updates are passed to libcurl with the next
-/// transfer, as `CURLOPT_RESOLVE` entries.
+/// A queue of updates that copy the HTTP client's own DNS results, which it keeps per `Origin` (a host and port), into
+/// libcurl's DNS cache. Without these updates, libcurl would resolve each name itself, starting a thread for each
+/// lookup. The updates are passed to libcurl with the next transfer, as `CURLOPT_RESOLVE` entries.
 struct CurlDNSCache {
   private var pending: [String] = []
 

@@ -9,8 +9,8 @@ struct CurlFailure {
     /// The SSRF rules forbid the address. The value is the error message.
     case denied(String)
     /// Opening the socket failed with this `errno`. `isRelay` is false for a socket to the server. It is true for the
-    /// local socket of a `CurlRelay`, through which the built-in HTTP/1.1 engine (`HTTP1Engine`) passes a response to
-    /// libcurl.
+    /// local socket of a `CurlRelay`, through which the client's built-in HTTP/1.1 implementation (`HTTP1Engine`)
+    /// passes libcurl a response that it cannot handle itself.
     case noSocket(Int32, isRelay: Bool)
   }
 

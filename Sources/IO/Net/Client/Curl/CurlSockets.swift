@@ -33,7 +33,8 @@ final class CurlSockets: @unchecked Sendable {
     case foreign
     /// A socket to a server or proxy, opened by `open`.
     case connection
-    /// libcurl's end of a local `CurlRelay` connection, which does not count as a connection to a server.
+    /// libcurl's end of a `CurlRelay`, a local connection through which the client passes libcurl a response that its
+    /// built-in HTTP/1.1 implementation cannot handle. It does not count as a connection to a server.
     case relay
   }
 
@@ -41,8 +42,8 @@ final class CurlSockets: @unchecked Sendable {
   /// The sockets, indexed by file descriptor.
   private var sockets: [Socket] = []
   private var byEndpoints: [CurlConnection.Endpoints: CurlConnection] = [:]
-  /// The origins for which a keep-alive trial is in progress. In a trial, one connection is left idle briefly, to find
-  /// out whether the server keeps idle connections open.
+  /// The origins (host and port) for which a keep-alive trial is in progress. In a trial, one connection is left idle
+  /// briefly, to find out whether the server keeps idle connections open.
   private var originsOnTrial: Set<ObjectIdentifier> = []
   /// The file descriptors that are corked (`TCP_CORK`) until libcurl returns.
   private var corked: [Int32] = []

@@ -1,8 +1,9 @@
 import CCurl
 import TLS
 
-/// Translates libcurl's TLS errors into the messages of the built-in HTTP/1.1 engine (`HTTP1Engine`), so that an error
-/// reads the same whichever of the two sent the request.
+/// Translates libcurl's TLS errors into the messages of the client's other HTTP implementation, the built-in
+/// `HTTP1Engine`, so that an error reads the same whichever of the two sent the request. `EasyHandle` wraps the libcurl
+/// easy handle (`easy`) that ran the request.
 extension EasyHandle {
   /// Returns the error message for a failed TLS handshake. `text` is libcurl's own message.
   func tlsErrorMessage(_ result: CURLcode, _ text: String) -> String {

@@ -1,6 +1,7 @@
 import HTTP
 
-/// A parser that assembles a response head from the header lines that libcurl delivers one at a time.
+/// A parser that assembles a response head (the status line and header fields) from the lines that libcurl delivers one
+/// at a time. Each `EasyHandle` has one.
 struct ResponseHeadReader {
   /// The result of parsing one header block, which is a run of lines ended by an empty line.
   enum Event {
@@ -81,8 +82,8 @@ struct ResponseHeadReader {
     return statusLineRange
   }
 
-  /// Adds one header line to `fields`. A line without a valid field name is skipped, as the built-in HTTP/1.1 engine
-  /// (`HTTP1Engine`) also does. `colon` is the offset of the line's first colon, or -1 if it has none.
+  /// Adds one header line to `fields`. A line without a valid field name is skipped, as the client's built-in HTTP/1.1
+  /// implementation (`HTTP1Engine`) also does. `colon` is the offset of the line's first colon, or -1 if it has none.
   private static func add(
     _ line: Range<Int>, _ colon: Int, _ text: UnsafeMutableBufferPointer<UInt8>, _ fields: inout [HTTPHeaders.Field]
   ) {

@@ -2,7 +2,7 @@ import Clockwork
 import Loop
 import TLS
 
-/// The properties that requests to an origin must have in common to share a connection pool.
+/// The properties that requests to an origin (a host and port) must have in common to share a connection pool.
 enum PoolKey: Hashable {
   struct Tunnel: Hashable {
     let proxy: String
@@ -15,16 +15,21 @@ enum PoolKey: Hashable {
   case tls(TLSClientSettings, member: String?, Tunnel?)
 }
 
-/// A connection pool: the interchangeable HTTP/1.1 connections to one origin, and the transfers waiting for one.
+/// A connection pool: the interchangeable HTTP/1.1 connections to one origin, and the transfers (requests in progress)
+/// waiting for one.
 ///
 /// A transfer takes an idle connection if there is one. Otherwise it is queued, and gets whichever comes first: a
-/// connection that another transfer releases, or permission to dial.
+/// connection that another transfer releases, or permission to dial (to establish a new connection). Just before that,
+/// `HTTPTransfer.confirmStart` checks that the transfer should still run.
 ///
 /// Guarded by: the client's event loop.
 final class HTTP1ConnectionPool {
   let key: PoolKey
   let origin: Origin
+  /// The client's built-in HTTP/1.1 implementation, which holds the limits that all pools share: `handshakes` caps
+  /// concurrent TLS handshakes, and `backpressure` delays requests while the consumer of responses has fallen behind.
   let engine: HTTP1Engine
+  /// The TLS session tickets with which new connections resume a session.
   @exclusivity(unchecked) var tickets = SessionTickets()
 
   /// The idle connections, most recently used last.
@@ -39,6 +44,7 @@ final class HTTP1ConnectionPool {
   /// succeeds gives two back; one that fails or is canceled gives one back.
   @exclusivity(unchecked) private var dialCredit: Int
   @exclusivity(unchecked) private var openCount = 0
+  /// The policy that decides whether to dial or to wait when all connections are busy.
   @exclusivity(unchecked) private var growth: PoolGrowth
   /// The timer that calls `serve()` again while `growth` is delaying a dial, in the hope that a busy connection becomes
   /// idle first.

@@ -1,13 +1,15 @@
 import Glibc
 import HTTP
 
-/// Serializes the request line and header section of an HTTP/1.1 request, with the same fields in the same order as
-/// libcurl.
+/// Serializes the request line and header section of an HTTP/1.1 request for `HTTP1Connection`. The fields and their
+/// order are the same as with libcurl, the client's other HTTP implementation.
 enum HTTP1RequestHead {
   /// Appends the request head to `bytes`.
   ///
   /// - Parameters:
-  ///   - hop: the transfer's current request/response exchange, which supplies the route and the cookies.
+  ///   - transfer: the request in progress, which spans its redirects and authentication retries.
+  ///   - hop: the transfer's current request/response exchange, which supplies the cookies and the route. A route is an
+  ///     endpoint (a URL prefix such as `https://host:port`) and the proxy, if any.
   ///   - userAgent: the complete default `User-Agent` header line.
   static func append(_ transfer: HTTPTransfer, _ hop: Hop, userAgent: [UInt8]?, into bytes: inout [UInt8]) {
     let endpoint = hop.route.endpoint

@@ -1,8 +1,9 @@
 import Clockwork
 import Loop
 
-/// A round-robin queue of connection pools that are waiting for a shared resource, such as a slot for a TLS handshake.
-/// The pools take turns, and in each turn a pool may use the resource for one request.
+/// A round-robin queue of HTTP connection pools that are waiting for a shared resource. For example, `HandshakeQueue`
+/// limits concurrent TLS handshakes, and queues here the pools that want to start one. The pools take turns, and in
+/// each turn a pool may use the resource for one request.
 final class PoolQueue {
   @exclusivity(unchecked) private var waiting = FIFO<HTTP1ConnectionPool>()
   /// The identities of the pools in `waiting`, so that no pool is queued twice.
@@ -23,8 +24,8 @@ final class PoolQueue {
     return false
   }
 
-  /// Dequeues the first pool and calls its `serve()`. During that call it is the pool's turn: `admitOrEnqueue` lets it
-  /// go ahead of the waiting pools once.
+  /// Dequeues the first pool and calls its `serve()`, which tries to start the pool's queued requests. During that call
+  /// it is the pool's turn: `admitOrEnqueue` lets it go ahead of the waiting pools once.
   func serveNext() {
     guard let pool = waiting.popFirst() else { return }
     waitingIDs.remove(ObjectIdentifier(pool))

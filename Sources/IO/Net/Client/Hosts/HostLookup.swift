@@ -1,8 +1,8 @@
 import Clockwork
 import Loop
 
-/// A DNS lookup that fills an origin's `AddressCache`. The event loop's resolver coalesces concurrent lookups of the
-/// same name.
+/// A DNS lookup that fills the `AddressCache` of an origin (the HTTP client's state for one host and port), so that
+/// requests can connect to it. The event loop's resolver coalesces concurrent lookups of the same name.
 ///
 /// Guarded by: the client's event loop.
 final class HostLookup {

@@ -3,9 +3,10 @@ import Glibc
 import HTTP
 import Loop
 
-/// A client's cache of origins and endpoints. An `Origin` holds the state for one host and port, and an `Endpoint`
-/// holds the state for one URL prefix, such as `https://host:port`. The table maps each request to its `Route`, and
-/// evicts unused origins when it is full.
+/// An HTTP client's cache of origins and endpoints. An `Origin` holds the state for one host and port, such as its DNS
+/// results and connection pools. An `Endpoint` holds the state for one URL prefix, such as `https://host:port`. The
+/// table maps each request to its `Route` (its endpoint and its proxy, if any), and evicts unused origins when it is
+/// full.
 final class OriginTable {
   private var origins: [String: Origin] = [:]
   /// The origins in eviction order, oldest first. A recently used origin gets a second chance (the CLOCK algorithm).
@@ -80,6 +81,7 @@ final class OriginTable {
 
   /// Evicts unused origins while the table is full, examining at most `maxOriginsPerSweep` of them. That is more than
   /// the two origins that one request can add (its target and its proxy), so the table shrinks again after a burst.
+  /// `Origin.sweep` clears an origin's "recently used" mark, and returns true if it was neither marked nor in use.
   private func evict() {
     for _ in 0..<ClientLimits.maxOriginsPerSweep {
       guard origins.count >= ClientLimits.maxCachedOrigins, let origin = evictionQueue.popFirst() else { return }

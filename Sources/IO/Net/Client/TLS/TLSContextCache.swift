@@ -2,8 +2,9 @@ import Clockwork
 import Loop
 import TLS
 
-/// A client's cache of TLS contexts, one for each combination of trusted CAs and client certificate. Each context is
-/// created on first use.
+/// An HTTP client's cache of TLS contexts, one for each combination of trusted CAs and client certificate. Each context
+/// is created on first use. `HTTP1Dial` (an attempt to establish one connection) gets the context for its handshake
+/// here.
 ///
 /// Guarded by: the client's event loop.
 final class TLSContextCache: @unchecked Sendable {

@@ -3,6 +3,7 @@ import Loop
 /// The addresses that are not routed on the public internet. A public site must not be able to direct the client to
 /// them, for example with a redirect (SSRF).
 enum PrivateAddresses {
+  /// Whether none (`public`), some (`mixed`) or all (`private`) of a host's addresses are private.
   enum AddressScope { case `public`, mixed, `private` }
 
   /// The error message for a request that is refused because its address is private.
@@ -17,8 +18,9 @@ enum PrivateAddresses {
     TargetRules.isLocal(address) || networks.contains { $0.contains(address.effectiveAddress) }
   }
 
-  /// Returns whether the addresses of the route's target are public, private or mixed. A proxy resolves names itself,
-  /// so through a proxy only IP literals and well-known local names can be recognized as private.
+  /// Returns whether the addresses of the route's target (the host in the request's URL) are public, private or mixed.
+  /// A proxy resolves names itself, so through a proxy only IP literals and well-known local names can be recognized as
+  /// private.
   static func scope(of route: Route) -> AddressScope {
     let target = route.target
     guard route.proxy == nil else {

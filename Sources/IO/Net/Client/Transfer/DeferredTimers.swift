@@ -1,8 +1,9 @@
 import Clockwork
 import Loop
 
-/// A list of transfers whose timeout timers are armed late, after at most `delay`. Only transfers with a distant
-/// deadline are deferred. Most of them end before their timer would be armed, and so never need one.
+/// An HTTP client's list of transfers (requests in progress) whose timeout timers are armed late, after at most
+/// `delay`. Only transfers with a distant deadline are deferred. Most of them end before their timer would be armed,
+/// and so never need one.
 ///
 /// Guarded by: the client's event loop.
 final class DeferredTimers {

@@ -2,13 +2,21 @@ import Clockwork
 import HTTP
 import Loop
 
-/// A single request/response exchange of an `HTTPTransfer`: the initial request, a redirect or an authentication retry.
-/// It tracks the route and the resources that must be released when the hop ends.
+/// A single request/response exchange of an `HTTPTransfer` (an HTTP request in progress): the initial request, a
+/// redirect or an authentication retry. It tracks the route (the target host and the proxy, if any) and the resources
+/// that must be released when the hop ends.
+///
+/// One resource is a slot, which counts toward the client's limits on requests in flight. If the request has a gate
+/// (`RequestGate`, an admission control hook such as a rate limiter), another is a permit: the object through which the
+/// hop asks the gate whether it may proceed, and reports its outcome.
 ///
 /// Guarded by: the client's event loop.
 final class Hop {
   /// The stage that the hop is in. The associated value is the object that holds the hop during that stage. `detach`
   /// removes the hop from that object.
+  /// - `lookup`: waiting for DNS.
+  /// - `poolQueue`, `dial`: waiting for a connection from the pool, or for a new one to be established.
+  /// - `connection`, `curl`: being run by the built-in HTTP/1.1 implementation, or by libcurl.
   enum Stage {
     case none
     case lookup(HostLookup)
@@ -63,7 +71,7 @@ final class Hop {
 
   // MARK: The request gate
 
-  /// Whether a `RequestGate` limits or observes this hop. A gate is an admission control hook, such as a rate limiter.
+  /// Whether a `RequestGate` limits or observes this hop.
   var isGated: Bool { permit != nil }
 
   /// Gets the hop's permit from `gate`.

@@ -1,7 +1,8 @@
 import Clockwork
 
-/// Tracks a transfer's total timeout and idle timeout. `stop` suspends both timeouts, and `pauseIdleTimeout` suspends
-/// only the idle timeout.
+/// Tracks the total timeout and the idle timeout of a transfer (an HTTP request in progress, with its redirects).
+/// `stop` suspends both timeouts, for example while the download waits for memory. `pauseIdleTimeout` suspends only the
+/// idle timeout.
 struct TransferClock {
   enum Expiry: Equatable {
     case total(Duration)

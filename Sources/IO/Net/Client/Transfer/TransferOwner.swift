@@ -1,6 +1,7 @@
 import HTTP
 
-/// The recipient of an `HTTPTransfer`'s response: either a set of callbacks or a suspended task.
+/// The caller that started an `HTTPTransfer` (an HTTP request in progress) and receives its response: either a set of
+/// callbacks or a suspended Swift task.
 enum TransferOwner {
   typealias Outcome = Result<HTTPClientTiming, HTTPClientError>
 

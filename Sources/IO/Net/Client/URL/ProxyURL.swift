@@ -2,8 +2,8 @@ package import HTTP
 
 /// A validated proxy URL. Its scheme is `http` (the default), `https`, `socks5h` or `socks4a`.
 package struct ProxyURL: Sendable, Equatable {
-  /// The normalized URL, without a path. The port is always explicit, so that the built-in HTTP/1.1 engine
-  /// (`HTTP1Engine`) and libcurl cannot assume different default ports.
+  /// The normalized URL, without a path. The port is always explicit, so that the client's two HTTP implementations
+  /// (the built-in `HTTP1Engine` and libcurl) cannot assume different default ports.
   package let text: String
   let parts: URLParts
   /// The URL's credentials as a `Proxy-Authorization` value.

@@ -1,7 +1,8 @@
 package import HTTP
 
-/// A validated and normalized http or https URL. The SSRF checks, the `RequestGate` and libcurl all get the host from
-/// this type, so the host that is checked is the host that is contacted.
+/// A validated and normalized http or https URL. The SSRF checks, the `RequestGate` (admission control, such as a
+/// per-host rate limiter) and libcurl all get the host from this type, so the host that is checked is the host that is
+/// contacted.
 package struct WebURL: Sendable, Equatable {
   /// The normalized URL. Equivalent spellings of a URL have the same text.
   package let text: String
