@@ -1,6 +1,6 @@
-/// The error messages for a server certificate that fails verification, shared by `HTTP1Engine` and `CurlEngine`. Each
-/// message is appended to the server's name, as in "example.com:443: its certificate was revoked", and includes a
-/// remedy if there is one.
+/// The error messages for a server certificate that fails verification, shared by the client's two HTTP
+/// implementations, `HTTP1Engine` and `CurlEngine`. Each message is appended to the server's name, as in
+/// "example.com:443: its certificate was revoked", and includes a remedy if there is one.
 enum CertificateErrorMessage {
   static let unknownIssuer =
     "its certificate is signed by an unknown CA, or the server omits an intermediate certificate"

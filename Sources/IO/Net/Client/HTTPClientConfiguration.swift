@@ -1,4 +1,5 @@
-/// The settings that apply to all requests of one `HTTPClient`.
+/// The settings that apply to all requests of one `HTTPClient`. The client has two engines (HTTP implementations): a
+/// built-in one for HTTP/1.1, and libcurl.
 package struct HTTPClientConfiguration: Sendable {
   /// The maximum number of in-flight requests to one host and port. Further requests are queued.
   package var maxConnectionsPerHost = 256

@@ -1,6 +1,7 @@
 package import HTTP
 
-/// A complete HTTP response, with its collected body.
+/// A complete HTTP response, with its collected body. It is the result of an `HTTPTransfer`: one request of an
+/// `HTTPClient`, including its redirects.
 package struct HTTPClientResponse: Sendable {
   /// The status line and headers of a response.
   package struct Head: Sendable {

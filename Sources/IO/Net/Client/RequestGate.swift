@@ -1,11 +1,12 @@
 package import HTTP
 
-/// An admission control hook, such as a rate limiter, that decides when a request may be sent to its host.
+/// An admission control hook, such as a rate limiter, that decides when `HTTPClient` may send a request to its host.
 ///
 /// The client consults it for every hop, that is, for the initial request and for each redirect or authentication
 /// retry. All calls and callbacks happen on the client's event loop.
 package protocol RequestGate: AnyObject, Sendable {
-  /// Returns the permit for a hop, or nil if the gate neither limits the hop nor needs its outcome.
+  /// Returns the permit for a hop (see `RequestPermit` below), or nil if the gate neither limits the hop nor needs its
+  /// outcome.
   ///
   /// - Parameter host: the lowercase host of the hop's URL, never that of a proxy. An IPv6 address has no brackets.
   func permit(host: String, port: UInt16) -> (any RequestPermit)?
@@ -22,8 +23,8 @@ package protocol RequestPermit: AnyObject {
   /// Returns whether the hop may acquire a connection slot. A hop with a slot counts toward the client's concurrency
   /// limits. This method is called after DNS resolution.
   func admit(orResume resume: @escaping () -> Void) -> Bool
-  /// Returns whether the request may be written. With the built-in HTTP/1.1 engine, this method is called once the
-  /// connection is ready. With libcurl, it is called before connecting.
+  /// Returns whether the request may be written. The client has two HTTP implementations. With the built-in HTTP/1.1
+  /// one, this method is called once the connection is ready. With libcurl, it is called before connecting.
   ///
   /// It is called again if the request has to be resent because its keep-alive connection turned out to be dead.
   func clearToSend(orResume resume: @escaping () -> Void) -> Bool

@@ -1,5 +1,5 @@
-/// A request body that is read on demand. It is read again from the start if a redirect, a Digest authentication
-/// challenge or a retry requires resending the request.
+/// A request body that `HTTPClient` reads on demand, such as a file to upload. It is read again from the start if a
+/// redirect, a Digest authentication challenge or a retry requires resending the request.
 package protocol UploadSource: AnyObject {
   var byteCount: Int { get }
   /// The parts of the body that are in memory rather than in a file. Before the client resends the body to another

@@ -1,5 +1,6 @@
-/// A delegate of an `HTTPTransfer` that chooses where the response body goes, once the response head has arrived. It is
-/// not consulted for redirects that are followed.
+/// A delegate that chooses where the response body of a transfer (an HTTP request in progress) goes, once the response
+/// head has arrived. For example, it can keep the body in memory, or discard it and only observe its chunks. It is not
+/// consulted for redirects that are followed.
 package protocol BodySink {
   /// Returns the destinations of the body. The implementation may pause or cancel the transfer. This method is not
   /// called if the request's `isErrorStatus` callback returns true for the response status.

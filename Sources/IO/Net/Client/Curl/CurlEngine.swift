@@ -1,8 +1,11 @@
 import HTTP
 import Loop
 
-/// The libcurl-based engine, which performs the requests that `HTTP1Engine` cannot. libcurl is initialized at the first
-/// such request, so a process that makes none avoids its memory and startup cost.
+/// One of the HTTP client's two engines (HTTP implementations). It uses libcurl to perform the requests that the
+/// built-in `HTTP1Engine` cannot, such as those through a SOCKS proxy. libcurl is initialized at the first such
+/// request, so a process that makes none avoids its memory and startup cost.
+///
+/// Each transfer (request in progress) borrows an `EasyHandle` from this engine's pool, and runs on `multi`.
 ///
 /// Guarded by: the event loop of its client.
 final class CurlEngine {

@@ -41,13 +41,15 @@ enum Curl {
 }
 
 /// A libcurl multi handle driven by an event loop. Its sockets are registered with epoll, and its single timeout is a
-/// timer on the loop.
+/// timer on the loop. It runs all of an HTTP client's libcurl transfers (requests). Each transfer has an `EasyHandle`,
+/// whose `exchange` is the object that receives the response and the result.
 ///
 /// New transfers are queued, and added to libcurl in one batch after the I/O events of a loop iteration. That takes one
 /// `curl_multi_socket_action` call for the whole batch. The requests also go out together, so their responses tend to
 /// arrive together instead of waking the loop one at a time.
 ///
-/// libcurl must never be reentered from one of its callbacks; `reentrancy` tracks whether one is running.
+/// libcurl must never be reentered from one of its callbacks. Calls that may run callbacks are therefore wrapped in
+/// `reentrancy.withEngineOnStack`, which postpones work such as canceling a transfer until libcurl has returned.
 final class CurlMulti: @unchecked Sendable {
   // Guarded by: the loop's thread; the client asserts it at each entry.
   private let loop: EventLoop
@@ -129,8 +131,8 @@ final class CurlMulti: @unchecked Sendable {
   /// `CurlExchange.didEnd`.
   func unpause(_ handle: EasyHandle, keeping paused: Int32) -> CURLcode {
     let result = reentrancy.withEngineOnStack { curl_easy_pause(handle.easy, paused) }
-    // If `remainingBodyBytes` is zero, the body callback aborted the transfer on purpose after the last byte, which is
-    // not a failure.
+    // `remainingBodyBytes` counts down the response body. If it is zero, the body callback aborted the transfer on
+    // purpose after the last byte, which is not a failure.
     return handle.remainingBodyBytes == 0 ? CURLE_OK : result
   }
 
@@ -159,6 +161,7 @@ final class CurlMulti: @unchecked Sendable {
   private func performSocketAction(_ descriptor: Int32, _ readiness: Int32) {
     var running: Int32 = 0
     _ = reentrancy.withEngineOnStack { curl_multi_socket_action(multi, descriptor, readiness, &running) }
+    // Sockets are corked during the call so that an HTTP/2 request's head and body go out together. This flushes them.
     sockets.uncorkAll()
     processMessages()
   }

@@ -2,8 +2,9 @@ import CCurl
 import HTTP
 
 extension EasyHandle {
-  /// Prepares the handle for the request of `exchange`. The options that rarely change (`EasyOptions`) are set only if
-  /// they differ from those of the handle's previous request.
+  /// Prepares this pooled libcurl easy handle for the request of `exchange`. An exchange is one request and its
+  /// response; `exchange.transfer` is the whole operation, including its redirects. The options that rarely change
+  /// (`EasyOptions`) are set only if they differ from those of the handle's previous request.
   ///
   /// - Parameter resolveEntries: `CURLOPT_RESOLVE` entries for libcurl's DNS cache. `host:port:address,…` adds an
   ///   entry, and `-host:port` removes one.
@@ -13,7 +14,7 @@ extension EasyHandle {
     setVerbose(isOn: false)
     // `CurlConnection` tests whether a server keeps idle connections open by leaving one idle briefly (a keep-alive
     // trial). Until the result is in, a request on a reused connection could be lost, so a request that must not be
-    // resent gets a new connection.
+    // resent gets a new connection. `route.dialed` is the server, or the proxy if there is one.
     forceFreshConnection(
       wantsFreshConnection || options?.wantsFreshConnections == true
         || !exchange.transfer.request.isRetryable && sockets.isAwaitingKeepAliveTrial(exchange.route.dialed))
@@ -57,6 +58,9 @@ extension EasyHandle {
   }
 
   /// Releases all per-transfer state. Call it after removing the handle from the multi handle.
+  ///
+  /// It also ends any use of a relay (`CurlRelay`): a local socket from which libcurl reads a response that the
+  /// client's built-in HTTP/1.1 implementation received but cannot process.
   func releaseTransferState() {
     if options?.hasBody == true { shim_set_pointer(easy, CURLOPT_POSTFIELDS, nil) }
     if resolveList != nil {

@@ -2,10 +2,12 @@ import CCurl
 import Glibc
 import Loop
 
-/// A libcurl easy handle, which runs one transfer at a time and is pooled between transfers.
+/// A libcurl easy handle, which runs one transfer at a time and is pooled between transfers. The HTTP client uses it
+/// for the requests that its built-in HTTP/1.1 engine (its own HTTP implementation) cannot perform.
 ///
 /// libcurl's callbacks receive an unretained pointer to this object. The pointer stays valid, because `deinit` cleans
-/// up the libcurl handle. The callbacks forward their events to the `CurlExchange` that is using the handle.
+/// up the libcurl handle. The callbacks forward their events to the `CurlExchange` (one request and its response) that
+/// is using the handle. The `shim_` functions are C wrappers around libcurl's API.
 ///
 /// Guarded by: the event loop's thread; libcurl is entered nowhere else.
 final class EasyHandle: @unchecked Sendable {

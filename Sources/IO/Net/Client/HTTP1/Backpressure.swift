@@ -1,8 +1,9 @@
 import Clockwork
 import Loop
 
-/// Stops connection pools from starting requests while the consumer of the responses is congested (has fallen behind).
-/// When the congestion ends, the rate of new requests is raised gradually.
+/// Stops the HTTP client's HTTP/1.1 connection pools from starting requests while the consumer of the responses is
+/// congested (has fallen behind). The client's owner reports that through `HTTPClientConfiguration.isCongested`. When
+/// the congestion ends, the rate of new requests is raised gradually.
 ///
 /// Guarded by: the client's event loop.
 final class Backpressure {
@@ -30,7 +31,7 @@ final class Backpressure {
   var hasThrottledRecently: Bool { lastPoll.map { loop.now - $0 < ClientLimits.congestionCooldown } ?? false }
 
   /// Returns whether `pool` may start one request now, and if so deducts that request from `allowance`. On false, the
-  /// pool is queued, and its `serve()` is called when its turn comes.
+  /// pool is queued. When its turn comes, its `serve()` is called, which tries again to start its waiting requests.
   func admitOrEnqueue(_ pool: HTTP1ConnectionPool) -> Bool {
     if pools.admitOrEnqueue(pool, isAvailable: allowance > 0 && !isCongested()) {
       allowance -= 1

@@ -2,8 +2,11 @@ import Clockwork
 import Loop
 import TLS
 
-/// An attempt to establish one connection for a connection pool. The TCP connect, the proxy's `CONNECT` tunnel if any,
-/// and the TLS handshake share one timeout.
+/// A dial: an attempt to establish one connection for a connection pool. The TCP connect, the proxy's `CONNECT` tunnel
+/// if any, and the TLS handshake share one timeout.
+///
+/// The pool belongs to the engine, the client's built-in HTTP/1.1 implementation. It starts a dial for a transfer (an
+/// HTTP request in progress) that needs a connection. The transfer's `hop` is its current request in a redirect chain.
 ///
 /// Guarded by: the client's event loop.
 final class HTTP1Dial: TCPConnectionDelegate, ListElement {
@@ -41,7 +44,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   private(set) var transfer: HTTPTransfer?
   var link = ListLink<HTTP1Dial>()
 
-  /// The origin to connect to: the proxy if there is one, otherwise the server.
+  /// The origin (host and port) to connect to: the proxy if there is one, otherwise the server.
   private let peerOrigin: Origin
   private let addresses: [SocketAddress]
   private let timeout: Duration

@@ -1,12 +1,14 @@
-/// Limits the number of concurrent TLS handshakes, and queues the connection pools that are waiting to start one.
+/// Limits the number of an HTTP client's concurrent TLS handshakes, and queues the HTTP/1.1 connection pools that are
+/// waiting to start one. A slot is the permission to run one handshake.
 ///
 /// Guarded by: the client's event loop.
 final class HandshakeQueue {
   private let limit: Int
   private let pools = PoolQueue()
   private var activeCount = 0
-  /// Whether `release()` is serving the waiting pools. A pool may call `release()` while it is being served. That
-  /// nested call only frees its slot, and leaves the serving to the outer call.
+  /// Whether `release()` is serving the waiting pools, that is, letting each try again to connect. A pool may call
+  /// `release()` while it is being served. That nested call only frees its slot, and leaves the serving to the outer
+  /// call.
   private var isServing = false
 
   init(limit: Int) { self.limit = limit }

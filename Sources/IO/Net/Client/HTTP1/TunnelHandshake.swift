@@ -1,6 +1,8 @@
 import HTTP
 
-/// The `CONNECT` exchange that opens a tunnel through an HTTP proxy (RFC 9110, section 9.3.6).
+/// The `CONNECT` exchange that opens a tunnel through an HTTP proxy (RFC 9110, section 9.3.6). It does no I/O: to
+/// connect to an HTTPS server, `HTTP1Dial` sends the result of `request` to the proxy, and passes the response bytes to
+/// `receive`.
 struct TunnelHandshake {
   enum Progress: Equatable {
     case needsMore, established

@@ -1,8 +1,8 @@
 import Clockwork
 import Loop
 
-/// The cached DNS addresses of one origin. After their TTL expires, they stay in use for up to
-/// `ClientLimits.staleAddressLifetime` while they are refreshed in the background.
+/// The DNS addresses that the HTTP client has cached for one origin (host and port). After their TTL expires, they stay
+/// in use for up to `ClientLimits.staleAddressLifetime` while they are refreshed in the background.
 struct AddressCache {
   enum Status { case usable, needsRefresh, missing }
 

@@ -1,6 +1,10 @@
 import HTTP
 
 /// The destination of one HTTP request, and the proxy that it goes through, if any.
+///
+/// An `Origin` is the client's state for one host and port, such as its DNS addresses and connection pools. The
+/// client's `OriginTable` caches the origins and the `Endpoint`s (defined below), and builds the route for each
+/// request.
 struct Route: CustomStringConvertible {
   let endpoint: Endpoint
   let proxy: Proxy?
@@ -62,8 +66,8 @@ final class Proxy {
     self.origin = origin
   }
 
-  /// Whether the proxy URL has the scheme `http`. The built-in HTTP/1.1 engine supports only such proxies; SOCKS and
-  /// HTTPS proxies require libcurl.
+  /// Whether the proxy URL has the scheme `http`. The client's built-in HTTP/1.1 implementation supports only such
+  /// proxies; SOCKS and HTTPS proxies require libcurl.
   var isPlainHTTP: Bool { url.parts.scheme == "http" }
 
   /// Returns the `Proxy-Authorization` value to send, or nil if there are no credentials. That header in the request's

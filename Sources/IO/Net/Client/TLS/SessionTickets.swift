@@ -1,7 +1,7 @@
 import TLS
 
 /// A cache of one server's TLS session tickets, which let later connections resume a session instead of doing a full
-/// handshake.
+/// handshake. Each of the HTTP client's HTTP/1.1 connection pools has one.
 struct SessionTickets {
   /// The TLS context of the latest connection attempt. The client creates a new context when the CA file changes, and a
   /// ticket is valid only with the context that received it.

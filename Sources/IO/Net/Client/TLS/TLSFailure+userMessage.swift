@@ -7,8 +7,8 @@ extension TLSFailure {
     return isLocalCertificateRejected ? .client : nil
   }
 
-  /// The user-facing error message, worded to be printed after the host name. Certificate errors get the same wording
-  /// as when libcurl runs the request.
+  /// The user-facing error message, worded to be printed after the host name. The HTTP client uses it when its built-in
+  /// HTTP/1.1 implementation runs a request. Certificate errors get the same wording as when libcurl runs the request.
   var userMessage: String {
     // Code 62 is `X509_V_ERR_HOSTNAME_MISMATCH`. For that error, this failure's own `text` is the better message,
     // because it has both the expected host name and the names in the certificate.

@@ -1,7 +1,8 @@
 package import Loop
 
-/// The SSRF guard shared by the HTTP clients of a process. It enforces `TargetRules`, and tracks the listen addresses
-/// of the cluster's members so that they can be denied too.
+/// The SSRF guard shared by the HTTP clients of a process. It enforces `TargetRules`, the allowlist and denylist of
+/// hosts and addresses that requests may go to. It also tracks the listen addresses of the cluster's members (the
+/// Ignareo processes) so that they can be denied too.
 package final class TargetGuard: Sendable {
   private let rules: TargetRules
   /// The members' listen addresses. The event loop that tracks cluster membership writes them, and every client reads
@@ -22,8 +23,9 @@ package final class TargetGuard: Sendable {
 
   /// Returns the reason why a request on `route` is denied, or nil if it is allowed.
   ///
-  /// The host that the client connects to, which is the proxy if there is one, is denied only if it has known addresses
-  /// and all of them are denied. With a proxy, the target in the request's URL must be allowed too.
+  /// The host that the client connects to (`route.dialed`), which is the proxy if there is one, is denied only if it
+  /// has known addresses and all of them are denied. With a proxy, the host in the request's URL (`route.target`) must
+  /// be allowed too.
   func denial(of route: Route) -> String? {
     if route.proxy != nil, let denial = denial(behindProxy: route.target) { return denial }
     let denials = route.dialed.addresses.all.map { denial(of: route.dialed.host, at: $0) }

@@ -3,7 +3,10 @@ import HTTP
 import Messages
 
 /// Decides whether a response requires a follow-up request, and builds that request. A follow-up request either follows
-/// a redirect or replies to a Digest authentication challenge.
+/// a redirect or replies to a Digest authentication challenge (a 401 response with a nonce, RFC 7616).
+///
+/// Each `HTTPTransfer` (a request in progress) has one. The transfer passes the head of any response with status 300 or
+/// above to `inspect`. If `isPending` is then true, it calls `next` at the end of that response.
 struct FollowUps {
   struct Failure: Error {
     let code: HTTPClientError.Code

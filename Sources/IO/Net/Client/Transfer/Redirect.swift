@@ -53,7 +53,8 @@ enum Redirect {
 
   /// Builds the new request after `request` was redirected to `url`, or returns why the redirect cannot be followed.
   ///
-  /// - Parameter secrets: the secrets that must not be sent to another origin.
+  /// - Parameter secrets: the secrets that must not be sent to another origin. Each `SecretMask` recognizes known
+  ///   secret values, even if they are escaped or Base64-encoded.
   static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, secrets: [SecretMask]) -> Outcome {
     var next = request
     let becomesGet = (status == 303 && request.method != "HEAD") || (status <= 302 && request.method == "POST")

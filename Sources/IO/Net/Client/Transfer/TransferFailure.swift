@@ -1,7 +1,8 @@
 import Clockwork
 
-/// The error messages that the HTTP/1.1 engine and the libcurl engine share. Each is printed after the host name, so
-/// "its" in a message means "the host's".
+/// The error messages for a failed transfer (an HTTP request, including its redirects). They are shared by the client's
+/// two engines, that is, its HTTP implementations: the built-in HTTP/1.1 one and libcurl. Each message is printed after
+/// the host name, so "its" in a message means "the host's".
 enum TransferFailure {
   /// A snapshot of a transfer's progress, for timeout messages.
   struct Progress: CustomStringConvertible {

@@ -1,7 +1,7 @@
 import Clockwork
 
-/// The state machine of an `HTTPTransfer`. It decides the next step, whether the timeouts are running, and whether the
-/// request may be resent.
+/// The state machine of an `HTTPTransfer`, which is an HTTP request in progress, including its redirects. It decides
+/// the next step, whether the timeouts are running, and whether the request may be resent.
 ///
 /// Every hop (the first request, a redirect or the reply to a Digest challenge) goes through the same phases:
 ///
@@ -10,7 +10,8 @@ import Clockwork
 ///
 /// The request's `RequestGate`, such as a rate limiter, is consulted twice: in `awaitingAdmission` for permission to
 /// proceed, and in `awaitingSendPermission` for permission to send. In `awaitingSlot`, the hop waits until the limits
-/// on requests in flight allow it. In `exchanging`, the request is sent and the response is read.
+/// on requests in flight allow it. In `exchanging`, the request is sent and the response is read, either by the
+/// built-in HTTP/1.1 engine (the client's own HTTP implementation) or by libcurl.
 ///
 /// Most inputs report that a step has completed, and the returned action names the next step. `HTTPTransfer` reports
 /// `blocked` only when a step cannot complete immediately. `clock`, which tracks the timeouts, can stop only on that
@@ -22,8 +23,8 @@ struct TransferStateMachine {
     /// The connection closed while the transfer was waiting for permission to send. The transfer keeps waiting, and
     /// requests another connection once it has the permission.
     case awaitingSendPermissionDisconnected
-    /// The transfer has failed, but cannot notify its owner yet, because libcurl, the HTTP/1.1 parser or the code that
-    /// started the transfer is still on the call stack.
+    /// The transfer has failed, but cannot notify its owner (the caller that started it) yet, because libcurl, the
+    /// HTTP/1.1 parser or the code that started the transfer is still on the call stack.
     case aborting
     case ended
   }
@@ -32,7 +33,7 @@ struct TransferStateMachine {
     case start, resolved, admitted, slotGranted, dialStarted, connectionAssigned, sendPermitted
     /// The current step has to wait in one of the client's queues.
     case blocked
-    /// The response body was paused because the memory budget was exhausted, and may now resume.
+    /// The response body was paused because the memory budget for bodies was exhausted, and may now resume.
     case unblocked
     /// The connection closed before any of the response arrived.
     case connectionLost(wasReused: Bool, wasSent: Bool, isIdempotent: Bool)
@@ -49,7 +50,9 @@ struct TransferStateMachine {
     case fail(ConnectionLoss)
   }
 
-  /// The reason why a request is not resent after its connection was lost.
+  /// The reason why a request is not resent after its connection was lost:
+  /// - `newConnectionClosed`: the connection was new, so the loss was not caused by a stale keep-alive connection.
+  /// - `notIdempotent`: the request was already sent, and sending it again could repeat its effect.
   enum ConnectionLoss { case newConnectionClosed, notIdempotent }
 
   private(set) var phase = Phase.created
