@@ -1,6 +1,7 @@
 import HTTP
 
-/// The fixed limits, sizes and intervals of `HTTPClient`.
+/// The fixed limits, sizes and intervals of `HTTPClient`. The client runs each request on one of two engines: its
+/// built-in HTTP/1.1 implementation or libcurl.
 package enum ClientLimits {
   // MARK: Messages
 
@@ -30,7 +31,8 @@ package enum ClientLimits {
   static let compressionRatio = 6
   /// The maximum number of bytes of an unwanted body that are read and discarded to keep the connection reusable.
   static let maxDrainedBytes = 64 << 10
-  /// The number of bytes by which a body must grow before the growth is charged to the memory budget (`BodyBudget`).
+  /// The number of bytes by which a body must grow before the growth is charged to the memory budget (`BodyBudget`, the
+  /// limit on the memory that all response bodies together may occupy).
   package static let budgetStepBytes = 64 << 10
   /// The interval at which a full memory budget is checked again while downloads are paused.
   static let budgetPollInterval: Duration = .milliseconds(20)
@@ -49,6 +51,7 @@ package enum ClientLimits {
   static let uploadHighWatermark = 256 << 10
   /// The low watermark of an upload's queue, at which a waiting writer is notified.
   static let uploadLowWatermark = 64 << 10
+  /// The maximum number of bytes per write to the connection, for an upload whose bytes the caller queues.
   static let uploadChunkBytes = 64 << 10
   /// The size of TCP's initial congestion window (RFC 6928). A request up to this size is transmitted without waiting
   /// for an acknowledgment, so it counts as delivered as soon as it is written.
@@ -59,7 +62,8 @@ package enum ClientLimits {
 
   // MARK: Hosts
 
-  /// The number of cached origins beyond which unused ones are evicted.
+  /// The number of cached origins beyond which unused ones are evicted. An `Origin` is the client's state for one host
+  /// and port, such as its addresses and connection pools.
   static let maxCachedOrigins = 4096
   /// The maximum number of cached origins that are examined in each eviction pass.
   static let maxOriginsPerSweep = 6

@@ -1,7 +1,8 @@
 import Glibc
 import Loop
 
-/// The error of a failed request: the kind of failure, the host, and whether the request may have had an effect.
+/// The error of a failed `HTTPClient` request: the kind of failure, the host, and whether the request may have had an
+/// effect.
 package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertible {
   package enum Code: String, Sendable, CaseIterable {
     /// The URL is invalid, or its scheme is neither http nor https.
@@ -26,7 +27,7 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
     case protocolError = "protocol_error"
     /// The client's SSRF rules (`TargetRules`) deny the target.
     case forbidden
-    /// The transfer was canceled, the Swift task that awaited it was canceled, or the client was closed.
+    /// The request was canceled, the Swift task that awaited it was canceled, or the client was closed.
     case cancelled
   }
 
@@ -41,7 +42,7 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   package let isKnownUnprocessed: Bool
   /// Which certificate was rejected, the server's or the client's own; nil for other failures.
   package let certificate: Certificate?
-  /// The status and URL of the final response, if its head arrived before the failure.
+  /// The status and URL of the final response, if its head (status line and headers) arrived before the failure.
   package let response: Response?
 
   package struct Response: Hashable, Sendable {

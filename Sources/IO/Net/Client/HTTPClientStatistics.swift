@@ -1,6 +1,6 @@
 /// Request and connection statistics of one `HTTPClient`, or the sum over several clients.
 package struct HTTPClientStatistics: Sendable, Equatable {
-  /// The connection counts of one engine.
+  /// The connection counts of one of the client's two engines: its built-in HTTP/1.1 implementation or libcurl.
   package struct Connections: Sendable, Equatable {
     /// The number of open connections, idle ones included.
     package var open = 0
@@ -8,7 +8,8 @@ package struct HTTPClientStatistics: Sendable, Equatable {
     package var opened = 0
   }
 
-  /// The number of requests in flight, each of which holds one of the client's connection slots.
+  /// The number of requests in flight. Each holds a connection slot: one unit of the client's limit on concurrent
+  /// requests.
   package var running = 0
   /// The number of requests that have no connection slot yet, for example because they are waiting for DNS.
   package var waiting = 0

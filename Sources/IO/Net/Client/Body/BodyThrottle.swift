@@ -1,7 +1,9 @@
 import Clockwork
 import Loop
 
-/// Backpressure for response bodies: pauses a client's downloads while the shared memory budget (`BodyBudget`) is full.
+/// Backpressure for response bodies: pauses an HTTP client's downloads (each an `HTTPTransfer`, a request in progress)
+/// while the memory budget is full. The budget (`BodyBudget`) is a limit on the memory of response bodies that several
+/// clients share.
 ///
 /// One download at a time is exempt and keeps running, so that some body always completes and frees memory. If that
 /// download stalls, the exemption passes to the next paused one.
@@ -32,8 +34,8 @@ final class BodyThrottle {
     // A transfer that is receiving a body can be in no list other than `paused`, so `isLinked` means that it is already
     // paused.
     guard budget.isFull, !transfer.link.isLinked else { return }
-    // `isReservationOverLimit` means that a `BodyReservation` has been allowed to exceed the limit. No download may
-    // exceed it at the same time, so even the exempt one is paused.
+    // `isReservationOverLimit` means that a `BodyReservation` (bytes set aside in the budget) has been allowed to
+    // exceed the limit. No download may exceed it at the same time, so even the exempt one is paused.
     if !budget.isReservationOverLimit, exempt?.transfer === transfer || exempt == nil && paused.isEmpty {
       exempt = (transfer, loop.now, (exempt?.bytes ?? 0) + bytes)
       return

@@ -2,11 +2,11 @@ import Clockwork
 import Glibc
 import Loop
 
-/// The client's record of one libcurl connection to a server or proxy, inferred from libcurl's callbacks.
+/// `HTTPClient`'s record of one libcurl connection to a server or proxy, inferred from libcurl's callbacks.
 ///
-/// libcurl exposes transfers but not connections. The client needs the state of a connection to decide whether a
-/// request may be resent, and to detect unsolicited data. A connection is identified by its peer address, peer port and
-/// local port.
+/// libcurl exposes transfers (single requests with their responses) but not connections. The client needs the state of
+/// a connection to decide whether a request may be resent, and to detect unsolicited data. A connection is identified
+/// by its peer address, peer port and local port.
 final class CurlConnection {
   struct Endpoints: Hashable {
     let peer: String
@@ -21,6 +21,8 @@ final class CurlConnection {
 
   let endpoints: Endpoints
   let descriptor: Int32
+  /// The client's state for the peer's host and port. Its keep-alive history (`keepAlive`) records how long the peer
+  /// has kept idle connections open.
   private let origin: Origin
   private let loop: EventLoop
   /// The socket table, which outlives its connections.

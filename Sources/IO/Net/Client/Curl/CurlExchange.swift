@@ -3,9 +3,12 @@ import Clockwork
 import HTTP
 import Loop
 
-/// One request and its response, performed by libcurl on behalf of an `HTTPTransfer`. A transfer that follows redirects
-/// has one exchange for each request (`Hop`). This class translates between the callbacks of an easy handle and the
-/// transfer.
+/// One request and its response, performed by libcurl on behalf of an `HTTPTransfer` (a caller's request together with
+/// its redirects and authentication retries). A transfer has one exchange for each of those requests (`Hop`s) that
+/// libcurl runs. This class translates between the callbacks of a libcurl easy handle and the transfer.
+///
+/// The head (status line and headers) of a 417 response to an `Expect` header is withheld: it is kept in
+/// `handle.withheldHead` instead of going to the transfer, because the request may be resent without that header.
 ///
 /// Guarded by: the event loop of its client.
 final class CurlExchange {
@@ -15,8 +18,8 @@ final class CurlExchange {
   let route: Route
   /// The easy handle; nil before `send()` and after `close()`.
   private var handle: EasyHandle?
-  /// The relay that feeds the response to libcurl, if the built-in HTTP/1.1 engine sent the request and libcurl only
-  /// parses the response.
+  /// The local socket that feeds the response to libcurl, if the client's built-in HTTP/1.1 implementation sent the
+  /// request and libcurl only parses the response.
   private let relay: CurlRelay?
   private var startedAt: Instant
   /// Whether libcurl has chosen a connection and begun to send the request. Any bytes sent before that belong to a
@@ -32,6 +35,7 @@ final class CurlExchange {
   /// The final timing, held from the time libcurl finishes the response until the rest of the body has been delivered
   /// (see `finishResponseBody`).
   private var endTiming: HTTPClientTiming?
+  /// The reason why no socket was opened for libcurl: the SSRF rules denied the address, or socket creation failed.
   private var dialError: CurlFailure.DialError?
 
   init(_ transfer: HTTPTransfer, _ hop: Hop, relay: CurlRelay? = nil) {
@@ -41,6 +45,7 @@ final class CurlExchange {
     startedAt = hop.startedAt
   }
 
+  /// The client's shared libcurl state: the multi handle, the pool of easy handles and the DNS cache.
   private var engine: CurlEngine { transfer.client.curl }
 
   /// Whether any bytes of the request have been sent.
@@ -239,7 +244,7 @@ final class CurlExchange {
         // while the upload is paused, so this call unpauses the upload.
         transfer.uploadDataAvailable()
         // With HTTP/2, libcurl also waits for the server to accept the end of the request body, which may never happen.
-        // Setting `remainingBodyBytes` ends the transfer at the last byte of the response instead.
+        // `remainingBodyBytes` counts down the bytes of the response body, and ends the transfer at the last one.
         if version == "2", handle.options?.hasBody == true { handle.remainingBodyBytes = deliveredLength(headers) }
       }
       let head = HTTPClientResponse.Head(
@@ -302,8 +307,11 @@ final class CurlExchange {
   /// Handles libcurl's result for the handle. Does nothing if the transfer has already detached from this exchange.
   func didEnd(_ result: CURLcode) {
     let reentrancy = transfer.client.reentrancy
+    // `withEngineOnStack` defers work that the transfer's callbacks trigger, such as a cancellation, until it returns.
     if let handle, handle.withheldHead != nil { _ = reentrancy.withEngineOnStack { handle.deliverWithheldHead() } }
     guard let handle, transfer.isActive else { return }
+    // `needsNoMoreBytes` means that the rest of the body is not worth reading. `isDropped` means that the caller wants
+    // none of the body or only its start, so a lost connection is not an error.
     guard let body = transfer.body,
       result == CURLE_OK || body.needsNoMoreBytes || body.isDropped && CurlFailure.isConnectionLoss(result)
     else { return fail(result, handle) }

@@ -1,11 +1,13 @@
 import HTTP
 import Loop
 
-/// A relay that hands a response over from the built-in HTTP/1.1 engine to libcurl. libcurl connects to a local socket
-/// as if it were the server, sends its request there, and receives the bytes of the real server's response.
+/// A relay that hands a response over from the built-in engine (`HTTPClient`'s own HTTP/1.1 implementation) to libcurl.
+/// libcurl connects to a local socket as if it were the server, sends its request there, and receives the bytes of the
+/// real server's response.
 ///
 /// This lets libcurl parse what the built-in engine does not support, such as a body compressed with `br`, without the
-/// server receiving the request a second time.
+/// server receiving the request a second time. The transfer (`HTTPTransfer`, the caller's request in progress) then
+/// gets the response from libcurl.
 ///
 /// Guarded by: the event loop of its client.
 final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {

@@ -9,6 +9,9 @@ import CCurl
 /// libcurl still resends a request that an HTTP/2 server refused without processing it (RFC 9113, section 8.7). libcurl
 /// reports such a resend only in its debug log, so the log is parsed here. The log also provides each request's stream
 /// ID, and the last stream ID in a GOAWAY frame.
+///
+/// The handle's `exchange` is the request that it runs. The exchange's `transfer` is the caller's whole operation,
+/// redirects included.
 extension EasyHandle {
   /// The maximum number of restarts, so that a request fails eventually if the server refuses every attempt.
   private static let maxRestarts = 5
@@ -26,10 +29,12 @@ extension EasyHandle {
   /// Before returning true, this prepares the request, for example by rewinding its body; the caller must then call
   /// `restart()`. Before returning false, it may fail the transfer with a more specific error than `result`.
   func shouldRestart(after result: CURLcode) -> Bool {
+    // A relayed request is never restarted: it was sent without libcurl, which only parses its response (`CurlRelay`).
     guard let exchange, exchange.transfer.isActive, case .none = relayState else { return false }
     let transfer = exchange.transfer
-    // After a 417 (Expectation Failed), the request must be resent without its `Expect` header. libcurl does not resend
-    // it if the 417 arrives after the whole request body was sent, so it is restarted here.
+    // After a 417 (Expectation Failed), the request must be resent without its `Expect` header, so that response's head
+    // is withheld from the caller. libcurl does not resend the request if the 417 arrives after the whole request body
+    // was sent, so it is restarted here.
     if withheldHead?.status == 417 {
       resetSentBytes()
       return exchange.removeExpectHeader()

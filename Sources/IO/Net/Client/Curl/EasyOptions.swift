@@ -1,8 +1,8 @@
 import CCurl
 import Clockwork
 
-/// The libcurl options that rarely differ between requests. A pooled easy handle that already has the same options is
-/// not reconfigured.
+/// The libcurl options that rarely differ between requests. `HTTPClient` pools its easy handles (libcurl's per-request
+/// objects, wrapped by `EasyHandle`), and does not reconfigure a handle that already has the same options.
 struct EasyOptions: Equatable {
   enum Method: Equatable {
     case get, head, post

@@ -3,7 +3,11 @@ import HTTP
 import Loop
 import TLS
 
-/// A keep-alive HTTP/1.1 client connection, which carries one request at a time.
+/// A keep-alive HTTP/1.1 client connection, which carries one request at a time. It belongs to a pool of the engine
+/// (`HTTP1Engine`, the client's built-in alternative to libcurl).
+///
+/// The pool assigns it to a transfer (`HTTPTransfer`, a caller's request in progress) for one hop: the original
+/// request, a redirect or an authentication retry.
 ///
 /// Guarded by: the client's event loop.
 final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Sendable {
@@ -48,7 +52,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   // Exclusivity checks are unnecessary because the parser makes no callbacks.
   @exclusivity(unchecked) private var parser = HTTPResponseParser(limits: ClientLimits.parserLimits)
   @exclusivity(unchecked) private var responseState = ResponseState.awaitingHead
-  /// The bytes that arrived while the response body was paused; nil if it is not paused.
+  /// The response bytes that were read from the socket but not yet parsed, because the body is paused; nil if it is not
+  /// paused. This is unrelated to a listen backlog.
   @exclusivity(unchecked) private var backlog: [UInt8]?
   /// The total header size of the interim (1xx) responses to the current request.
   private var interimBytes = 0
@@ -65,7 +70,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
 
-  /// - Parameter peerOrigin: the origin that `tcp` is connected to: the server or its proxy.
+  /// - Parameter peerOrigin: the client's state for the host and port that `tcp` is connected to: the server or its
+  ///   proxy.
   init(
     _ tcp: TCPConnection, context: TLSContext?, to peerOrigin: Origin, connectedAt: Instant,
     in pool: HTTP1ConnectionPool
@@ -99,8 +105,9 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// host name no longer resolves to the peer's address and the connection is at least
   /// `ClientLimits.addressGracePeriod` old.
   func isObsolete(at now: Instant) -> Bool {
-    // `pool.tickets.context` is the TLS context of the pool's latest dial. A change to the CA file creates a new
-    // context, so a connection with a different context was verified against outdated CAs.
+    // `pool.tickets` is the pool's cache of TLS session tickets, and its `context` is the TLS context of the pool's
+    // latest connection attempt. A change to the CA file creates a new context, so a connection with a different
+    // context was verified against outdated CAs.
     if context !== pool.tickets.context { return true }
     // Generation 1 is the first DNS result, so a higher one means that the addresses have changed.
     return peerOrigin.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGracePeriod
@@ -181,6 +188,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     pool.connectionDidClose(self, wasIdle: false)
   }
 
+  /// Moves the TLS session tickets that the server has sent to the pool, so that later connections can resume.
   private func storeTickets() {
     guard let context, let stream = tcp.tls, !stream.tickets.isEmpty else { return }
     pool.tickets.store(exchange(&stream.tickets, with: []), for: context)
@@ -216,6 +224,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private func read(_ bytes: Span<UInt8>, _ transfer: HTTPTransfer) {
     var offset = 0
+    // `withEngineOnStack` defers work that the transfer's callbacks trigger, such as a cancellation, until it returns.
     let progress = transfer.client.reentrancy.withEngineOnStack { advance(bytes, &offset, transfer) }
     guard isServing(transfer) else { return }
     switch progress {
@@ -438,6 +447,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     let endsWithConnection = if case .end? = try? parser.endOfInput() { true } else { false }
     // A body without a declared length ends when the connection closes. Over TLS, the close must come with a
     // close_notify alert, since an attacker could otherwise truncate the body unnoticed (RFC 9112, section 9.8).
+    // Truncation does not matter if the caller wants none of the body or only its start (`isDropped`).
     guard body.isDropped || endsWithConnection && error == nil && tcp.isCleanEOF else {
       let reason = error.map(Self.reason) ?? (endsWithConnection ? "no TLS close_notify" : "the body is incomplete")
       transfer.fail(.closed, TransferFailure.closedInBody(after: body.byteCount, reason))

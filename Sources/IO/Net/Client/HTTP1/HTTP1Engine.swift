@@ -2,8 +2,12 @@ import Clockwork
 import HTTP
 import Loop
 
-/// The built-in HTTP/1.1 engine, which runs directly on the event loop's sockets. It holds the state that the
-/// connection pools of all hosts share.
+/// The built-in HTTP/1.1 engine, which runs directly on the event loop's sockets. It is one of `HTTPClient`'s two ways
+/// to run a transfer (a request in progress); the other is libcurl. It holds the state that the connection pools of all
+/// hosts share.
+///
+/// An `Origin` is the client's state for one host and port. A `Route` has two: `target` is the one in the URL, and
+/// `dialed` is the one to connect to, which is the proxy if there is one.
 ///
 /// Guarded by: the client's event loop.
 final class HTTP1Engine {
@@ -12,10 +16,12 @@ final class HTTP1Engine {
   /// The serialized `User-Agent` header line, or nil if no user agent is configured.
   let userAgent: [UInt8]?
   let handshakes = HandshakeQueue(limit: ClientLimits.maxConcurrentHandshakes)
+  /// Holds requests back while the consumer of the responses has fallen behind; nil if that is not configured.
   let backpressure: Backpressure?
   private(set) var connections = HTTPClientStatistics.Connections()
 
   private let configuration: HTTPClientConfiguration
+  /// The limiter of concurrent requests. Its `inUse` is the number of requests in flight.
   private let slots: ConnectionSlots
   /// The idle connections of all pools, least recently used first.
   @exclusivity(unchecked) private var idle = LinkedList<HTTP1Connection>()
@@ -80,6 +86,7 @@ final class HTTP1Engine {
     return min(perRequest * peakLoad.requests, ClientLimits.maxReuseWait)
   }
 
+  /// The kind of load on the client itself, which a pool considers before it opens another connection.
   var load: PoolGrowth.Load {
     if handshakes.isBusy { return .handshaking }
     return backpressure?.hasThrottledRecently == true ? .congested : .light

@@ -1,7 +1,7 @@
 import Clockwork
 
-/// The policy that decides what a connection pool does when all its connections are busy: dial another one, or let the
-/// queued transfers wait.
+/// The policy that decides what an HTTP/1.1 connection pool does when all its connections are busy: dial (open) another
+/// one, or let the queued transfers (requests in progress) wait.
 ///
 /// A new connection costs as much CPU time as several requests, or as dozens of requests with TLS. Dialing is worth
 /// that cost if the pool's connections are reused often, or if the queued transfers would wait too long without it.

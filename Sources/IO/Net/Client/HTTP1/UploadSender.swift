@@ -1,7 +1,8 @@
 import Loop
 
-/// Streams a request body to a connection as fast as the server reads it. The body is sent with its declared length, or
-/// with the chunked transfer coding (RFC 9112, section 7.1) if it has none.
+/// Streams a request body for `HTTP1Connection`, as fast as the server reads it. The body is an `HTTPUpload`: a queue
+/// of bytes that the caller writes to, or that is filled on demand from an `UploadSource`, such as a file. It is sent
+/// with its declared length, or with the chunked transfer coding (RFC 9112, section 7.1) if it has none.
 struct UploadSender {
   enum Progress {
     /// The body is not completely written. Call `send` again when the upload has more data or the connection's write

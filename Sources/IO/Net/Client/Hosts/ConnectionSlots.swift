@@ -1,8 +1,9 @@
 import Clockwork
 import Loop
 
-/// Limits a client's requests in flight, per host and in total; each request holds one slot. Requests to the same host
-/// get slots in FIFO order. When the total limit is reached, hosts are served round-robin.
+/// Limits an `HTTPClient`'s requests in flight, per host and in total. Each request (an `HTTPTransfer`) holds one slot,
+/// which is one unit of both limits and not an actual connection. Requests to the same host get slots in FIFO order.
+/// When the total limit is reached, hosts are served round-robin.
 ///
 /// Guarded by: the client's event loop.
 final class ConnectionSlots: @unchecked Sendable {
@@ -18,7 +19,7 @@ final class ConnectionSlots: @unchecked Sendable {
     fileprivate var borrowed = 0
     /// Whether a request for a shared slot is pending.
     fileprivate var isBorrowing = false
-    /// Whether the host is in `starved`, waiting because of the total limit.
+    /// Whether the host is in the `starved` queue below, waiting because of the total limit.
     fileprivate var isStarved = false
     @exclusivity(unchecked) fileprivate var queue = LinkedList<HTTPTransfer>()
 

@@ -1,8 +1,8 @@
 import Clockwork
 import Loop
 
-/// A client's state for one host and port: cached addresses, connection slots, connection pools and observed server
-/// behavior.
+/// An `HTTPClient`'s state for one host and port: cached addresses, connection slots (the per-host limit on concurrent
+/// requests), connection pools and observed server behavior. The client caches its origins in an `OriginTable`.
 ///
 /// Guarded by: the client's event loop.
 final class Origin {
@@ -14,12 +14,13 @@ final class Origin {
   @exclusivity(unchecked) var addresses: AddressCache
   @exclusivity(unchecked) var keepAlive = KeepAliveHistory()
   /// Whether the server has refused HTTP/1.1 in a TLS handshake. If so, requests to it must go through libcurl, since
-  /// the built-in engine does not support HTTP/2.
+  /// the built-in engine (the client's own HTTP implementation) does not support HTTP/2.
   @exclusivity(unchecked) var requiresHTTP2 = false
   /// The keys of this origin's entries in the `OriginTable`'s cache of endpoints by URL prefix. The table removes those
   /// entries when it evicts the origin.
   var prefixes: [String] = []
-  /// The value of `addresses.generation` when the addresses were last loaded into libcurl's DNS cache.
+  /// The value of `addresses.generation` (a counter of address changes) when the addresses were last loaded into
+  /// libcurl's DNS cache.
   var curlGeneration = 0
 
   /// The primary connection pool. Nearly every origin has only one pool, so storing it outside `otherPools` saves a
@@ -28,7 +29,7 @@ final class Origin {
   /// The pools whose TLS settings or proxy differ from those of `mainPool`.
   private var otherPools: [PoolKey: HTTP1ConnectionPool] = [:]
   private var curlOnlyEncodingUntil = Instant.zero
-  /// The number of requests in progress (`Hop`s) that use this origin.
+  /// The number of hops that use this origin. A hop is one request in progress; each redirect is a new hop.
   private var activeHops = 0
   /// Whether a request has started using this origin since the last `sweep()`: the reference bit of the CLOCK eviction
   /// algorithm.

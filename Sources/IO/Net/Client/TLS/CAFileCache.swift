@@ -4,8 +4,8 @@ import Glibc
 import Loop
 import TLS
 
-/// A process-wide cache of CA bundles loaded from files. A file is parsed once, and again only if it has changed.
-/// Parsing the system bundle takes 30 to 60 ms, so it runs off the event loop.
+/// A process-wide cache of the CA bundle files that HTTP clients verify servers against. A file is parsed once, and
+/// again only if it has changed. Parsing the system bundle takes 30 to 60 ms, so it runs off the event loop.
 enum CAFileCache {
   private struct File {
     var trustStore: TLSTrustStore?

@@ -1,6 +1,7 @@
 package import Loop
 
-/// An IP address range in CIDR notation, such as `10.0.0.0/8`, or a single address.
+/// An IP address range in CIDR notation, such as `10.0.0.0/8`, or a single address. The HTTP client's SSRF rules
+/// (`TargetRules`) use it to allow or deny addresses.
 package struct AddressRange: Sendable, Equatable, CustomStringConvertible {
   /// The address as it was written, with any host bits still set: 4 bytes for IPv4, or 16 for IPv6.
   private let bytes: [UInt8]

@@ -2,12 +2,14 @@ import Clockwork
 import HTTP
 import Loop
 
-/// An HTTP request in progress. It consists of one or more `Hop`s: the original request, and one for each redirect or
-/// authentication retry. The transfer feeds events to `TransferStateMachine` and performs the actions that the state
-/// machine returns.
+/// An `HTTPClient` request in progress. It consists of one or more `Hop`s: the original request, and one for each
+/// redirect or authentication retry. The transfer feeds events to `TransferStateMachine` and performs the actions that
+/// the state machine returns.
 ///
-/// Each hop is run by one of two engines: the built-in `HTTP1Engine` or libcurl. The transfer's owner is the caller
-/// that started it and receives the response.
+/// A hop resolves its host, passes the request's gate (an optional admission control hook, such as a rate limiter),
+/// takes a slot (one unit of the limit on requests in flight), gets or dials a connection, and is sent. It is run by
+/// one of two engines: the built-in `HTTP1Engine` or libcurl. The transfer's owner is the caller that started it and
+/// receives the response.
 ///
 /// Guarded by: the event loop's thread; every entry point from another module asserts this.
 package final class HTTPTransfer: ListElement, @unchecked Sendable {
@@ -30,6 +32,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   @exclusivity(unchecked) var deferredIndex = -1
 
   @exclusivity(unchecked) private var machine: TransferStateMachine
+  /// Decides whether a response needs another hop (`isPending`), and builds that hop's request.
   @exclusivity(unchecked) private var followUps = FollowUps()
   @exclusivity(unchecked) private var owner = TransferOwner.none
   @exclusivity(unchecked) private var observer: (any TransferObserver)?
@@ -42,8 +45,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   init(_ client: HTTPClient, _ request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil) {
     let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
     machine = TransferStateMachine(clock: clock)
-    // For a request with an observer or a `RequestGate` (an admission control hook, such as a rate limiter), time spent
-    // in the client's queues does not count toward the timeouts.
+    // For a request with an observer or a gate, time spent in the client's queues does not count toward the timeouts.
     if observer != nil || request.gate != nil { machine.excludeQueueTimeFromTimeouts() }
     self.client = client
     self.observer = observer
@@ -159,6 +161,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   func uploadDataAvailable() {
     client.loop.assertCurrent()
+    // `runOrDefer` waits until no engine call is on the stack, because an engine must not be reentered.
     client.reentrancy.runOrDefer { [self] in
       if case .connection(let connection) = hop?.stage { connection.sendUpload(of: self) }
       if case .curl(let exchange) = hop?.stage { exchange.resumeSending() }

@@ -1,10 +1,10 @@
-/// A reentrancy guard that defers work while an HTTP engine (libcurl or the built-in HTTP/1.1 engine) is on the call
-/// stack.
+/// A reentrancy guard that defers work while one of `HTTPClient`'s engines (libcurl or the built-in HTTP/1.1
+/// implementation) is on the call stack.
 ///
-/// A transfer's callbacks run inside libcurl or inside the HTTP/1.1 response parsing loop, and may cancel or resume a
-/// transfer from there. But libcurl must never be reentered from one of its callbacks, and a connection must not be
-/// closed while the parser is reading from it. Such operations therefore wait until the outermost engine call has
-/// returned.
+/// The callbacks of a transfer (a request in progress) run inside libcurl or inside the HTTP/1.1 response parsing loop,
+/// and may cancel or resume a transfer from there. But libcurl must never be reentered from one of its callbacks, and a
+/// connection must not be closed while the parser is reading from it. Such operations therefore wait until the
+/// outermost engine call has returned.
 ///
 /// Guarded by: the client's event loop.
 final class ReentrancyGuard {

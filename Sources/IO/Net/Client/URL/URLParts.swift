@@ -3,7 +3,8 @@ import Loop
 
 /// The scheme, host and port of a URL, normalized for connecting.
 struct URLParts: Sendable, Equatable {
-  /// The kind of URL, which determines the allowed schemes and the default port.
+  /// The kind of URL, which determines the allowed schemes and the default port: `web` for the URL of a request, and
+  /// `proxy` for that of a proxy server.
   enum Kind {
     case web, proxy
 
