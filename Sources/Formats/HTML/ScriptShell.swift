@@ -1,4 +1,5 @@
 /// Detects an application shell: a page whose content is rendered only by its scripts, as in a single-page application.
+/// The crawler does not run scripts, so it warns that such a page's text and links may be missing.
 ///
 /// The heuristic requires a script, little text and few links. In addition, one of these must hold:
 /// - The page has an empty mount point. That is the element that the application renders into, such as `<div

@@ -1,5 +1,6 @@
 /// Evidence in an element's markup that the element is boilerplate (navigation, ads, dialogs and so on) rather than
-/// content. None of the heuristics is specific to one website.
+/// content. None of the heuristics is specific to one website. `ContentExtractor` uses the signals to decide which
+/// elements to leave out of a page's main content.
 enum BoilerplateSignal: Hashable {
   /// The element's tag, ARIA role, or `aria-modal` or `popover` attribute declares it to be boilerplate.
   case declared
@@ -46,8 +47,8 @@ enum BoilerplateSignal: Hashable {
 
   /// Whether a class or an ID is the only evidence.
   var isNameBased: Bool { if case .region = self { true } else { self == .widget } }
-  /// Whether this signal is reliable only for small elements. An element with a lot of prose is treated as content even
-  /// if it has such a signal.
+  /// Whether this signal is reliable only for small elements. An element with a lot of prose (blocks of running text,
+  /// as opposed to links and short labels) is treated as content even if it has such a signal.
   var isForSmallElements: Bool { self == .hidden || self == .widget || self == .control }
 
   /// Returns whether this is a `region` signal that came from the element's class, and the element's ID has the same
@@ -61,6 +62,9 @@ enum BoilerplateSignal: Hashable {
   }
 
   /// Classifies an element. Returns nil if nothing in its markup suggests boilerplate.
+  ///
+  /// An element's `stats` count the text bytes, buttons and code blocks in its subtree. Its `role` is its function in
+  /// the text, such as heading or list, whereas `markup.role` is the ARIA `role` attribute.
   init?(_ element: PageOutline.Element, parent: PageOutline.Element, in document: borrowing HTMLDocument) {
     let markup = Attributes(of: element.node, in: document)
     let name = markup.classes ?? (Self.isClassifiable(element, by: markup.id, in: document) ? markup.id : [])

@@ -10,8 +10,10 @@ extension HTMLDocument {
     let time = nameID("time")
     var articles = 0
     var footers = 0
-    // The work budget is unlimited, because a single pass over the page takes linear time.
+    // The work budget, which normally bounds the CPU time per page, is unlimited here, because a single pass over the
+    // page takes linear time.
     var work = Int.max
+    // Node 0 is the document. The closure runs at each element's start and end, and returns false to omit the element.
     let text = ElementText(self).text(of: 0, work: &work) { node, visit in
       let change = visit == .start ? 1 : -1
       switch name(of: node) {
@@ -26,7 +28,8 @@ extension HTMLDocument {
     return Array(text.utf8)
   }
 
-  /// The source of each `script` element whose type is JSON.
+  /// The source of each `script` element whose type is JSON. A page that is rendered by scripts may keep its data there
+  /// instead of in its text.
   package var jsonScripts: [ArraySlice<UInt8>] {
     var scripts: [ArraySlice<UInt8>] = []
     walk(0) { node, visit in

@@ -1,5 +1,7 @@
 /// A flat list of a page's visible elements in document order, with text statistics for each. It is used to find the
 /// main content: boilerplate elements are marked as removed, and the statistics are updated to exclude them.
+/// Boilerplate is whatever surrounds the content, such as navigation and ads. A block is a block-level element, such as
+/// `p` or `div`, and a control is a button or a label.
 struct PageOutline {
   /// The statistics of an element and its descendants, excluding removed ones. Text is measured in bytes, excluding
   /// whitespace.

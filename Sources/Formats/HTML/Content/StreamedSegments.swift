@@ -13,6 +13,7 @@ enum StreamedSegments {
   static func inserted(into document: HTMLDocument, work: inout Int) -> HTMLDocument {
     let pairs = pairs(in: document)
     guard !pairs.isEmpty else { return document }
+    // `edited` applies the changes to a copy of the document's tree, in which a node ID of -1 means no node.
     return document.edited { tree in
       // A placeholder without a parent was part of a fallback that has already been detached, so it is skipped.
       for (placeholder, segment) in pairs where work >= 0 && tree[placeholder].parent >= 0 {

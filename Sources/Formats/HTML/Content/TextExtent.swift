@@ -1,4 +1,8 @@
-/// The part of a page from the start to the end of its main text, as a range of element indexes in a `PageOutline`.
+/// The part of a page from the start to the end of its main text, as a range of element indexes in a `PageOutline` (a
+/// list of the page's visible elements in document order).
+///
+/// `BoilerplateCandidates` uses it to check whether an element that looks like boilerplate, such as a comment section,
+/// is in the middle of the main text or outside it. A block is a block-level element, such as `p`.
 struct TextExtent {
   /// The minimum size of a block's text for the block to count toward `lines`. A shorter block is usually just a label.
   private static let minLineBytes = 20

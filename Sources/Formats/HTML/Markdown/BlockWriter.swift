@@ -1,12 +1,13 @@
 /// Writes Markdown blocks inside their container blocks (block quotes and list items). Empty containers are not
-/// written.
+/// written. `MarkdownWriter` passes in each finished block, such as a paragraph or a table, and this type adds the list
+/// markers, `> ` prefixes, indentation and blank lines.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from the budget.
 struct BlockWriter {
   enum Container: Equatable {
     case quote
-    /// A list item. `number` is nil in a bullet list.
+    /// A list item. `list` is the HTML list element that it belongs to. `number` is nil in a bullet list.
     case item(list: Node, number: Int?)
   }
 

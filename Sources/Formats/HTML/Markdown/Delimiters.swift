@@ -1,5 +1,7 @@
-/// Chooses the Markdown delimiters for each span of an `InlineText`. A span is a range of text with a style, such as
-/// emphasis or a link. It is stored as two marks, one for its start and one for its end.
+/// Chooses the Markdown delimiters that `InlineMarkup` writes for each span of an `InlineText` (the text of one
+/// paragraph, heading or table cell). A span is a range of text with a style, such as emphasis or a link. It is stored
+/// as two marks, one for its start and one for its end. Only the end mark has a `startMarkIndex`. Emphasis and strong
+/// emphasis are "cosmetic" styles: omitting them changes only the appearance.
 ///
 /// Whether a parser reads `*`, `_` and `~` as delimiters or as text depends on the adjacent characters (the flanking
 /// rules of CommonMark, section 6.2). Those rules differ between CommonMark versions, so a delimiter is written only
@@ -16,6 +18,7 @@ struct Delimiters {
     case omitted
   }
 
+  /// The class of the character next to a delimiter, for the flanking rules. `other` includes non-ASCII symbols.
   private enum Neighbor { case space, punctuation, word, other }
 
   private let line: InlineText

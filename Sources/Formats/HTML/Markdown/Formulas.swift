@@ -1,5 +1,6 @@
 /// Scans text for TeX formulas, such as `$x^2$`, that MathJax or KaTeX would render in a browser. `next()` returns the
-/// range of each formula, including its delimiters.
+/// range of each formula, including its delimiters. `MarkdownWriter` writes these ranges as code spans, so that the TeX
+/// needs no escaping.
 struct TeXScanner {
   private let text: Bytes
   private var offset = 0

@@ -1,5 +1,10 @@
-/// Writes an `InlineText` as Markdown, escaping any text that a parser could read as markup.
+/// Writes an `InlineText` (the text of one paragraph, heading or table cell) as Markdown, escaping any text that a
+/// parser could read as markup.
+///
+/// The text comes with marks: offsets at which a style, such as emphasis or a link, starts or ends. Only an end mark
+/// has a `startMarkIndex`. `Delimiters` chooses each mark's form: its usual delimiter, an alternative one, or none.
 struct InlineMarkup {
+  /// The kind of block that contains the text. It determines how line breaks are written and what must be escaped.
   enum Context { case paragraph, heading, cell }
 
   /// The maximum length of a character reference, such as `&amp;`, in bytes.

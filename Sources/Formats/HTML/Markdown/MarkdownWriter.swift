@@ -1,8 +1,15 @@
 /// Converts HTML elements to CommonMark, with GitHub's extensions for tables and strikethrough. The output contains
 /// HTML tags only where Markdown syntax cannot be used: `sup`, `sub`, `del` (where `~~` would be read as text), and
-/// `br` (in a table cell).
+/// `br` (in a table cell). It produces the values of `::markdown` selectors and the Markdown of a page's main content.
+///
+/// Each node is handled according to its role (`ElementRole`), which is its function in the text, such as heading, link
+/// or list item. This is not the ARIA role.
 struct MarkdownWriter {
-  /// What to do when the traversal reaches the end of an element.
+  /// What to do when the traversal reaches the end of an element. Most cases name the construct to finish. In
+  /// particular:
+  /// - `space` separates the words around an element such as a button.
+  /// - `division` ends a `div` or similar element (see `endDivision`).
+  /// - `container` closes a block quote or list item.
   private enum EndAction {
     case nothing, space, division, block, heading, container, list, table, tableSection, row, caption
     case style(InlineText.Style)
@@ -13,6 +20,7 @@ struct MarkdownWriter {
   private let isOmitted: (Node) -> Bool
   /// The remaining work budget, which bounds the CPU time per page. Each operation subtracts its cost from it.
   private var work: Int
+  /// The output, to which each finished block is written.
   private var blocks = BlockWriter()
   /// The inline content of the current paragraph, heading or cell.
   private var line = InlineText()
@@ -25,6 +33,7 @@ struct MarkdownWriter {
   /// cannot contain blocks, so all content of a data table's cells is written inline.
   private var grid: TableGrid?
   private var isInCell = false
+  /// Supplies the text for a table cell that contains only icons.
   private var icons = IconNames()
 
   /// Converts the subtrees at `roots` to Markdown. The result is incomplete if the `work` budget becomes negative.
@@ -63,6 +72,7 @@ struct MarkdownWriter {
       return false
     }
     if role == .text { document.data(of: node).withUnsafeBufferPointer { append(text: $0) } }
+    // A MathJax preview is skipped, because it duplicates the formula that follows it.
     if document.isFormulaPreview(node) { return false }
     let isCodeBlock = role == .preformatted || role == .code && isMultilineCode(node)
     if isCodeBlock { write(CodeBlock(node, in: document, isOmitted: isOmitted, work: &work)) }

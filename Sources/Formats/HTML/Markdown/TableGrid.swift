@@ -1,10 +1,12 @@
 /// Assigns each table cell to a column and writes a GitHub Flavored Markdown table. That syntax has no `colspan` or
 /// `rowspan`, so a spanning cell is written in its first row and column, and the rest of its span is left empty.
+/// `MarkdownWriter` passes in the cells of an HTML table, each already converted to Markdown (its `markup`).
 struct TableGrid {
   /// The number of leading columns in which `colspan` and `rowspan` take effect. Short body rows are also padded with
   /// empty cells only up to this width. The limit keeps a short input from producing a huge table.
   private static let maxSpannedColumns = 64
 
+  /// The finished, non-empty rows. Each lists only its non-empty cells.
   private var rows: [[(column: Int, markup: [UInt8])]] = []
   private var row: [(column: Int, markup: [UInt8])] = []
   private var rowIndex = 0

@@ -1,6 +1,6 @@
 package import JSON
 
-/// Extracts JSON from an element's text, such as JSON-LD in a script.
+/// Extracts JSON from an element's text, such as JSON-LD in a script, for a selector that ends in `::json()`.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from the budget.

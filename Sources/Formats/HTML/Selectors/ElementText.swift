@@ -1,9 +1,11 @@
-/// Extracts the text of an element and its descendants, skipping non-visible descendants such as `script` and `style`.
-/// Each run of whitespace, including line breaks, is collapsed to one space, except as described in `Role`.
+/// Extracts the text of an element and its descendants, as for a `::text` selector, skipping non-visible descendants
+/// such as `script` and `style`. Each run of whitespace, including line breaks, is collapsed to one space, except as
+/// described in `Role`.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from the budget.
 struct ElementText {
+  /// How an element affects the extracted text. An inline element, such as `b`, has no role.
   private enum Role {
     /// An element whose start and end separate words.
     case block

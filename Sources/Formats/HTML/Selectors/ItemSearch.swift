@@ -1,4 +1,5 @@
-/// The elements that a selector matched as a page's items, such as the products in a list.
+/// A page's items: the repeated elements, such as the products in a list, that a selector matched and from which
+/// `ItemSearch` extracts values.
 package struct PageItems {
   /// The items in document order. Items may be nested.
   package let elements: [HTMLDocument.Node]
@@ -79,6 +80,7 @@ package struct ItemSearch {
     of item: HTMLDocument.Node, work: inout Int, resolve: URLResolver = { reference, _ in reference }
   ) -> [String]? {
     let values = values(of: item, from: selector.firstSteps, work: &work, resolve)
+    // If nothing was found, the fallback steps let `a ::attr(href)` match the `a` itself, as it does in Scrapy.
     guard values?.isEmpty == true, selector.fallbackSteps != 0 else { return values }
     return self.values(of: item, from: selector.fallbackSteps, work: &work, resolve)
   }
@@ -110,6 +112,8 @@ package struct ItemSearch {
       let enabled = (matched & ~selector.lastSteps) << 1
       let stepsForChildren = (steps | enabled) & selector.descendantSteps | enabled & selector.childSteps
       siblingSteps = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
+      // Only an anchored selector (one that must start at the item, such as `+ dd`) may continue at the item's
+      // siblings.
       if node == item { siblingSteps &= selector.anchoredSteps }
       guard values.count < limit, stepsForChildren != 0, let child = matcher.firstChild(of: node) else { continue }
       if items.contains(node),

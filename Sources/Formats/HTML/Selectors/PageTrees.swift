@@ -6,12 +6,16 @@ import XML
 /// nothing in that tree, the same source is parsed as HTML and the selector is tried again. Unlike the XML parser, the
 /// HTML parser adds a `body` element and parses the markup inside CDATA sections.
 ///
+/// `rows` extracts a table from the page. Each item (a repeated element, such as a feed entry) yields one row. Each
+/// field (a selector relative to the item, such as `title`) yields one column.
+///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from the budget.
 package struct PageTrees {
   /// The number of leading bytes that are searched for a feed's root element.
   private static let prologBytes = 4 << 10
 
+  /// The tree that selectors are tried on first: the XML tree of an XML response, and otherwise the HTML tree.
   package let primary: HTMLDocument
   /// The XML source; nil unless `primary` is the XML parser's tree.
   private let source: [UInt8]?
@@ -63,8 +67,7 @@ package struct PageTrees {
     return selector.values(in: html, limit: limit, work: &work, resolve: resolve).map { $0.isEmpty ? values : $0 }
   }
 
-  /// Returns a row for each element that `selector` matches, or nil if the `work` budget is exhausted. Each such
-  /// element is an item, such as a feed entry, and `fields` select the values of its row.
+  /// Returns a row for each item that `selector` matches, or nil if the `work` budget is exhausted.
   package mutating func rows(_ selector: Selector, fields: [ItemRows.Field], work: inout Int) -> ItemRows? {
     guard let items = selector.items(in: primary, work: &work) else { return nil }
     var rows = ItemRows(items, fields: fields, source: source)

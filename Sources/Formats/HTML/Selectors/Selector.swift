@@ -1,4 +1,6 @@
-/// A list of CSS selectors, each of which may end in a pseudo-element such as `::text` or `::attr(name)`.
+/// A list of CSS selectors that extracts values from a parsed page. Each selector may end in a pseudo-element such as
+/// `::text` or `::attr(name)`, called its output, which says what to extract. For example, `a::attr(href)` yields the
+/// `href` of each link.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from the budget.
@@ -11,6 +13,7 @@ package struct Selector: Sendable {
     var subjects: [SelectorProgram.Compound]
   }
 
+  /// The compiled selectors, which `SelectorMatcher` evaluates.
   let program: SelectorProgram
   let groups: [Group]
   /// The groups to try if `groups` yield no value.
@@ -26,8 +29,8 @@ package struct Selector: Sendable {
   }
 
   /// Whether markup later in the page can change the values found before it. If not, the values found in a prefix of
-  /// the page are also the first values of the whole page. This property is always true if an output resolves URLs,
-  /// because a `<base>` element also applies to the URLs before it.
+  /// the page are also the first values of the whole page, so parsing can stop early. This property is always true if
+  /// an output resolves URLs, because a `<base>` element also applies to the URLs before it.
   package var looksAhead: Bool { program.looksAhead || hasURLs }
 
   package var hasURLs: Bool { groups.contains(where: \.output.hasURLs) }
@@ -76,7 +79,8 @@ package struct Selector: Sendable {
     return matcher.work >= 0 ? values : nil
   }
 
-  /// Returns the matching elements in document order, or nil if the `work` budget is exhausted.
+  /// Returns the matching elements in document order, or nil if the `work` budget is exhausted. The caller treats them
+  /// as items: repeated elements, such as the products in a list, that it searches further.
   package func items(in document: HTMLDocument, work: inout Int) -> PageItems? {
     var matcher = SelectorMatcher(program, in: document, work: work)
     let subjects = groups.flatMap(\.subjects)

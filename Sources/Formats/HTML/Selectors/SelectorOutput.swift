@@ -8,17 +8,23 @@ import JSON
 package typealias URLResolver = (_ reference: String, _ bases: [String]) -> String
 
 /// A selector's pseudo-element, such as `::text` or `::attr(href)`. It determines which value is extracted from a
-/// matching element.
+/// matching element. Extraction is charged to the work budget (`SelectorMatcher.work`), a counter that bounds the CPU
+/// time per page.
 enum SelectorOutput: Equatable, Sendable {
+  /// The element's content:
+  /// - `text`: its text, including that of its descendants.
+  /// - `ownText`: its text without that of its child elements.
+  /// - `html`, `markdown`: the element serialized in that format.
   case text, ownText, html, markdown
   /// The value of an attribute. `name` is an index into `SelectorProgram.names`.
   case attribute(name: Int)
   /// Like `attribute`, but the value is resolved to an absolute URL.
   case url(name: Int)
+  /// The value at this pointer when the element's text is parsed as JSON.
   case json(JSONPointer)
 
-  /// The fixed cost of resolving one URL. It is subtracted from the work budget (`SelectorMatcher.work`) in addition to
-  /// the URL's length, because parsing a URL costs more than copying it.
+  /// The fixed cost of resolving one URL. It is subtracted from the work budget in addition to the URL's length,
+  /// because parsing a URL costs more than copying it.
   static let urlResolutionCost = 32
 
   var attribute: Int? {
@@ -47,6 +53,7 @@ enum SelectorOutput: Equatable, Sendable {
       return ElementText(matcher.document).text(of: element, ownTextOnly: self == .ownText, work: &matcher.work)
     case .html: return ElementMarkup.of(element, in: matcher.document, work: &matcher.work)
     case .markdown:
+      // In an XML feed, an element's text may itself be HTML. If so, that HTML is parsed and converted instead.
       guard let embedded = matcher.document.embeddedHTML(in: element, work: &matcher.work) else {
         return MarkdownWriter.markdown(of: [element], in: matcher.document, work: &matcher.work, resolve: resolve)
       }

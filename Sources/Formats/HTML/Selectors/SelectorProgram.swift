@@ -1,4 +1,5 @@
-/// The compiled form of a list of CSS selectors.
+/// The compiled form of a list of CSS selectors, which `SelectorMatcher` evaluates. It is a list of compound selectors
+/// (conditions on a single element, such as `a.external[href]`).
 ///
 /// A combinator is represented as one more condition of a compound selector: `a > b` is a `b` whose parent is an `a`,
 /// and `a:has(> b)` is an `a` with a child that is a `b`.
@@ -14,6 +15,8 @@ struct SelectorProgram: Sendable {
   }
 
   /// One test of an element. Each `name` is an index into `names`.
+  /// - `any` and `not` require that the element matches at least one of the compounds, or none of them, respectively.
+  /// - `related` requires that some element along the axis matches the compound.
   enum Condition: Sendable {
     case type(name: Int)
     case attribute(name: Int, AttributeTest?)

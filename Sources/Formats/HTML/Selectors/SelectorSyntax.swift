@@ -8,8 +8,8 @@ package enum SelectorSyntax: Comparable {
   /// The selector uses `::markdown` or `::json()`, respectively.
   case markdown, json
 
-  /// Determines the level of `text`, which is parsed as a `Selector` or, if that fails, as an `ItemSelector`. The level
-  /// is `basic` if both fail.
+  /// Determines the level of `text`, which is parsed as a `Selector` or, if that fails, as an `ItemSelector` (a
+  /// selector relative to a repeated element, such as a product in a list). The level is `basic` if both fail.
   package init(of text: String) {
     guard text.utf8.contains(UInt8(ascii: ":")) else {
       self = .basic

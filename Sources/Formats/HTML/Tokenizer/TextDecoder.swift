@@ -8,6 +8,7 @@ struct TextDecoder {
   let references: References
   var nulHandling = NULHandling.replaced
 
+  /// The decoder for text in which `&` has no special meaning, such as a comment.
   static let raw = TextDecoder(references: .none)
   static let attribute = TextDecoder(references: .inAttribute)
 

@@ -1,7 +1,8 @@
 /// A node ID, which is the node's index in its `NodeArena`. Node 0 is the document.
 typealias Node = HTMLDocument.Node
 
-/// The array-backed storage of a tree, with the mutations that tree construction needs. A node ID of -1 means no node.
+/// The array-backed storage of a parsed HTML or XML tree, with the mutations that tree construction needs. The tree
+/// builders fill it, and `HTMLDocument` wraps the result. A node ID of -1 means no node.
 struct NodeArena: Sendable {
   /// A range stored as two `Int32`s, half the size of a `Range<Int>`.
   struct Extent {
@@ -45,6 +46,7 @@ struct NodeArena: Sendable {
     var before: Node = -1
   }
 
+  /// The interned element and attribute names. A `NameID` is an index into this table.
   var names = NameTable.standard
   var attributes: [Attribute] = []
   /// The contents of all text nodes, comments and attribute values, after decoding by `TextDecoder`.

@@ -1,4 +1,8 @@
-/// The HTML Standard's stack of open elements. The root, at index 0, is never popped.
+/// The HTML Standard's stack of open elements: the elements that the parser has started but not yet closed, outermost
+/// first. The root, at index 0, is never popped.
+///
+/// An element's `traits` are the standard's parsing categories that it belongs to. Some mark it as the boundary of a
+/// scope, at which a search of the stack stops. For example, `</div>` in a table cell cannot close a `div` outside it.
 struct OpenElements {
   private var elements: [OpenElement] = []
   /// The number of open elements with each name, indexed by `NameID`. A lookup skips searching the stack if the count
@@ -71,6 +75,8 @@ struct OpenElements {
     while !matches(current.tag), !current.traits.contains(.tableScope) { pop() }
   }
 
+  /// The standard's "generate implied end tags": pops elements whose end tag is optional, such as `p` and `li`,
+  /// stopping at a `kept` element.
   mutating func generateImpliedEndTags(except kept: Tag = .other) {
     while current.traits.contains(.hasImpliedEnd), current.tag != kept { pop() }
   }

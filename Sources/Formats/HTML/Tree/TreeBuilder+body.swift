@@ -1,4 +1,8 @@
-/// The HTML Standard's rules for the "in body" insertion mode.
+/// The HTML Standard's rules for the "in body" insertion mode, the parser state that handles most of a page's content.
+///
+/// `editor` holds the tree, the stack of open elements (`editor.open`) and the list of active formatting elements
+/// (`editor.formatting`), which is used to reopen elements such as `b` that were closed early. `allowsFrameset` is the
+/// standard's "frameset-ok" flag. A `kind` identifies a tag's name, and a `StartTag` also carries its attributes.
 extension TreeBuilder {
   /// Processes a token. Other insertion modes can return a token to have it reprocessed; this mode always returns nil.
   mutating func inBody(_ token: TreeToken) -> TreeToken? {

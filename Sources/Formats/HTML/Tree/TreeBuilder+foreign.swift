@@ -1,5 +1,8 @@
 /// The HTML Standard's rules for parsing tokens in foreign content (SVG and MathML). Unlike the standard, this parser
 /// does not restore the case of names such as `foreignObject`: all names stay lowercase.
+///
+/// `editor` holds the tree and the stack of open elements (`editor.open`). An SVG or MathML element `containsHTML` if
+/// it is one of the standard's integration points, such as `foreignObject`, whose content is parsed as HTML.
 extension TreeBuilder {
   /// Returns whether the rules for foreign content apply to the token. The current node (the innermost open element)
   /// must be an SVG or MathML element.

@@ -1,5 +1,6 @@
-/// The HTML Standard's insertion modes. The standard's "in table text" mode is left out. It only collects consecutive
-/// characters, and a text token in this parser is already a whole run of characters.
+/// The HTML Standard's insertion modes, which are the states of the tree builder. The standard's "in table text" mode
+/// is left out. It only collects consecutive characters, and a text token in this parser is already a whole run of
+/// characters.
 enum InsertionMode {
   case initial, beforeHTML, beforeHead, inHead, inHeadNoscript, afterHead, inBody, text
   case inTable, inCaption, inColumnGroup, inTableBody, inRow, inCell, inTemplate
@@ -11,8 +12,11 @@ enum InsertionMode {
 /// Each insertion mode is handled by a method. Where the standard says to reprocess a token, the method returns that
 /// token instead of recursing. It returns nil if the token has been consumed.
 struct TreeBuilder {
+  /// Holds the tree (`editor.tree`), the stack of open elements (`editor.open`) and the list of active formatting
+  /// elements, such as `b` (`editor.formatting`).
   var editor: TreeEditor
   var mode = InsertionMode.initial
+  /// Whether the document is in quirks mode, which a missing or legacy doctype selects.
   var isQuirks = true
   /// The standard's "frameset-ok" flag: whether a `frameset` start tag may still replace the body.
   var allowsFrameset = true
@@ -25,6 +29,7 @@ struct TreeBuilder {
   private var reader: TokenReader
   /// Whether the input is XHTML, in which CDATA sections are recognized and `<script/>` is an empty element.
   private var isXHTML = false
+  /// The standard's "original insertion mode": the mode to return to after a text-only element such as `script`.
   private var modeAfterText = InsertionMode.inBody
   /// The attributes of repeated `html` and `body` start tags, as ranges of `NodeArena.attributes`, keyed by the element
   /// that receives them. Every merge copies all of the element's attributes, so they are merged only once, at the end

@@ -1,5 +1,6 @@
-/// A token for HTML tree construction. Its names are interned, and its text is decoded and given as a range of
-/// `NodeArena.bytes`.
+/// A token that `TreeBuilder` consumes to build an HTML tree. Its names are interned as `NameID`s, and its text is
+/// decoded and given as a range of `NodeArena.bytes`, the tree's text buffer. A `Tag` identifies a name that the parser
+/// has rules for, and is `.other` for any other name.
 enum TreeToken {
   case text(Range<Int>)
   case start(Tag, StartTag)
@@ -23,6 +24,7 @@ struct TokenReader {
   /// duplicate attributes without a search: if the stored index belongs to the tag being read, that tag already has the
   /// attribute.
   private var lastAttribute: [Int32] = []
+  /// Collects the page's links from its start tags, which saves a second pass. Nil unless `collectsLinks` was set.
   private(set) var links: LinkCollector?
 
   init(_ source: Bytes, collectsLinks: Bool) {
@@ -44,6 +46,7 @@ struct TokenReader {
     return false
   }
 
+  /// Sets the tokenizer state for the input that follows, such as raw text after `<style>`.
   mutating func readContent(as state: Tokenizer.State) { tokenizer.state = state }
 
   /// Reads the next token, and stores its text and attributes in `tree`.

@@ -1,13 +1,16 @@
 import XML
 
-/// Builds the tree of an XML document. As in HTML, names are lowercased, and a namespace prefix is part of the name.
+/// Builds the tree of an XML document, such as an RSS feed, for `HTMLDocument`, so that CSS selectors can be matched
+/// against it. As in HTML, names are lowercased, and a namespace prefix is part of the name.
 ///
 /// Character references are decoded by HTML's rules, because feeds often rely on them. For example, XML does not define
 /// `&nbsp;`, and only HTML maps `&#146;` to an apostrophe.
 struct XMLTreeBuilder {
   private(set) var tree = NodeArena()
-  /// The source range of each element that contains a CDATA section at any depth.
+  /// The source range of each element that contains a CDATA section at any depth. Feeds often put HTML in CDATA, so
+  /// `ItemRows` may parse such a range again as HTML.
   private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
+  /// The innermost open element, or 0 (the document node) if no element is open.
   private var current: Node = 0
   /// The source offsets of the open elements' start tags, outermost first.
   private var openOffsets: [Int] = []
