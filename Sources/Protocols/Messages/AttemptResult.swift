@@ -7,7 +7,7 @@ package enum ErrorCode: String, CaseIterable, Sendable {
   case connect, dns, tls
   case httpStatus = "http_status"
   case tooLarge = "too_large"
-  /// A check in the task failed.
+  /// A condition that the task requires did not hold, such as a download's expected SHA-256.
   case assertion
   case workerCrashed = "worker_crashed"
   /// `rejected` means that the task was refused before it started, or that the coordinator gave up on it because it
@@ -52,6 +52,7 @@ package struct AttemptResult: Sendable {
   package var stepRetries = 0
   /// The tasks and context that the attempt adds to its batch. Set only if the attempt succeeded.
   package var additions: TaskAdditions?
+  /// Diagnostics from the worker (an external program) that ran the task, if any.
   package var worker: WorkerReport?
   package var warnings: TaskWarnings?
 
@@ -82,7 +83,7 @@ package struct AttemptError: Sendable {
   /// The delay that the server requested before a retry.
   package var retryAfter: Duration?
   /// Whether the attempt is exempt from the task's maximum number of attempts. It is exempt when the target host is
-  /// down and the task has an adaptive rate limit, because such a task waits for the host to recover.
+  /// down and the task has an adaptive rate limit (`"auto":true`), because such a task waits for the host to recover.
   package var isExcused: Bool
   /// Whether the server rejected the credentials. The batch pauses when such failures reach its `stop_after` threshold.
   package var isAccessDenied = false

@@ -14,7 +14,8 @@ package enum HoldReason: String, CaseIterable, Sendable {
   case hostDown = "host_down"
 }
 
-/// A task that a node has accepted from the coordinator but has not started yet.
+/// A task that a node has accepted from the coordinator but has not started yet. The node reports such tasks to the
+/// coordinator, along with the reason why each one waits.
 package struct HeldTask: Hashable, Sendable {
   /// The task's index in its batch.
   package var index: Int

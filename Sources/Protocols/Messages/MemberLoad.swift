@@ -1,6 +1,7 @@
 package import JSON
 
-/// A node's load and capabilities: the response body of `GET /status`, which coordinators poll.
+/// A node's load and capabilities: the response body of `GET /status`. Coordinators poll it to decide which nodes to
+/// send tasks to.
 package struct MemberLoad: Equatable, Sendable {
   /// The maximum number of tasks that the node runs concurrently.
   package var capacity: Int

@@ -1,7 +1,7 @@
 package import JSON
 
-/// The CPU, memory and disk usage of a cluster member, including its worker processes: `resources` in `GET /status` and
-/// `GET /nodes`.
+/// The CPU, memory and disk usage of a cluster member (a node or a coordinator), including its workers (child processes
+/// that run tasks): `resources` in `GET /status` and `GET /nodes`.
 package struct MemberResources: Equatable, Sendable {
   /// The disk space of the file system that holds a directory store (a destination for downloads).
   package struct Store: Equatable, Sendable {

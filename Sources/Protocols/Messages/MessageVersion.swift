@@ -50,7 +50,8 @@ package enum MessageVersion {
   package static let sharedNames = 12
   /// The first version with `cookies`, which logins require.
   package static let cookies = 11
-  /// The first version that extracts items with `each` and `follow`.
+  /// The first version that extracts repeated items from a page, such as the products in a list, with `each` and
+  /// `follow`.
   package static let items = 10
   /// The first version with the second revision of the crawl rules, which adds `include` and `list_links`.
   package static let crawlRevision = 9
@@ -64,7 +65,8 @@ package enum MessageVersion {
   package static let claims = 5
   /// The first version with secrets, start times, OAuth 2 and `save`.
   package static let jobs = 4
-  /// The first version that reports when it starts a shard's tasks, and enforces rate limits under leases.
+  /// The first version that reports when it starts a shard's tasks, and enforces rate limits under leases. A lease
+  /// gives one node at a time the right to start the tasks that share a limit.
   package static let leases = 3
   /// The name of the query parameter and the JSON member that carry the version.
   package static let name = "messages"

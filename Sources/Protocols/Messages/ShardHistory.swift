@@ -7,8 +7,9 @@ package import Clockwork
 /// recorded first is evicted and `floor` is raised to it; nothing can be proven about IDs at or below `floor`. The
 /// proof compares only IDs, so it does not depend on the node's clock.
 package struct ShardHistory: Sendable {
-  /// An ID that is unique to this node process. A coordinator writes the ID to its journal before it sends tasks that
-  /// must not run twice. It can then check that a later proof comes from the process to which it sent the tasks.
+  /// An ID that is unique to this node process. A coordinator writes the ID to its journal (its durable record of tasks
+  /// and results) before it sends tasks that must not run twice. It can then check that a later proof comes from the
+  /// process to which it sent the tasks.
   package let id: UInt64
   private let maxShardCount: Int
   private var recent: Set<UUIDv7> = []

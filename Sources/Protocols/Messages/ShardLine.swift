@@ -105,7 +105,8 @@ package enum ShardLine: Sendable {
 
   package static let endLine = Array("{\"end\":true}\n".utf8)
 
-  /// The members of one line, collected during parsing.
+  /// The members of one line, collected during parsing. Most of them become the `AttemptResult` or `AttemptError`
+  /// property of the same name, and are documented there.
   private struct ParsedMembers {
     var index: Int?
     var status: JSONValue?

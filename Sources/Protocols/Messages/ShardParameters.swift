@@ -7,6 +7,7 @@ package struct ShardParameters: Sendable, Equatable {
   package let id: UUIDv7
   /// The coordinator's ID for the batch.
   package let batch: String?
+  /// The coordinator process that sends the shard.
   package let sender: ShardSender
   /// The IDs of earlier shards whose results the coordinator has stored durably, so that the node can discard them.
   package let acknowledgedShards: [UUIDv7]
@@ -18,8 +19,8 @@ package struct ShardParameters: Sendable, Equatable {
   package let beginWithin: Duration?
   /// The coordinator's `MessageVersion`, which determines what the response may contain.
   package let version: Int
-  /// The durable length of the batch's results log in the coordinator's journal. The node records it, so that a
-  /// coordinator that restarts from a stale copy of the journal can be detected.
+  /// The durable length of the batch's results log in the coordinator's journal (its stored tasks and results). The
+  /// node records it, so that a coordinator that restarts from a stale copy of the journal can be detected.
   package var durableBytes = 0
   /// If set, only the node process whose `ShardHistory` (its record of accepted shards) has this ID may accept the
   /// shard.

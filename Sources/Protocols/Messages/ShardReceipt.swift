@@ -12,11 +12,13 @@ package struct ShardReceipt: Sendable, Equatable {
   /// The coordinator sends a node a receipt each time this many bytes of large values have accumulated.
   package static let intervalBytes = 2 << 20
 
+  /// The coordinator process that sends the receipt.
   package let sender: ShardSender
   /// The number of durable result lines, by shard ID.
   package let lines: [UUIDv7: Int]
-  /// The durable length of each batch's results log in the coordinator's journal, by batch ID. The node records these
-  /// lengths, so that a coordinator that restarts from a stale copy of the journal can be detected.
+  /// The durable length of each batch's results log in the coordinator's journal (its stored tasks and results), by
+  /// batch ID. The node records these lengths, so that a coordinator that restarts from a stale copy of the journal can
+  /// be detected.
   package let durableBytes: [UUIDv7: Int]
 
   package init(sender: ShardSender, lines: [UUIDv7: Int], durableBytes: [UUIDv7: Int] = [:]) {

@@ -3,6 +3,7 @@ package import HTTP
 /// The query of `GET /shards/{id}`, with which a coordinator resumes reading the results of a shard (a group of tasks
 /// sent to one node). The stream continues after the last result that the coordinator received.
 package struct ShardResumption: Sendable, Equatable {
+  /// The coordinator process that sends the request.
   package let sender: ShardSender
   /// The number of results that the coordinator has already received.
   package let after: Int

@@ -1,6 +1,7 @@
 package import HTTP
 
-/// Identifies the coordinator process that sends a request to a node.
+/// Identifies the coordinator process that sends a request to a node, such as a request to run a shard (a group of
+/// tasks).
 ///
 /// The epoch is a generation number that is used for fencing. A node remembers the highest epoch for each `name` and
 /// rejects requests from other processes with a lower one; see `ClaimTable`.

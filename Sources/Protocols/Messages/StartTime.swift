@@ -1,4 +1,5 @@
-/// Constants for scheduled start times (`start_at` and `wait_until`), shared by coordinators and nodes.
+/// Constants for scheduled start times, shared by coordinators and nodes. A user sets such a time with a task's
+/// `start_at` field, or with a `wait_until` step in a flow (a multi-step task).
 package enum StartTime {
   /// How long before its start time a task is sent to its node, so that the node can open the connection in advance.
   package static let leadTime = Duration.seconds(2)

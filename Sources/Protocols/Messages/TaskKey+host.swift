@@ -1,5 +1,6 @@
 extension TaskKey {
-  /// Creates the rate limit key for a host, which must be lowercase. An IPv6 address must be given without brackets.
+  /// Creates the rate limit key for a host: the hash that groups the host's tasks under one limit. The host must be
+  /// lowercase. An IPv6 address must be given without brackets.
   package init(host: String) {
     var host = host
     self = host.withUTF8 { TaskKey(hostBytes: $0[...]) }

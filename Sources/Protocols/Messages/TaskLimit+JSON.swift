@@ -1,7 +1,7 @@
 import Clockwork
 package import JSON
 
-/// An error for an invalid `limit` object.
+/// An error for an invalid `limit` object, which sets the rate and concurrency limit (`TaskLimit`) of a group of tasks.
 package struct TaskLimitError: Error, Sendable {
   /// The invalid field; nil if the error concerns the whole object.
   package let field: String?
@@ -18,7 +18,8 @@ extension TaskLimit {
   package static let outageSecondsRange = 0.001...2_592_000.0
 
   /// Parses an object such as `{"rate_per_s":5,"concurrency":2,"auto":true,"outage_timeout_s":60}`. At least one of the
-  /// first three members is required.
+  /// first three members is required. `auto` makes the limit adapt to the host's responses, and `outage_timeout_s` is
+  /// how long tasks then wait for a host that is down.
   package init(json: JSONValue) throws(TaskLimitError) {
     self.init()
     let expected = "an object with at least one of rate_per_s, concurrency and \"auto\":true"

@@ -1,7 +1,8 @@
 import Clockwork
 
 extension TaskLimit {
-  /// Returns a human-readable description, such as `5/s and 2 at once`, `auto, up to 500/min`, or `none`.
+  /// Returns a human-readable description of this rate and concurrency limit, such as `5/s and 2 at once`, `auto, up to
+  /// 500/min`, or `none`. `auto` means that the limit adapts to the host's responses.
   package func formatted(separator: String = " and ") -> String {
     let bounds = [ratePerSecond.map(Self.formatted(rate:)), concurrency.map { "\($0.grouped) at once" }]
     let formatted = bounds.compactMap(\.self).joined(separator: separator)

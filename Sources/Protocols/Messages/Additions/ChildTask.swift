@@ -4,7 +4,7 @@ package import JSON
 package struct ChildTask: Sendable {
   package enum Source: Sendable {
     /// A task object. It inherits each of these from its parent if it omits them: the task type, `attempts`,
-    /// `priority`, `where` and `limit`.
+    /// `priority`, `where` (the required node tags) and `limit` (the rate limit).
     case task(JSONValue)
     /// A patch that the coordinator applies to a copy of the parent task to produce the child. The node cannot apply
     /// it, because only the coordinator has the parent exactly as it was submitted.

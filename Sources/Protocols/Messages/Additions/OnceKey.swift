@@ -1,7 +1,8 @@
 import JSON
 
 /// A deduplication key: the 64-bit hash of the string in a task's `once` field. A batch accepts only the first task
-/// with a given key. With ten million strings, the probability of any collision is 3 in a million.
+/// with a given key, so that a crawl, for example, fetches each URL once. With ten million strings, the probability of
+/// any collision is 3 in a million.
 ///
 /// Nodes compute the hash and coordinators store it in their journals, so the hash function must not change.
 @usableFromInline package struct OnceKey: Hashable, Sendable {

@@ -1,7 +1,10 @@
 package import JSON
 
-/// The child tasks and shared context that a successful task adds to its batch: the `add` member of its result line.
-/// The additions are committed atomically with that result, and the coordinator's journal stores the same JSON.
+/// The child tasks and shared context that a successful task adds to its batch: the `add` member of its result line. A
+/// child task is a follow-up task, such as one for each link that a crawl finds on a page. The context is a JSON value
+/// that all later tasks of the batch receive, such as the crawl's robots.txt rules.
+///
+/// The additions are committed atomically with the result, and the coordinator's journal stores the same JSON.
 ///
 /// This is a class so that it costs only one pointer in the many results that have no additions.
 package final class TaskAdditions: Sendable {

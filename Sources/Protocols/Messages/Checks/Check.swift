@@ -1,5 +1,5 @@
-/// A heuristic sanity check. A failed check either rejects a job before it is submitted, or fails a task even though
-/// the response has an expected status.
+/// A heuristic sanity check that catches a likely mistake. A failed check either rejects a job (the work of a command
+/// such as `ignareo run`) before it is submitted, or fails a task even though the response has an expected status.
 ///
 /// Every check has false positives with some servers, so the user can ignore a check with `--ignore-check`. Its failure
 /// then becomes a warning, whose code is the check's name.
@@ -10,7 +10,7 @@ package enum Check: String, CaseIterable, Sendable {
   case redirectedWrite = "redirected_write"
   /// A download received a web page instead of its file.
   case htmlForFile = "html_for_file"
-  /// A page of a paginated listing is an error message.
+  /// A page of a listing (all pages of one paginated API request) is an error message.
   case errorPage = "error_page"
   /// A paginated listing ended although the server said that more pages follow.
   case morePages = "more_pages"

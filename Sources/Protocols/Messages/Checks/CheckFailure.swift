@@ -1,11 +1,12 @@
 import Clockwork
 
-/// The error message for one or more failed sanity checks (`Check`). It has the form "CAUSE. If that is a false alarm,
-/// pass --ignore-check NAME".
+/// The error message for one or more failed sanity checks. A `Check` is a heuristic that catches a likely mistake, such
+/// as a request that was redirected to a login page. The message has the form "CAUSE. If that is a false alarm, pass
+/// --ignore-check NAME".
 ///
 /// The check names are embedded in the message text, because coordinators of every release store that text unchanged.
-/// When a job is run again, the names are parsed from the messages in the job's stored results, so `marker` must not
-/// change.
+/// When a job (a resumable command, such as `ignareo run`) is run again, the names are parsed from the messages in the
+/// job's stored results, so `marker` must not change.
 package struct CheckFailure: Equatable, Sendable {
   private static let marker = ". If that is a false alarm, pass "
 

@@ -1,7 +1,10 @@
 package import JSON
 
-/// A set of sanity checks (`Check`). It is stored as a compact bit mask, because every request and every input row of a
-/// job has such a set.
+/// A set of sanity checks, most often those that the user has chosen to ignore. A `Check` is a heuristic that catches a
+/// likely mistake: for example, `login_page` fails a request that was redirected to a login page.
+///
+/// The set is stored as a compact bit mask, because every request and every input row (such as one line of a URL list)
+/// has such a set.
 package struct CheckSet: OptionSet, Sendable {
   /// The name of the argument that lists the checks to ignore. It occurs in an `http` task and in the `overrides` of a
   /// flow (a multi-step task).

@@ -15,7 +15,9 @@ package struct ClaimRecord: Sendable, Equatable {
   /// A counter that changes whenever another process becomes the holder or `durableBytes` changes. A `ClaimRequest`
   /// includes the revision that its sender read, and fails if the revision has changed since (compare-and-swap).
   package var revision = 0
-  /// The greatest length of each batch's results log that the holder has reported as durable, by batch ID.
+  /// The greatest length of each batch's results log (its stored task results) that the holder has reported as durable,
+  /// by batch ID. A process that starts from a stale copy of the coordinator's data can be detected by its shorter
+  /// logs.
   package var durableBytes: [UUIDv7: Int] = [:]
   /// Whether the holder responded to a liveness probe. The node sends a probe only if the request has `probe=true`;
   /// without a probe, the value is false.

@@ -3,9 +3,11 @@ package import Clockwork
 /// A node's fencing state, which lets the node reject work from a coordinator process that has been replaced.
 ///
 /// Several processes can share one coordinator identity, as after a restart or failover. The node accepts requests from
-/// only one of them, the holder of the claim. For each identity, the table records the holder, and how many bytes of
-/// each batch's results log the holder has made durable. A process with a higher epoch (generation number) replaces the
-/// holder.
+/// only one of them, the holder of the claim. A process with a higher epoch (generation number) replaces the holder.
+///
+/// For each identity, the table records the holder, and how many bytes of each batch's results log the holder has made
+/// durable in its journal (its stored tasks and results). These lengths reveal a process that restarts from a stale
+/// copy of the journal.
 package struct ClaimTable: Sendable {
   private struct Entry: Sendable {
     var holder: ClaimHolder

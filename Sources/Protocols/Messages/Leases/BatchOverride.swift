@@ -3,8 +3,9 @@ import JSON
 /// The priority and rate limits that a user has set for a batch with `PATCH /batches/{id}`. They override the values in
 /// the batch's tasks.
 ///
-/// The coordinator sends the override in a `LeaseMessage`, for tasks that a node already has. It also sends it as the
-/// first line of every later shard (a group of tasks sent to one node as NDJSON).
+/// For tasks that a node already has, the coordinator sends the override in a `LeaseMessage`, the request with which it
+/// polls the node about rate limits. It also sends it as the first line of every later shard (a group of tasks sent to
+/// one node as NDJSON).
 package struct BatchOverride: Equatable, Sendable {
   private static let linePrefix = Array(#"{"override":"#.utf8)
 

@@ -4,8 +4,9 @@ import JSON
 /// start the tasks of a key, such as a host, that has a cluster-wide rate limit. Only one node at a time holds a key's
 /// lease.
 ///
-/// Each side numbers its items (reports, orders and overrides) within a session and retransmits them until they are
-/// acknowledged, so the protocol tolerates lost, duplicated and reordered messages.
+/// A session is a series of these messages between one coordinator and one node. Each side numbers its items (the
+/// elements of `reports`, `orders` and `overrides`) within a session and retransmits them until they are acknowledged,
+/// so the protocol tolerates lost, duplicated and reordered messages.
 package struct LeaseMessage: Equatable, Sendable {
   package static let maxBytes = 8 << 20
 

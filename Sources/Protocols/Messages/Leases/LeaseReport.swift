@@ -1,4 +1,5 @@
-/// The number of concurrency slots in use for one rate limit key, counted separately for tasks and requests.
+/// The number of concurrency slots in use for one rate limit key, such as a host, counted separately for tasks and
+/// requests. A key with a concurrency limit of N has N slots, and each task or request in flight occupies one.
 package struct SlotUsage: Equatable, Sendable {
   package var tasks: Int
   package var requests: Int
@@ -50,7 +51,7 @@ package enum LeaseReport: Equatable, Sendable {
   case release(TaskKey, SlotUsage, debt: [PaceMark])
   /// The node does not hold the lease, but still has running tasks or requests, which the `SlotUsage` counts.
   case usage(TaskKey, SlotUsage)
-  /// The node holds the lease from an earlier session with the coordinator.
+  /// The node holds the lease from an earlier session (a series of `LeaseMessage` exchanges) with the coordinator.
   case hold(TaskKey, interval: Duration)
   /// Marks the end of a session's initial reports, which list every lease that the node holds or wants and every slot
   /// that it uses.

@@ -1,9 +1,9 @@
 import Clockwork
 import JSON
 
-/// The wire format of a `LeaseReport` or `LeaseOrder`. These messages move a lease, the right to start tasks under a
-/// key's rate limit, between nodes. A row is a JSON array `[kind, key, numbers…]`, with the key in hexadecimal and
-/// times in microseconds.
+/// The wire format of a `LeaseReport` (from a node to the coordinator) or a `LeaseOrder` (the other way). These
+/// messages move a lease between nodes. A lease is the right to start tasks under the rate limit of a key, such as a
+/// host. A row is a JSON array `[kind, key, numbers…]`, with the key's hash in hexadecimal and times in microseconds.
 struct LeaseRow {
   /// The upper bound to which numbers are clamped. It is far above any real count or time, yet low enough that sums
   /// cannot overflow.
@@ -49,7 +49,7 @@ struct LeaseRow {
     return min(number, Self.maxNumber)
   }
 
-  /// The slot counts in fields 2 and 3.
+  /// The numbers of tasks and of requests that count toward the key's concurrency limit, in fields 2 and 3.
   private var usage: SlotUsage? {
     guard let tasks = number(2), let requests = number(3) else { return nil }
     return SlotUsage(tasks: tasks, requests: requests)

@@ -1,4 +1,5 @@
-/// A classification of how likely a header, parameter or JSON member is to hold a credential, based on its name.
+/// A classification of how likely a header, parameter or JSON member is to hold a credential, based on its name. It
+/// determines which values are masked in results, and which headers are not forwarded to another origin.
 package enum CredentialName {
   case unrelated
   /// The name usually denotes a credential in a request, but often ordinary data in a response: `key`, `session`.

@@ -1,5 +1,6 @@
 /// A scanner that finds credentials in text by their syntax: `://user:password@`, `api_key=value` and `"password":
-/// "value"`.
+/// "value"`. `Redactor` masks the ranges that it finds, and `CredentialScope` uses it to test whether a request body
+/// contains a credential.
 package struct CredentialScanner {
   /// The URL prefixes of services that put a credential in the path. The credential follows the prefix and ends at any
   /// of the characters in the pair's second string.
@@ -49,8 +50,10 @@ package struct CredentialScanner {
     return authority.lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
   }
 
-  /// Returns the range of the value in `name=value`, if the name denotes a credential. For a multipart field with such
-  /// a name, returns the range of the name instead.
+  /// Returns the range of the value in `name=value`, if the name denotes a credential.
+  ///
+  /// With `needsUnambiguousNames`, a multipart field with such a name also matches, and the range of its name is
+  /// returned. The field's value is not located, because the caller in that mode only tests whether there is a match.
   private func parameter(at equals: Int) -> Range<Int>? {
     let name = name(before: equals)
     if needsUnambiguousNames, text[..<equals].suffix(15).elementsEqual("form-data; name".utf8) {

@@ -1,8 +1,9 @@
 import HTTP
 package import JSON
 
-/// Masks credentials in results and messages. It detects them by field name, by syntax, and by comparison with known
-/// credential values, which a server may echo in its response.
+/// Masks credentials in task results and error messages before they are displayed or returned by the API. It detects
+/// them by field name (`CredentialName`), by syntax (`CredentialScanner`), and by comparison with known credential
+/// values, which a server may echo in its response.
 package struct Redactor: Sendable {
   /// The text that replaces a credential.
   package static let mask = "…"

@@ -4,11 +4,16 @@ package import HTTP
 ///
 /// APIs accept keys under arbitrary names, so an `unknown` item gets the same precautions as a `credential`. Its value
 /// is masked, and a crawl that sends it skips links that may trigger an action, such as logging out. However, only a
-/// `credential` counts as evidence for a check that can fail a task, such as `Check.loginPage`.
+/// `credential` counts as evidence for a sanity check that can fail a task, such as `Check.loginPage`, which detects a
+/// redirect to a login page.
 ///
-/// A stored job identifies each of its input rows by the row's request, with the credentials left out. Changing what
-/// counts as a `credential` would change those identities, so stored jobs would have to be migrated.
+/// A job (a resumable command, such as `ignareo run`) makes a request for each row of its input. A stored job
+/// identifies each row by that request, with the credentials left out. Changing what counts as a `credential` would
+/// change those identities, so stored jobs would have to be migrated.
 package enum Sensitivity {
+  /// - `credential`: The item authenticates the client, as `Authorization` does.
+  /// - `unknown`: The item may do so, as any custom header may.
+  /// - `public`: The item is ordinary data, as `Accept` is.
   case credential, unknown, `public`
 
   private static let publicHeaders: Set = [

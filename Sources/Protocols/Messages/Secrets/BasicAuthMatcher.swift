@@ -1,8 +1,9 @@
 import Digests
 import JSON
 
-/// Finds HTTP `Basic` credentials (RFC 7617) that contain a short secret. The Base64 form of a short secret could match
-/// unrelated text, so the matcher decodes the Base64 token after each `Basic` and searches the decoded bytes.
+/// Finds HTTP `Basic` credentials (RFC 7617) that contain a short secret, so that `SecretMask` can mask them when a
+/// server echoes them. The Base64 form of a short secret could match unrelated text, so the matcher decodes the Base64
+/// token after each `Basic` and searches the decoded bytes.
 struct BasicAuthMatcher: Sendable, Equatable {
   static let scheme = Array("Basic".utf8)
   private static let maxTokenLength = 1_024

@@ -1,7 +1,8 @@
 import HTTP
 import JSON
 
-/// Finds a secret in text in which any of its characters may be escaped for a URL, JSON, HTML or Markdown.
+/// Finds a secret in text in which any of its characters may be escaped for a URL, JSON, HTML or Markdown. For example,
+/// it finds `a/b` in `a%2Fb`. `SecretMask` uses it to mask secrets that a server echoes.
 ///
 /// Encoders differ in what they escape, but none escapes ASCII letters or digits. The search therefore starts from the
 /// secret's longest alphanumeric run (the anchor) and extends the match in both directions.

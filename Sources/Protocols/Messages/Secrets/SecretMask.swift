@@ -2,7 +2,8 @@ import Digests
 import HTTP
 package import JSON
 
-/// Masks known secrets wherever a server echoes them: literally, escaped, or inside Base64.
+/// Masks known secrets, such as a user's API keys and OAuth tokens, wherever a server echoes them: literally, escaped,
+/// or inside Base64. Each occurrence is replaced with `…`, so that results and error messages do not leak the secret.
 package struct SecretMask: Sendable, Equatable {
   /// The minimum length of a secret that is searched for as text. Shorter values would match ordinary text, so they are
   /// masked only inside `Basic` credentials.

@@ -1,9 +1,11 @@
 package import JSON
 
-/// Detects and escapes `{{$secret.NAME}}` placeholders, which a node replaces with the secret's value.
+/// Detects and escapes `{{$secret.NAME}}` placeholders. A task contains one instead of a secret, such as an API key,
+/// and the node that runs the task replaces it with the secret's value.
 ///
-/// Only the task template that the user wrote may contain a placeholder. If placeholders in input data were substituted
-/// too, the author of that data could have the secret sent anywhere.
+/// Only the task template that the user wrote may contain a placeholder, not the input data (such as CSV rows) that is
+/// filled into the template. If placeholders in input data were substituted too, the author of that data could have the
+/// secret sent anywhere.
 package enum SecretPlaceholder {
   package static let rejectionMessage =
     "the data contains a $secret placeholder, which is allowed only in a template or flag"

@@ -14,8 +14,9 @@ package struct ArgumentError: Error, Equatable {
   }
 }
 
-/// A task argument together with its JSON Pointer. Its typed accessors throw an `ArgumentError` that names the argument
-/// and says what was expected.
+/// A task argument (a value in the `args` of a task's JSON) together with its JSON Pointer. Task types use it to parse
+/// their arguments: its typed accessors throw an `ArgumentError` that names the argument and says what was expected,
+/// such as "/url must be a string".
 package struct Argument {
   package let value: JSONValue
   /// The JSON Pointer (RFC 6901) from the root of the arguments; empty for the root itself.

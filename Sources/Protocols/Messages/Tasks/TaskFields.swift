@@ -1,7 +1,8 @@
 package import Clockwork
 package import JSON
 
-/// The parsed fields of a task's JSON object. Nodes and coordinators share this parser.
+/// The parsed fields of a task's JSON object, such as `{"task":"http","args":{"url":"http://a/"},"attempts":3}`. Nodes,
+/// which run tasks, and coordinators, which accept and distribute them, share this parser.
 ///
 /// Every field is optional, because the type also represents a submission's defaults for all of its tasks, which may
 /// omit any field. A null value counts as an absent field, except for `args`.
@@ -28,14 +29,18 @@ package struct TaskFields: Sendable {
   package private(set) var id: JSONValue?
   /// The rate limit key. Tasks with the same key share `limit` and prefer the same node.
   package private(set) var key: String?
+  /// The rate and concurrency limit for the tasks with this `key`.
   package private(set) var limit: TaskLimit?
   package private(set) var timeoutSeconds: Double?
   /// The deadline, measured from when the task was accepted.
   package private(set) var deadlineSeconds: Double?
   /// The minimum time from when the task was accepted to its start.
   package private(set) var delaySeconds: Double?
+  /// The tags that a node must have to run the task: the `where` member.
   package private(set) var tags: [NodeTag]?
+  /// The maximum number of attempts, including the first.
   package private(set) var attempts: Int?
+  /// Whether the task is idempotent, and so may run again if it is unknown whether it took effect.
   package private(set) var isRepeatable: Bool?
   package private(set) var priority: Int?
   package private(set) var startAt: Timestamp?

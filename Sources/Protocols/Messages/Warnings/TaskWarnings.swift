@@ -16,7 +16,7 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let errorInBody = Code(rawValue: "error_in_body")
     /// A request to another origin was sent without the user's credentials or headers.
     package static let headersWithheld = Code(rawValue: "headers_withheld")
-    /// The total that a paginated listing announces changed between its pages.
+    /// The total that a listing (all pages of one paginated API request) announces changed between its pages.
     package static let listingChanged = Code(rawValue: "listing_changed")
     /// Links that differ only in what looks like a session ID were treated as one URL.
     package static let mergedURLs = Code(rawValue: "merged_urls")

@@ -1,6 +1,8 @@
 package import JSON
 
-/// Counts of the warnings in many task results, by code, with the first message for each code as an example.
+/// Counts of the warnings in many task results, by code, with the first message for each code as an example. They
+/// summarize the warnings of a whole batch. A warning, such as `truncated`, marks a result as suspect without failing
+/// its task; see `TaskWarnings`.
 package struct WarningCounts: Equatable, Sendable {
   package struct Entry: Equatable, Sendable {
     package let code: String
