@@ -1,10 +1,12 @@
 package import XML
 
-/// A parsed document tree. For HTML, it is the DOM tree that a browser with scripting disabled would build, and parsing
-/// never fails. XML documents, such as feeds, are represented by this type too.
+/// A parsed document tree, on which CSS selectors and Markdown conversion run. For HTML, it is the DOM tree that a
+/// browser with scripting disabled would build, and parsing never fails. XML documents, such as feeds, are represented
+/// by this type too.
 ///
-/// The nodes are stored in an arena: node 0 is the document, and IDs are not in document order. The depth of the tree
-/// is bounded only by the length of the input. There is no doctype node, and a `template` has its contents as children.
+/// The nodes are stored in an arena, and a `Node` is an ID in it: node 0 is the document, and IDs are not in document
+/// order. Element and attribute names are interned as `NameID`s. The depth of the tree is bounded only by the length of
+/// the input. There is no doctype node, and a `template` has its contents as children.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.
@@ -20,7 +22,8 @@ package struct HTMLDocument: Sendable {
   let openElement: Node?
   /// Whether the XML parser built this document.
   private var isXML = false
-  /// The byte range in the XML source of each element that contains a CDATA section at any depth.
+  /// The byte range in the XML source of each element that contains a CDATA section at any depth. `ItemRows` uses it to
+  /// parse such an element again as HTML.
   private(set) var rangesWithCDATA: [Node: Range<Int>] = [:]
   /// The document's `xml:base` attributes. Nil in an HTML page, where `xml:base` has no meaning.
   private var xmlBases: XMLBases?

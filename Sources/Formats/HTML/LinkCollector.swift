@@ -1,8 +1,10 @@
-/// Collects a page's `PageLinks` from its start tags. It runs either alone, in a `TagScanner`, or while the page's tree
-/// is being built.
+/// Collects the links that a crawler can follow from an HTML page (`PageLinks`), by looking at its start tags. It runs
+/// either alone, in a `TagScanner` that builds no tree, or while the page's tree is being built.
 struct LinkCollector: TagCollector {
+  /// The `href` of the first `base` element that has one.
   private var base: String?
   private var links: [PageLinks.Link] = []
+  /// Whether a `<meta name=robots>` has `nofollow` or `none`, which applies to all links.
   private var isPageNofollow = false
   private var hasScript = false
 
@@ -17,6 +19,7 @@ struct LinkCollector: TagCollector {
       || name.equals("frame") || name.equals("iframe") || name.equals("script")
   }
 
+  /// Handles a start tag. `tokenizer` holds its attributes, and `hasToken` looks for a word in an attribute's value.
   mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer) {
     if name.equals("a") || name.equals("area") {
       add(tokenizer.attribute("href"), tokenizer)

@@ -1,4 +1,5 @@
-/// The links and assets that a page refers to, and the IDs that a URL fragment can target in it.
+/// The links (URLs that a crawler can follow) and assets (such as images and scripts) that an HTML page refers to, and
+/// the IDs that a URL fragment can target in it. They are used to check a page for broken references.
 ///
 /// URLs inside a `template` are skipped, because they often contain placeholders.
 package struct PageReferences: Sendable {
@@ -23,6 +24,7 @@ extension PageReferences {
   }
 }
 
+/// Builds `PageReferences` from the tags that `TagScanner` passes to it.
 private struct ReferenceCollector: TagCollector {
   /// The `rel` values of `link` elements that are not assets. Their URL names a host, a POST endpoint or a vocabulary,
   /// none of which has to respond to GET.

@@ -1,4 +1,5 @@
-/// A consumer of a page's start and end tags. `TagScanner` feeds it without building a tree.
+/// A consumer of an HTML page's start and end tags, such as `LinkCollector`, which gathers the page's links.
+/// `TagScanner` feeds it without building a tree.
 protocol TagCollector: SendableMetatype {
   /// Returns whether `startTag` must be called for tags with this name. It may be called for other tags too.
   static func needsTag(_ name: Bytes) -> Bool
@@ -20,8 +21,8 @@ extension TagCollector {
 struct TagScanner<Collector: TagCollector> {
   private var tokenizer: Tokenizer
   private var collector: Collector
-  /// The number of open `svg` and `math` elements. Inside them, a self-closing tag such as `<script/>` closes its
-  /// element. In HTML, the slash is ignored.
+  /// The number of open `svg` and `math` elements, whose content the HTML Standard calls "foreign". Inside them, a
+  /// self-closing tag such as `<script/>` closes its element. In HTML, the slash is ignored.
   private var foreignDepth = 0
   private let isXHTML: Bool
 

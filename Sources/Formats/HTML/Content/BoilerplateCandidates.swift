@@ -1,9 +1,13 @@
-/// The elements of a page that may be boilerplate, and the rules for removing them. A candidate is an element that has
-/// a `BoilerplateSignal` and is inside the main landmark. The main landmark is the page's `main` element, or the whole
-/// page if it has none.
+/// The elements of a page that may be boilerplate (navigation, ads and so on), and the rules by which
+/// `ContentExtractor` removes them. A candidate is an element that has a signal and is inside the main landmark. A
+/// signal (`BoilerplateSignal`) is evidence in the markup, such as a `hidden` attribute or the class `sidebar`. The
+/// main landmark is the page's `main` element, or the whole page if it has none.
 ///
 /// A signal is ignored on a page where it would remove much of the text. For example, on a restaurant's site the
 /// elements with the class `menu` are the content. "Prose" is text in blocks of at least a sentence or two.
+///
+/// Elements are identified by their index in the outline (`PageOutline`), a list of the page's visible elements in
+/// document order with statistics of their text. `root` is the index of the element whose descendants are searched.
 struct BoilerplateCandidates {
   /// The maximum fractions of the landmark's text that the candidates with one signal may hold together. `widgets`
   /// applies to the signals for small elements, and `region` to the others. `region` also limits any single candidate.
@@ -25,6 +29,7 @@ struct BoilerplateCandidates {
   private var ignored: Set<BoilerplateSignal> = []
 
   init(_ signals: [BoilerplateSignal?], in outline: PageOutline, root: Int) {
+    // Collapsible panels, such as accordions, only look like boilerplate, so their signals are cleared.
     self.signals = Panels.clearing(signals, in: outline, root: root)
     total = outline[root].stats
     var sums: [BoilerplateSignal: (text: Int, prose: Int)] = [:]
@@ -105,6 +110,8 @@ struct BoilerplateCandidates {
     _ element: PageOutline.Element, for signal: BoilerplateSignal, isInTable: Bool, in outline: PageOutline
   ) -> Bool {
     let stats = element.stats
+    // `ContentExtractor` handles elements that are declared boilerplate, such as `nav`, itself. An element is protected
+    // if it contains a code block, a formula or the only `h1`.
     guard signal != .declared, !stats.isProtected(in: total),
       !isTooMuchToRemove(stats.nonLinkText, prose: stats.prose, fraction: Threshold.region)
     else { return false }

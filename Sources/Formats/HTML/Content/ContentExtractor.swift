@@ -1,9 +1,12 @@
-/// Narrows a page to its main content: first by its ARIA landmarks (such as `main` and `nav`) and other semantic
-/// markup, then by heuristics.
+/// Narrows a page to its main content, for conversion to Markdown: first by its ARIA landmarks (such as `main` and
+/// `nav`) and other semantic markup, then by heuristics.
 ///
 /// Losing content is worse than keeping boilerplate. So a heuristic never removes code or the title, and a heuristic is
 /// disabled for a page if it would remove much of that page. "Prose" is text in blocks of at least a sentence or two.
-/// An "outline index" is an element's index in `outline`.
+///
+/// The extractor works on `outline`, a list of the page's visible elements in document order with statistics of their
+/// text. An "outline index" is an index into it. `outline.search` visits an element's descendants, and its closure
+/// returns whether to descend further.
 struct ContentExtractor {
   /// The thresholds of the rules. Unless stated otherwise, each is a fraction of the text that is still considered
   /// content when its rule runs. `main`, `article` and `siblings` count only the text outside links.
@@ -41,9 +44,11 @@ struct ContentExtractor {
   /// The outline index of the `h1` that is the content's title, if that `h1` precedes the root instead of being inside
   /// it.
   private(set) var title: Int?
-  /// The boilerplate signal of each descendant of the main landmark, by outline index.
+  /// The boilerplate signal of each descendant of the main landmark, by outline index. A signal is evidence in the
+  /// markup that an element is boilerplate, such as a `nav` tag or the class `sidebar`.
   private var signals: [BoilerplateSignal?] = []
 
+  /// The statistics of the text that is still considered content.
   var stats: PageOutline.ContentStatistics { outline[root].stats }
   private var document: HTMLDocument { outline.document }
 

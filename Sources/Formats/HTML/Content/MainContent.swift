@@ -1,4 +1,8 @@
-/// The main content of a page, without navigation and other boilerplate.
+/// The main content of a page, without navigation and other boilerplate. It selects the part of a fetched page that is
+/// converted to Markdown.
+///
+/// Both initializers first rearrange a copy of the tree: `StreamedSegments` moves content that React streamed late to
+/// its placeholder, and `TabNames` moves the name of each tab into its panel.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.
@@ -9,6 +13,7 @@ package struct MainContent {
   private static let minText = 100
 
   private let document: HTMLDocument
+  /// The nodes whose subtrees are the content. Node 0 is the whole document.
   private var roots: [Node] = [0]
   /// Whether each node is omitted from the output, indexed by node ID. Nil if a selector chose the content.
   private var omitted: [Bool]?
@@ -20,6 +25,7 @@ package struct MainContent {
     Self.charge(for: source, work: &work)
     guard work >= 0 else { return nil }
     document = TabNames.moved(in: StreamedSegments.inserted(into: source, work: &work), below: [0], work: &work)
+    // The outline lists the visible elements with statistics of their text. `page[0]` is the whole page.
     let page = PageOutline(document)
     let declared = ContentExtractor(landmarksOf: page)
     var heuristic = declared

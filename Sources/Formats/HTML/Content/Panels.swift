@@ -1,13 +1,15 @@
-/// Finds collapsible panels (accordions, tabs and `details`) and their labels. A label is the element that a user
-/// clicks to reveal a panel.
+/// Finds collapsible panels (accordions, tabs and `details`) and their labels, so that main content extraction keeps
+/// them. A label is the element that a user clicks to reveal a panel.
 ///
-/// Panels and labels look like boilerplate, because they are hidden, are buttons, or have the class of a widget. But
-/// their structure shows that they are content, so this type clears the `BoilerplateSignal` of each.
+/// Panels and labels look like boilerplate, because they are hidden, are buttons, or have the class of a widget (a
+/// small component such as a dropdown). Such evidence is called a signal (`BoilerplateSignal`), and makes an element a
+/// candidate for removal. But their structure shows that they are content, so this type clears the signal of each.
 struct Panels {
   /// The maximum size, in bytes, of an expand/collapse marker after a heading, such as a `+` or an arrow. Longer text
   /// is treated as content.
   private static let maxMarkerBytes = 3
 
+  /// The page's visible elements in document order. An "outline index" is an index into it.
   private let outline: PageOutline
   /// The boilerplate signal of each element, by its index in `outline`.
   private var signals: [BoilerplateSignal?]

@@ -1,4 +1,5 @@
-/// Moves the name of each tab of a tabbed interface into its panel, as a bold first paragraph.
+/// Moves the name of each tab of a tabbed interface into its panel (the content that the tab reveals), as a bold first
+/// paragraph. `MainContent` does this before it converts a page to Markdown.
 ///
 /// A page usually lists all tab names before the first panel. If the extracted text kept that order, a reader could not
 /// tell which panel belongs to which tab.
@@ -132,6 +133,7 @@ struct TabNames {
     for (label, panel) in zip(labels, found) { panels[label] = panel }
   }
 
+  /// Returns whether the element is a generic block, such as `div` or `section`.
   private func isDivision(_ element: Node) -> Bool { ElementRole(of: element, in: document) == .division }
 
   private func isRadioOrCheckbox(_ element: Node) -> Bool {

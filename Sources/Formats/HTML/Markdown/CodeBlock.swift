@@ -1,4 +1,5 @@
-/// A fenced code block: the text of a preformatted element and the language given to its syntax highlighter.
+/// A fenced code block for Markdown output: the text of a preformatted element, such as `pre`, and the language given
+/// to its syntax highlighter.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.
@@ -23,6 +24,7 @@ package struct CodeBlock {
 
   package init(plain text: [UInt8]) { self.text = text.dropLast(text.last == 0x0A ? 1 : 0) }
 
+  /// Reads the code in `element`, without line numbers and without the descendants for which `isOmitted` returns true.
   init(_ element: Node, in document: HTMLDocument, isOmitted: (Node) -> Bool, work: inout Int) {
     var text: [UInt8] = []
     document.walk(element) { node, visit in

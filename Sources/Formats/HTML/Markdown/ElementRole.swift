@@ -1,5 +1,5 @@
-/// The role of an HTML node in the structure of a text, such as paragraph, link or table cell. This is not the ARIA
-/// role.
+/// The role of an HTML node in the structure of a text, such as paragraph, link or table cell. Markdown conversion and
+/// main content extraction use it to treat similar tags alike. This is not the ARIA role.
 enum ElementRole: UInt8 {
   case text
   /// A node that is left out of the text, such as a comment, a `script` or an `svg`.
@@ -12,6 +12,7 @@ enum ElementRole: UInt8 {
   case division
   case paragraph, heading, quote, list, item, preformatted, rule, table, caption, tableSection, row, cell
 
+  /// The element names of each role. An element that is not listed is `inline`.
   private static let names: KeyValuePairs<ElementRole, String> = [
     .hidden: "annotation annotation-xml datalist head iframe noembed noframes script select style svg template title",
     .strong: "b strong", .emphasis: "em i var", .strikethrough: "del s strike", .superscript: "sup", .subscript: "sub",
@@ -24,7 +25,8 @@ enum ElementRole: UInt8 {
     .caption: "caption", .tableSection: "tbody tfoot thead", .row: "tr", .cell: "td th",
   ]
 
-  /// The role of each name in `NameTable.standard`, indexed by `NameID.index`.
+  /// The role of each name in `NameTable.standard` (the common names, whose IDs are the same in every document),
+  /// indexed by `NameID.index`.
   private static let roles = {
     var roles = [ElementRole](repeating: .inline, count: NameTable.standard.count)
     for (role, names) in names {

@@ -1,8 +1,9 @@
-/// Produces text for a table cell that contains only icons. Without this text, a cell with a check mark would be empty
-/// in Markdown, and a reader would take it for "no".
+/// Produces text for a table cell that contains only icons, when HTML is converted to Markdown. Without this text, a
+/// cell with a check mark would be empty, and a reader would take it for "no".
 ///
-/// An icon's accessible name is used if it has one. An icon without a name is described by its classes, and its meaning
-/// is not guessed. Distinct SVG drawings are also numbered, so that a reader can see which cells are alike.
+/// An icon's accessible name (such as its `aria-label` or `alt`) is used if it has one. An icon without a name is
+/// described by its classes, and its meaning is not guessed. Distinct SVG drawings are also numbered, so that a reader
+/// can see which cells are alike.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.

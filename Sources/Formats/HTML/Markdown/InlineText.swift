@@ -1,10 +1,12 @@
-/// Collects the text of one paragraph, heading or cell, with collapsed whitespace and properly nested spans. A span is
-/// a range of the text that has one `Style`.
+/// Collects the text of one paragraph, heading or table cell while `MarkdownWriter` converts HTML to Markdown. The text
+/// has collapsed whitespace and properly nested spans. A span is a range of the text that has one `Style`, such as the
+/// content of a `b` element.
 ///
 /// A span opens at its first character and closes after its last, so it has no leading or trailing whitespace. Only the
-/// span of an image can be empty. The active styles persist across `clear()`, because an HTML link may contain several
-/// paragraphs.
+/// span of an image can be empty. The active styles (those between `begin` and `end`) persist across `clear()`, because
+/// an HTML link may contain several paragraphs.
 struct InlineText {
+  /// An inline style. The value of `link` and `image` is the URL.
   enum Style: Equatable {
     case strong, emphasis, strikethrough, superscript, `subscript`, code
     case link(String)
@@ -18,6 +20,7 @@ struct InlineText {
   /// The start or the end of a span.
   struct Mark {
     let style: Style
+    /// The byte offset in `text`.
     let offset: Int
     /// The index of the matching start mark; nil if this is a start mark.
     let startMarkIndex: Int?

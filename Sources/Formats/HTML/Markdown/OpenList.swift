@@ -10,6 +10,7 @@ struct OpenList {
   var hasOpenItem = false
   /// The next item's number; nil for bullets.
   private var number: Int?
+  /// The increment between item numbers: 1, or -1 in a `reversed` list.
   private let step: Int
 
   init(_ element: Node, in document: HTMLDocument) {
@@ -20,7 +21,8 @@ struct OpenList {
     number = document.number(in: .start, of: element) ?? first
   }
 
-  /// Advances the numbering, and returns the container for `item`, which is the list's next `li`.
+  /// Advances the numbering for `item`, which is the list's next `li`. Returns the item as a container block
+  /// (CommonMark's term for a block that holds other blocks), with its number.
   mutating func startItem(_ item: Node, in document: HTMLDocument) -> BlockWriter.Container {
     let itemNumber = number.map { min(max(0, document.number(in: .value, of: item) ?? $0), Self.maxNumber) }
     number = itemNumber.map { $0 + step }

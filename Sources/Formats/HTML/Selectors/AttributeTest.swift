@@ -25,6 +25,7 @@ struct AttributeTest: Sendable {
     """.split(separator: " ").map(String.init))
 
   private let kind: Operator
+  /// The value in the selector, lowercased if `ignoresCase` is set.
   private let expected: [UInt8]
   private let ignoresCase: Bool
 

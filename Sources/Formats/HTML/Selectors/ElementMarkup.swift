@@ -1,5 +1,5 @@
-/// Serializes an element as HTML, including its own tags (HTML standard, section 13.3). Element and attribute names are
-/// written in lowercase.
+/// Serializes an element as HTML, including its own tags (HTML standard, section 13.3), such as for a selector that
+/// ends in `::html`. Element and attribute names are written in lowercase.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.

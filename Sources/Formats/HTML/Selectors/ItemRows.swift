@@ -1,9 +1,14 @@
 /// The values extracted from a page's items (repeated elements, such as products or feed entries), with one row per
-/// item and one column per field.
+/// item and one column per field. A field is a CSS selector that is applied to each item, such as `.price`.
 ///
-/// If a field has no value in an XML item that contains CDATA sections, the item is parsed again as HTML, without the
-/// CDATA delimiters, and searched again. Each item is parsed separately. In a shared tree, a tag that one item leaves
-/// open would enclose the later items and capture their values.
+/// An HTML page has one parse tree. XML, such as a feed, often embeds HTML in CDATA sections, which the XML parser
+/// treats as plain text. So that selectors can match that HTML too, up to three trees are searched:
+/// 1. The XML parser's tree, by default.
+/// 2. The HTML parser's tree of the whole source. `PageTrees`, which creates the rows, switches a field to this tree if
+///    the field matches there but in no item of the first tree.
+/// 3. The HTML parser's tree of one item, without the CDATA delimiters. It is built if a field has no value in an item
+///    that contains CDATA sections. Each item is parsed separately, because in a shared tree a tag that one item leaves
+///    open would enclose the later items and capture their values.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.

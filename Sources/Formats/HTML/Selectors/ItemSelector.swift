@@ -1,5 +1,7 @@
 /// A list of CSS selectors that are relative to an item. An item is one of a page's repeated elements, such as a
-/// product in a list.
+/// product in a list. `ItemSearch` uses the list to extract one field, such as the price, from each item. A selector
+/// may end in a pseudo-element, such as `::text` or `::attr(href)`. This is its output: the value to extract from a
+/// match.
 ///
 /// As in Scrapy, a selector starts matching at the item or at any of its descendants. A selector that starts with
 /// `:scope`, a combinator or a pseudo-element is "anchored": it starts matching only at the item.
@@ -7,13 +9,14 @@
 /// Only an anchored selector, such as `+ dd`, can match outside the item. Without this restriction, `div + div` would
 /// match a `div` item and the next item, and return the wrong item's value.
 package struct ItemSelector: Sendable {
-  /// A bit set of steps, where a step is one compound selector. The steps of one selector have consecutive bits.
+  /// A bit set of steps, where a step is one compound selector: `p > b.price` has the steps `p` and `b.price`. The
+  /// steps of one selector have consecutive bits.
   typealias Steps = UInt64
 
   /// One selector of the list, from left to right.
   struct Path {
-    /// The compound selectors, each with the axis that leads to it from the previous one. The first axis is nil if the
-    /// selector is anchored, and `.descendant` if it is not.
+    /// The compound selectors, each with the axis (the direction in the tree, such as child) that leads to it from the
+    /// previous one. The first axis is nil if the selector is anchored, and `.descendant` if it is not.
     var steps: [(axis: SelectorProgram.Axis?, compound: SelectorProgram.Compound)]
     let output: SelectorOutput
     /// Whether a descendant combinator (a space) directly precedes the pseudo-element, as in `a ::attr(href)`. The last
@@ -21,6 +24,7 @@ package struct ItemSelector: Sendable {
     var endsInSpace = false
   }
 
+  /// The compiled compound selectors. A `SelectorProgram.Compound` is an index into them.
   let program: SelectorProgram
   /// The compound selector of each step.
   private(set) var compounds: [SelectorProgram.Compound] = []

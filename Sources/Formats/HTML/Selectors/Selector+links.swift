@@ -1,7 +1,8 @@
 extension Selector {
   private static let nofollow = AttributeTest(.word, Array("nofollow".utf8), ignoresCase: true)
 
-  /// Returns the links that the selector selects, in document order.
+  /// Returns the links that this CSS selector list selects, in document order. A crawl uses this to follow only some of
+  /// a page's links, such as those in `.pagination`.
   ///
   /// A selector that ends in `::attr(name)` or `::url(name)` yields that attribute of each matching element. Any other
   /// selector yields the matching element's own `href` (`src` for a frame), and the links inside that element: the
@@ -9,13 +10,16 @@ extension Selector {
   ///
   /// If no link is found, the search is repeated with `fallback`, in which `a ::attr(href)` matches the `a` itself.
   ///
-  /// - Parameter work: the remaining work budget, from which the cost of matching is subtracted.
+  /// - Parameter work: the remaining work budget, which bounds the CPU time per page. The cost of matching is
+  ///   subtracted from it.
   /// - Returns: nil if the budget is exhausted.
   package func links(in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
     let links = links(of: groups, in: document, work: &work)
     return links?.isEmpty == true && !fallback.isEmpty ? self.links(of: fallback, in: document, work: &work) : links
   }
 
+  /// Returns the links that `groups` select. A group holds the selectors with the same pseudo-element (its `output`),
+  /// each represented by its rightmost compound selector (its subject).
   private func links(of groups: [Group], in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
     var matcher = SelectorMatcher(program, in: document, work: work)
     let href = document.nameID("href")

@@ -1,4 +1,7 @@
-/// Matches compound CSS selectors against the elements of one document.
+/// Matches compound CSS selectors against the elements of one document. A compound, such as `a.next[href]`, is a list
+/// of conditions on one element. A `Compound` is its index in the `SelectorProgram`, the compiled form of a selector
+/// list. A combinator is one more condition: `p > a` is an `a` whose parent matches `p`. So a whole selector is matched
+/// through its subject, which is its rightmost compound.
 ///
 /// A combinator requires a search along an axis, such as the ancestors or the earlier siblings. The result of each
 /// search is cached for the nodes that it visited, so matching all elements takes time linear in the document size per

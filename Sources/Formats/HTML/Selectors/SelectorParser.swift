@@ -2,12 +2,16 @@ import JSON
 
 /// A parser for CSS Selectors Level 3, plus these parts of Level 4: `:is`, `:where`, `:has`, selector lists in `:not`,
 /// and the `i` and `s` attribute flags. It also supports the `:contains()` of jQuery and Scrapy.
+///
+/// The parser compiles the selectors into `program`, a table of compound selectors. A compound, such as `a.next[href]`,
+/// is a list of conditions on one element, and a `Compound` is its index in that table. A selector may end in a
+/// pseudo-element, such as `::text` or `::attr(href)`. This is its output: the value to extract from each match.
 struct SelectorParser {
   private typealias Compound = SelectorProgram.Compound
   private typealias Condition = SelectorProgram.Condition
   private typealias Position = SelectorProgram.Position
-  /// A combinator, as the axes that cross it. In `a > b`, `backward` leads from `b` to `a` (parent), and `forward`
-  /// leads from `a` to `b` (child).
+  /// A combinator, as the axes (directions in the tree) that cross it. In `a > b`, `backward` leads from `b` to `a`
+  /// (parent), and `forward` leads from `a` to `b` (child).
   private typealias Combinator = (backward: SelectorProgram.Axis, forward: SelectorProgram.Axis)
 
   private(set) var program = SelectorProgram()

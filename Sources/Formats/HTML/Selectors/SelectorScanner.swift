@@ -1,4 +1,4 @@
-/// Reads the tokens of a CSS selector, as defined by CSS Syntax Level 3.
+/// Reads the tokens of a CSS selector for `SelectorParser`, as defined by CSS Syntax Level 3.
 struct SelectorScanner {
   private let bytes: [UInt8]
   private(set) var offset = 0

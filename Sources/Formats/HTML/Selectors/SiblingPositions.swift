@@ -1,4 +1,5 @@
-/// A cache of each element's position among its siblings, so that a parent's children are counted only once.
+/// A cache of each element's position among its siblings, for matching CSS pseudo-classes such as `:nth-child()`. With
+/// it, a parent's children are counted only once.
 struct SiblingPositions {
   /// One table of positions for each of the four `:nth-*` pseudo-classes, indexed by node ID. An entry is 0 until the
   /// element has been counted. Each table is allocated on first use.

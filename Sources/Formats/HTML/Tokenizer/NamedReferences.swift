@@ -1,4 +1,5 @@
-/// Looks up HTML's named character references, such as `&amp;`, in the text of `NamedReferences.table`.
+/// Looks up HTML's named character references, such as `&amp;`. `NamedReferences.table`, which is defined in another
+/// file, lists them all in one string.
 enum NamedReferences {
   private struct Entry {
     /// The byte range of the name in `table`. It includes the name's semicolon, if there is one.

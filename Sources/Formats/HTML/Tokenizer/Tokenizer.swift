@@ -1,5 +1,8 @@
-/// The tokenizer of the HTML Standard. It does not report parse errors. Tokens are ranges of the source, which
-/// `TextDecoder` decodes on demand.
+/// The tokenizer of the HTML Standard, which both the tree builder and `TagScanner` read from. It does not report parse
+/// errors. Tokens are byte ranges of the source, which `TextDecoder` decodes on demand.
+///
+/// The code uses two shorthands: `"<" ~= byte` compares a byte with a character, and `source.find` returns the index of
+/// the next of up to three characters, or `source.count` if there is none.
 struct Tokenizer {
   enum Token {
     case text(Range<Int>)

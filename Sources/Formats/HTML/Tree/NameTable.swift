@@ -49,7 +49,9 @@ extension NameID {
   }
 }
 
-/// A table of interned element and attribute names.
+/// A table of interned element and attribute names. Each parsed document has one, so that names are compared as
+/// integers. Every table starts as a copy of `standard`, which holds the names that the parser has rules for (`Tag`)
+/// and other common ones.
 struct NameTable: Sendable {
   private var names: [[UInt8]] = []
   private var ids: [[UInt8]: NameID] = [:]

@@ -32,7 +32,7 @@ struct OpenElement {
   let tag: Tag
   let namespace: Namespace
   var traits: Traits
-  /// The insertion mode for the element's contents, if it is a `template`.
+  /// The insertion mode (the state of the tree builder) for the element's contents, if it is a `template`.
   var templateMode = InsertionMode.inTemplate
 
   init(_ node: Node, name: NameID, namespace: Namespace = .html) {

@@ -1,6 +1,7 @@
 /// The element and attribute names that HTML tree construction has rules for. `other` stands for every other name.
 ///
-/// `NameTable` interns these names first, so a case's raw value equals the `NameID.index` of its name.
+/// The parser interns every name in a `NameTable`, which gives it an integer ID (`NameID`). The table interns these
+/// names first, so a case's raw value equals the `NameID.index` of its name.
 enum Tag: UInt8 {
   case a, address, annotationXML, applet, area, article, aside, b, base, basefont, bgsound, big, blockquote, body
   case br, button, caption, center, code, col, colgroup, color, dd, desc, details, dialog, dir, div, dl, dt, em
@@ -51,6 +52,8 @@ extension Tag {
     }
   }
 
+  /// Whether the element is in the standard's "formatting" category. The parser reopens such an element if its parent
+  /// closes first.
   var isFormatting: Bool {
     switch self {
     case .a, .b, .big, .code, .em, .font, .i, .nobr, .s, .small, .strike, .strong, .tt, .u: true

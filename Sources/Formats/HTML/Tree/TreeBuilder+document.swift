@@ -1,7 +1,12 @@
-/// The HTML Standard's insertion modes before and after the body, and those for templates and framesets.
+/// The HTML Standard's insertion modes (the states of the tree construction stage) before and after the body, and those
+/// for templates and framesets.
 ///
 /// A method that is named after a mode processes one token. It returns nil if it consumed the token. A token that it
 /// returns must be processed again, in the insertion mode that `mode` then holds.
+///
+/// `editor` holds the tree under construction. `editor.open` is the standard's stack of open elements, and
+/// `editor.formatting` is its list of active formatting elements. `consumeSpaces` strips the leading whitespace from a
+/// text token, and returns nil if nothing is left.
 extension TreeBuilder {
   mutating func initial(_ token: TreeToken) -> TreeToken? {
     guard let token = consumeSpaces(of: token, inserting: false) else { return nil }

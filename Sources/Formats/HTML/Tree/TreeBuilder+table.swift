@@ -1,7 +1,11 @@
-/// The HTML Standard's insertion modes for tables.
+/// The HTML Standard's insertion modes (the states of the tree construction stage) for tables.
 ///
 /// A method that is named after a mode processes one token. It returns nil if it consumed the token. A token that it
 /// returns must be processed again, in the insertion mode that `mode` then holds.
+///
+/// `editor` holds the tree under construction. `editor.open` is the standard's stack of open elements, and
+/// `editor.formatting` is its list of active formatting elements, such as an unclosed `b`. A marker in that list keeps
+/// earlier entries from being reopened inside a cell or caption.
 extension TreeBuilder {
   mutating func inTable(_ token: TreeToken) -> TreeToken? {
     let current = editor.open.current.tag
@@ -27,6 +31,7 @@ extension TreeBuilder {
     case .start(.form, let tag):
       if form == nil, editor.open.index(of: .template) == nil { form = editor.insertEmpty(tag) }
     default:
+      // Content that a table cannot hold is inserted before the table, which the standard calls foster parenting.
       editor.isFosterParenting = true
       defer { editor.isFosterParenting = false }
       return inBody(token)

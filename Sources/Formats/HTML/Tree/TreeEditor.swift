@@ -3,6 +3,8 @@
 struct TreeEditor {
   var tree = NodeArena()
   var open = OpenElements()
+  /// The standard's list of active formatting elements: those, such as `b`, whose end tag has not been seen. If one is
+  /// closed implicitly, a clone of it is opened for the text that follows.
   var formatting = FormattingElements()
   /// Whether foster parenting is enabled: content that a table cannot hold is inserted before the table.
   var isFosterParenting = false
@@ -36,6 +38,7 @@ struct TreeEditor {
     return node
   }
 
+  /// Inserts text, given as a range of `tree.bytes`.
   mutating func insertText(_ text: Range<Int>) { tree.insertText(text, at: position(in: open.current)) }
 
   /// Inserts and opens a formatting element, such as `b`, and adds it to the list of active formatting elements.

@@ -1,5 +1,6 @@
-/// Finds the `xml:base` attributes that apply to an element. The element is either in an XML document's own tree, or in
-/// a tree that the HTML parser built from all or part of that document.
+/// Finds the `xml:base` attributes that apply to an element, so that its relative URLs can be resolved. The element is
+/// either in an XML document's own tree, or in a tree that the HTML parser built from all or part of that document. The
+/// second kind lets CSS selectors match HTML that is embedded in XML, as in a feed entry.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.
