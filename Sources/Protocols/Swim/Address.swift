@@ -1,8 +1,8 @@
 extension Swim {
-  /// The IP address and port on which a member listens, for both UDP and TCP.
+  /// The IP address and port on which a cluster member listens for the membership protocol, over both UDP and TCP.
   ///
-  /// The wire format carries the IP address as 4 or 16 bytes. An IPv4-mapped IPv6 address is not equal to the same
-  /// address in 4 bytes, because this type compares bytes, as memberlist does.
+  /// The wire format, which is that of hashicorp/memberlist, carries the IP address as 4 or 16 bytes. An IPv4-mapped
+  /// IPv6 address is not equal to the same address in 4 bytes, because this type compares bytes, as memberlist does.
   package struct Address: Hashable, Sendable, CustomStringConvertible {
     private enum IP: Hashable, Sendable {
       case version4(UInt32)

@@ -5,16 +5,17 @@ extension Swim {
     /// The protocol period: one member is probed per interval. A shorter interval detects failures sooner and sends
     /// more packets.
     package var probeInterval: Duration
-    /// The time to wait for the ack of a direct ping before probing indirectly. It should be a few round-trip times.
-    /// Unlike `probeInterval`, it is not scaled by the local health multiplier (see `LocalHealthMultiplier`).
+    /// The time to wait for the ack of a direct ping before probing indirectly, that is, asking other members to ping
+    /// the target. It should be a few round-trip times. Unlike `probeInterval`, it is not scaled by the local health
+    /// multiplier, a member's estimate of its own slowness (see `LocalHealthMultiplier`).
     package var probeTimeout: Duration
     /// The number of members that relay an indirect probe.
     package var indirectChecks: Int
-    /// Scales the retransmit limit: a broadcast is sent `retransmitMultiplier × ceil(log10(n + 1))` times in a cluster
-    /// of n members. `Swim.transmitLimit` adds a lower bound.
+    /// Scales the retransmit limit: a broadcast (a gossiped message about one member) is sent `retransmitMultiplier ×
+    /// ceil(log10(n + 1))` times in a cluster of n members. `Swim.transmitLimit` adds a lower bound.
     package var retransmitMultiplier: Int
-    /// Scales the suspicion timeout, the time that a suspect has to refute. If the value is too small, slow members are
-    /// declared dead. If it is too large, real failures are detected late.
+    /// Scales the suspicion timeout, the time that a suspect has to refute (announce that it is alive). If the value is
+    /// too small, slow members are declared dead. If it is too large, real failures are detected late.
     package var suspicionMultiplier: Int
     /// The factor by which the suspicion timeout exceeds its minimum while no other member has confirmed the suspicion.
     package var suspicionMaxTimeoutMultiplier: Int
@@ -27,8 +28,9 @@ extension Swim {
     /// How long a dead member still receives gossip, so that it can refute if it is in fact alive. After this time, a
     /// dead or left member is removed from the member table when probing next completes a pass over the table.
     package var gossipToTheDeadTime: Duration
+    /// The base interval between push/pulls, in which two members exchange their member lists over TCP.
     package var pushPullInterval: Duration
-    /// The timeout for a whole TCP exchange, including the connect.
+    /// The timeout for a whole TCP exchange (one request and its response), including the connect.
     package var streamTimeout: Duration
     /// How long a member must have been dead before a process at another address may take its name. Zero means that the
     /// name stays reserved for as long as the dead member is in the member table.
@@ -40,9 +42,10 @@ extension Swim {
 
     /// The maximum size of an outgoing datagram, including all overhead.
     package var packetBytes: Int
-    /// The number of bytes that the I/O layer adds to each datagram: the size of the `LabelHeader`, plus
-    /// `EncryptionFrame.overheadBytes` if encryption is on.
+    /// The number of bytes that the I/O layer adds to each datagram: the size of the `LabelHeader`, which identifies
+    /// the cluster, plus `EncryptionFrame.overheadBytes` if encryption is on.
     package var overheadBytes: Int
+    /// The enabled extensions that keep a slow member from falsely suspecting healthy ones.
     package var lifeguard = Lifeguard.all
 
     /// The preset for a local network, like memberlist's `DefaultLANConfig`.

@@ -1,8 +1,11 @@
 package import Clockwork
 
 extension Swim {
-  /// An action that the `Swim` state machine requests from its I/O shell, the caller that owns the sockets and the
-  /// clock. The shell performs effects in order; see `Swim` for the contract.
+  /// An action that `Swim`, the cluster membership state machine, requests from its I/O shell, the caller that owns the
+  /// sockets and the clock. The shell performs effects in order; see `Swim` for the contract.
+  ///
+  /// An `OutgoingExchange` or `IncomingExchange` identifies a TCP stream, which carries one request and its response.
+  /// In a push/pull, both of those are member lists.
   package enum Effect: Sendable, Equatable {
     /// Send these messages in one datagram. Encoded with `Packet.encode(_:within:)`, they fit in
     /// `Configuration.payloadBytes`.
@@ -42,7 +45,7 @@ package enum MemberEvent: Sendable, Equatable {
   /// The metadata of an alive or suspect member changed.
   case updated(Member)
   case suspected(Member)
-  /// A suspect member refuted the suspicion and is alive again.
+  /// A suspect member (one that failed a liveness probe) refuted the suspicion and is alive again.
   case refuted(Member)
   /// A member was declared dead. `by` names the member that declared it so, which need not be in `Member.suspectedBy`.
   case died(Member, by: String)
@@ -60,8 +63,8 @@ package enum MemberEvent: Sendable, Equatable {
   /// A push/pull was not merged, because a member in the local or the peer's member list uses a protocol version that
   /// some alive member does not support. Reported at most once a minute.
   case versionMismatch(with: Swim.Address?, reason: String)
-  /// The local member knows no live peer, and no seed address led to a cluster. Reported after the first failure, then
-  /// once a minute. `seconds` is the time since the first attempt.
+  /// The local member knows no live peer, and no seed address (from `Input.join`) led to a cluster. Reported after the
+  /// first failure, then once a minute. `seconds` is the time since the first attempt.
   case joinFailing(addresses: [Swim.Address], reason: String, seconds: Int)
   /// The local member had no live peer and has joined through this seed address. Reported whether or not `joinFailing`
   /// was reported before.

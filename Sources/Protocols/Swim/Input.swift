@@ -1,12 +1,13 @@
 extension Swim {
-  /// Identifies a request and its response on a TCP stream that the local member opened. The state machine assigns the
-  /// numbers and never reuses one.
+  /// Identifies a request and its response on a TCP stream that the local member (this process) opened. `Swim`, the
+  /// cluster membership state machine, assigns the numbers and never reuses one.
   package struct OutgoingExchange: Hashable, Sendable {
     package let number: UInt64
     package init(number: UInt64) { self.number = number }
   }
 
-  /// Identifies a request and its response on a TCP stream that a peer opened. The I/O shell assigns the numbers.
+  /// Identifies a request and its response on a TCP stream that a peer opened. The I/O shell (see `Input`) assigns the
+  /// numbers.
   package struct IncomingExchange: Hashable, Sendable {
     package let number: UInt64
     package init(number: UInt64) { self.number = number }
@@ -24,8 +25,8 @@ extension Swim {
     case datagram([Message], from: Address)
     /// Sending a datagram to this address failed with a local error (no buffer space, no route).
     case datagramSendFailed(to: Address)
-    /// Sets the seed addresses to join through, replacing those of an earlier `join`. The local member's own address is
-    /// skipped.
+    /// Sets the seed addresses (addresses of other members) to join the cluster through, replacing those of an earlier
+    /// `join`. The local member's own address is skipped.
     case join([Address])
     /// Starts a single push/pull (an exchange of member lists over TCP) with the member at this address.
     case pushPullWith(Address)

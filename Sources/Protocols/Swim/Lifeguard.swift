@@ -8,9 +8,10 @@ extension Swim {
     package let rawValue: UInt8
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
-    /// Local Health Aware Probe, which memberlist calls awareness. A member expects acks to its pings, and nacks from
-    /// the relays of a failed indirect probe. If those do not arrive, the member may itself be slow, so it raises its
-    /// local health multiplier and probes more slowly.
+    /// Local Health Aware Probe, which memberlist calls awareness. A member expects acks to its pings. If it asks other
+    /// members to ping a target for it (an indirect probe) and that fails, it expects negative acks (nacks) from them.
+    /// If those do not arrive, the member may itself be slow, so it raises its local health multiplier and probes more
+    /// slowly.
     package static let awareness = Lifeguard(rawValue: 1)
     /// Local Health Aware Suspicion: a suspicion that no other member confirms has a longer timeout.
     package static let suspicion = Lifeguard(rawValue: 2)

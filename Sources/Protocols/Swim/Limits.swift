@@ -1,6 +1,9 @@
 extension Swim {
   /// The fixed limits of the membership protocol and its wire format. A message that exceeds a limit is rejected with a
   /// reason instead of being truncated.
+  ///
+  /// A stream is a TCP connection that carries one exchange: a request and its response. Most exchanges are push/pulls,
+  /// in which two members send each other their member lists.
   package enum Limits {
     /// The maximum length of a member's name, in UTF-8 bytes. Longer names would take up too much of a packet.
     package static let maxNameBytes = 255
@@ -17,7 +20,8 @@ extension Swim {
     /// The maximum duration of a graceful leave, from `Input.leave` to `Effect.left`. Time during which the process was
     /// stalled does not count (see `StallClock`).
     package static let leaveTimeout = Duration.seconds(5)
-    /// The maximum number of concurrent pings relayed for other members' indirect probes.
+    /// The maximum number of concurrent pings relayed for other members' indirect probes. In an indirect probe, a
+    /// member that got no ack asks others to ping the target for it.
     package static let maxRelays = 1024
     /// The number of pending relayed pings at which indirect probes from non-members are refused. It is lower than
     /// `maxRelays`, so that capacity remains for known members.
@@ -30,13 +34,14 @@ extension Swim {
     /// The maximum number of dead members that the local member tries to reconnect to per
     /// `Configuration.reconnectInterval`.
     package static let maxReconnectsPerInterval = 8
-    /// The maximum number of concurrent push/pulls that ask a suspect or dead member to refute (`Input.challenge`).
-    /// They are limited because each response carries that member's whole member table.
+    /// The maximum number of concurrent push/pulls that ask a suspect or dead member to prove that it is alive
+    /// (`Input.challenge`). They are limited because each response carries that member's whole member table.
     package static let maxConcurrentChallenges = 32
     /// The minimum interval between two reports of the same problem.
     package static let reportInterval = Duration.seconds(60)
 
-    /// The maximum number of messages in a compound message. memberlist 0.2.2 misparses one with 128 or more.
+    /// The maximum number of messages in a compound message, which bundles several into one datagram. memberlist 0.2.2
+    /// misparses one with 128 or more.
     package static let maxCompoundParts = 127
     /// The maximum size of an incoming datagram.
     package static let maxIncomingPacketBytes = 65_535

@@ -1,10 +1,13 @@
 package import Clockwork
 
-/// The state of a member in the local view of the cluster. The raw values are those of memberlist's push/pull format.
+/// The state of a member in the local view of the cluster. The raw values are those that memberlist uses in a push/pull
+/// (an exchange of member lists over TCP).
 package enum MemberState: UInt8, Sendable, Hashable, CaseIterable, CustomStringConvertible {
   case alive = 0
+  /// The member failed a probe (a liveness ping), and is declared dead unless it announces in time that it is alive.
   case suspect = 1
   case dead = 2
+  /// The member announced its own departure.
   case left = 3
 
   package var description: String {
@@ -57,12 +60,12 @@ package struct Versions: Hashable, Sendable {
 
   /// Whether the member acks pings over TCP. Protocol version 3 introduced such pings.
   package var supportsStreamPings: Bool { protocolMax >= 3 }
-  /// Whether the member, when it relays an indirect probe, sends a nack if the target does not respond. Protocol
-  /// version 4 introduced nacks.
+  /// Whether the member, when it pings a target on another member's behalf (an indirect probe), sends a nack if the
+  /// target does not respond. Protocol version 4 introduced nacks.
   package var sendsNacks: Bool { protocolMax >= 4 }
 }
 
-/// A cluster member, as the local member sees it.
+/// A cluster member (one process), as the local member, this process, sees it.
 package struct Member: Sendable, Equatable {
   package var name: String
   package var address: Swim.Address

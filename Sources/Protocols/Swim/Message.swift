@@ -1,4 +1,8 @@
-/// A protocol message that members exchange over UDP. `Wire/` encodes and decodes it in memberlist's wire format.
+/// A message of the SWIM membership protocol, which cluster members exchange over UDP to detect failures and to gossip
+/// changes. `Wire/` encodes and decodes it in memberlist's wire format.
+///
+/// In these messages, `node` is a member's name. `incarnation` is a counter that only that member raises, in order to
+/// override earlier messages about itself.
 package enum Message: Hashable, Sendable {
   case ping(Ping)
   case indirectPing(IndirectPing)
@@ -64,6 +68,7 @@ package struct IndirectPing: Hashable, Sendable {
 /// The response to the `Ping` or `IndirectPing` with the same sequence number.
 package struct Ack: Hashable, Sendable {
   package var sequence: UInt32
+  /// Application-defined bytes that memberlist can attach to an ack. `Swim` sends none and ignores those it receives.
   package var payload: [UInt8]?
 
   package init(sequence: UInt32, payload: [UInt8]? = nil) {

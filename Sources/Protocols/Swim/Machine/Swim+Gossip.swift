@@ -1,13 +1,15 @@
 import Clockwork
 
 extension Swim {
-  /// Queues a broadcast about the member `name`, and schedules a gossip round unless one is already scheduled. Rounds
-  /// stop when the queue is empty, so this is what restarts them.
+  /// Queues a broadcast (an alive, suspect or dead message to spread through the cluster) about the member `name`, and
+  /// schedules a gossip round unless one is already scheduled. Rounds stop when the queue is empty, so this is what
+  /// restarts them.
   mutating func broadcast(_ message: Message, about name: String) {
     broadcastQueue.enqueue(message, about: name)
     guard !gossipIsScheduled, phase != .idle, phase != .left else { return }
     gossipIsScheduled = true
-    // Wait briefly even if the last round was long ago, so that all broadcasts from one input go out together.
+    // Wait briefly even if the last round was long ago, so that all broadcasts from one `Input` go out together.
+    // `stallClockTime` is the current time on the timers' clock.
     let due = max(lastGossip + configuration.gossipInterval, stallClockTime + configuration.gossipInterval / 10)
     timers.schedule(.gossip, at: due)
   }
@@ -21,7 +23,7 @@ extension Swim {
     let targets = table.randomMembers(configuration.gossipNodes, using: &generator) { [now] in
       switch $0.state {
       case .alive, .suspect: true
-      // A recently dead member may be alive, and can refute only if it receives the dead message.
+      // A recently dead member may be alive, and can refute (announce that) only if it receives the dead message.
       case .dead: now - $0.since <= maxDeadTime
       case .left: false
       }
@@ -38,11 +40,13 @@ extension Swim {
     schedule(.gossip, after: configuration.gossipInterval)
   }
 
-  /// Dequeues the broadcasts for one gossip target, grouped by datagram.
+  /// Dequeues the broadcasts for one gossip target, grouped by datagram. A datagram bundles its messages as the parts
+  /// of a compound message.
   ///
-  /// If the backlog exceeds one uncompressed datagram, up to two datagrams' worth is dequeued, to be compressed into
-  /// one. A backlog builds up when many members start at once; their alive messages are similar and compress well, so
-  /// the cluster converges sooner. A batch that does not fit even when compressed is split into several datagrams.
+  /// If the queued broadcasts exceed one uncompressed datagram, up to two datagrams' worth is dequeued, to be
+  /// compressed into one. The queue grows that long when many members start at once; their alive messages are similar
+  /// and compress well, so the cluster converges sooner. A batch that does not fit even when compressed is split into
+  /// several datagrams.
   private mutating func dequeueBroadcasts() -> [[Message]] {
     let capacity = configuration.payloadBytes - Packet.compoundHeaderBytes
     guard broadcastQueue.byteCount > capacity else {
@@ -85,7 +89,7 @@ extension Swim {
   /// memberlist's formula alone is too low for small clusters. If every member forwards a broadcast to f random
   /// members, a fraction of about e^-f of the members never receives it. With `Configuration.local` and five members,
   /// the formula gives f = 2. Every few broadcasts, some member would then miss one, and would catch up only with a
-  /// push/pull many seconds later.
+  /// push/pull (an exchange of member lists over TCP) many seconds later.
   package var transmitLimit: Int {
     let minTransmits = 8
     let memberlistLimit = configuration.retransmitMultiplier * Logarithm.ceilLog10(clusterSize + 1)

@@ -1,9 +1,11 @@
 import Clockwork
 
-/// The state of joining a cluster: the seed addresses and the progress of the attempts to reach them.
+/// The state of joining a cluster: the seed addresses (where other members are expected, from `Input.join`) and the
+/// progress of the attempts to reach them.
 ///
-/// To dial a seed is to start a push/pull (an exchange of member lists over TCP) with it. In this file, a live peer is
-/// any other member that is alive or suspect, and the local member is alone if it has no live peer.
+/// To dial a seed is to start a push/pull (an exchange of member lists over TCP) with it. A join round dials some of
+/// the seeds, and rounds repeat with backoff. In this file, a live peer is any other member that is alive or suspect,
+/// and the local member is alone if it has no live peer.
 struct JoinState: Sendable {
   var addresses: [Swim.Address] = []
   /// The seed addresses that turned out to be addresses of the local member itself.
@@ -20,8 +22,8 @@ struct JoinState: Sendable {
   var lastFailureReason = ""
   var failureReporting = FailureReporting.none
 
-  /// Whether the `MemberEvent.joinFailing` event is being repeated periodically. Each run of failures gets a new
-  /// `series` number, so that a timer left over from an earlier run is ignored.
+  /// Whether the `MemberEvent.joinFailing` event is being repeated periodically. Each time that the repetition starts,
+  /// it gets a new `series` number, so that a timer left over from an earlier series is ignored.
   enum FailureReporting: Sendable, Equatable {
     case none
     case active(series: UInt64)
@@ -45,8 +47,8 @@ extension Swim {
   private static let maxRetryDelayWithPeers = Duration.seconds(60)
   private static let maxDialsPerRound = 16
   /// The delay before a follow-up. A follow-up repeats a push/pull with a member that responded although it is listed
-  /// as dead, in order to receive its refutation. This is also the minimum interval between the push/pulls of
-  /// `rejoinIfAlone`.
+  /// as dead, in order to receive its refutation (its announcement that it is alive). This is also the minimum interval
+  /// between the push/pulls of `rejoinIfAlone`.
   private static let followUpDelay = Duration.seconds(1)
   /// The maximum number of follow-ups in a row.
   private static let maxFollowUps = 5

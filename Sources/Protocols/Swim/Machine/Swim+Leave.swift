@@ -1,9 +1,13 @@
 import Clockwork
 
 extension Swim {
-  /// The minimum duration of a graceful leave, unless there is no live peer to notify. The local member still acks
-  /// pings during this time, so that probes of it that are already under way do not fail. If the leave message is still
-  /// being sent afterward, the leave continues, up to `Limits.leaveTimeout` in total.
+  /// The minimum duration of a graceful leave, in which the local member announces its departure so that the cluster
+  /// does not treat it as a failure. It does not apply if there is no live peer (another alive or suspect member) to
+  /// notify.
+  ///
+  /// The local member still acks pings during this time, so that probes of it that are already under way do not fail.
+  /// If the leave message (see `leave()`) is still being sent afterward, the leave continues, up to
+  /// `Limits.leaveTimeout` in total.
   private static let minLeaveDuration = Duration.seconds(1)
   private static let leavePollInterval = Duration.milliseconds(100)
   /// The maximum number of members that are sent the leave message directly. memberlist relies on gossip alone.
@@ -39,8 +43,9 @@ extension Swim {
     schedule(.leave, after: Self.minLeaveDuration)
   }
 
-  /// Finishes the leave if the leave message is no longer being gossiped and no TCP request is pending. Also finishes
-  /// it if no live peer remains or `Limits.leaveTimeout` has passed. Until then, polls every `leavePollInterval`.
+  /// Finishes the leave if the leave message is no longer being gossiped and no TCP request (`exchanges`) is pending.
+  /// Also finishes it if no live peer remains or `Limits.leaveTimeout` has passed in `stallClockTime`, which excludes
+  /// the time that the process was stalled. Until then, polls every `leavePollInterval`.
   mutating func leaveTick() {
     guard case .leaving(let since) = phase else { return }
     let isSending = broadcastQueue.contains(me.name) || !exchanges.isEmpty

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// A pending ping that the local member sent for an indirect probe. In an indirect probe, another member (the
+/// A pending ping that the local member (`me`) sent for an indirect probe. In an indirect probe, another member (the
 /// requester) got no ack from a target, and asks the local member to ping that target and forward the ack.
 struct RelayedPing: Sendable {
   /// The address of the member that requested the indirect probe.
@@ -9,6 +9,7 @@ struct RelayedPing: Sendable {
   let requesterName: String?
   /// The sequence number of the requester's `IndirectPing`. The forwarded ack or the nack must carry this number.
   let requestSequence: UInt32
+  /// Whether the requester wants a nack, a notice that the target has not acked in time.
   let wantsNack: Bool
   var isNackSent = false
 }
@@ -32,8 +33,8 @@ extension Swim {
   /// caller sends the message back with the ack. Records the time in `deadNoticeSentAt`.
   ///
   /// Such a sender has usually restarted, and its new alive message has not reached the local member. The dead message
-  /// makes the sender refute at once. memberlist sends no such message, so there the sender stays listed as dead until
-  /// a push/pull, which can take 30 seconds.
+  /// makes the sender refute (announce that it is alive) at once. memberlist sends no such message, so there the sender
+  /// stays listed as dead until a push/pull (an exchange of member lists over TCP), which can take 30 seconds.
   ///
   /// - Returns: nil if the sender is not dead or left, or if such a message was sent to any member within the last
   ///   quarter of a probe interval. The rate limit is needed because a member that has left may keep pinging.
@@ -61,6 +62,7 @@ extension Swim {
     table.index(of: name).map { table[$0].member.address == address } ?? false
   }
 
+  /// Acks a ping that arrived over TCP. `exchange` identifies the stream to respond on.
   mutating func streamPingReceived(_ ping: Ping, _ exchange: IncomingExchange) {
     guard ping.node.isEmpty || ping.node == me.name else {
       ignore(.pingForAnother)
@@ -99,8 +101,8 @@ extension Swim {
   /// then to stop waiting for the ack. If it wants none, the timer fires once, to stop waiting.
   ///
   /// A requester that receives neither ack nor nack by the end of its probe interval concludes that it is slow itself,
-  /// and raises its local health multiplier. The nack is therefore sent early, at 80% of the probe timeout (Lifeguard,
-  /// section IV.A).
+  /// and raises its local health multiplier, which slows its probing. The nack is therefore sent early, at 80% of the
+  /// probe timeout (Lifeguard, section IV.A).
   ///
   /// memberlist sends the nack only after the full timeout. With the LAN defaults, that timeout is half the probe
   /// interval, and the requester has already spent the first half on its direct ping. The nack thus arrives one round

@@ -1,15 +1,19 @@
 import Clockwork
 
 /// A failure-detection probe of one member, the target. It starts with a direct ping. If no ack arrives in time, other
-/// members (relays) are asked to ping the target, and a fallback ping is sent over TCP. The whole probe lasts at most
-/// one probe interval, scaled by the local health multiplier.
+/// members (relays) are asked to ping the target, and a fallback ping is sent over TCP. A relay that gets no ack
+/// responds with a nack. The whole probe lasts at most one probe interval, scaled by the local health multiplier (the
+/// local member's estimate of its own slowness).
+///
+/// The target of a failed probe becomes suspect. It is declared dead unless it refutes in time, by announcing that it
+/// is alive with a higher incarnation number.
 struct Probe: Sendable {
   enum Stage: Sendable {
     case direct
     case indirect(nacksExpected: Int, nacksReceived: Int, stream: StreamPing)
   }
 
-  /// The state of the TCP fallback ping.
+  /// The state of the TCP fallback ping: not sent (`none`), sent on the given stream (`open`), or `acked`.
   enum StreamPing: Sendable, Equatable {
     case none
     case open(Swim.OutgoingExchange)
@@ -33,7 +37,7 @@ extension Swim {
   }
 
   /// Pings the next member in round-robin order. Once all members have had their turn, also moves members from the
-  /// table to the tombstones if they died or left at least `gossipToTheDeadTime` ago.
+  /// table to the tombstones (the records of former members) if they died or left at least `gossipToTheDeadTime` ago.
   private mutating func startProbe() {
     probeIsOverdue = false
     let reapCutoff = now + (.zero - configuration.gossipToTheDeadTime)
@@ -138,8 +142,9 @@ extension Swim {
     raiseSuspicion(target)
   }
 
-  /// Suspects `target`. If `Lifeguard.buddy` is enabled, also sends the suspect message directly to `target`. Gossip
-  /// picks its receivers at random, so with gossip alone the target might never learn that it has to refute.
+  /// Suspects `target`. If Lifeguard's buddy system (`Lifeguard.buddy`) is enabled, also sends the suspect message
+  /// directly to `target`. Gossip picks its receivers at random, so with gossip alone the target might never learn that
+  /// it has to refute.
   private mutating func raiseSuspicion(_ target: Member) {
     let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
     apply(suspect: accusation)

@@ -8,7 +8,7 @@ enum ExchangePurpose: Sendable, Equatable {
   case streamPing(UInt32)
   /// An ordinary push/pull, such as the periodic one, whose response is merged without further action.
   case stateSync
-  /// A push/pull that joins the cluster through this seed address.
+  /// A push/pull that joins the cluster through this seed address, one of those given in `Input.join`.
   case join(Swim.Address)
   /// A push/pull with a member that the local member lists as dead or does not know. If that member responds but is
   /// still listed as dead afterward, the push/pull is repeated, at most `triesLeft` more times.

@@ -1,7 +1,11 @@
 import Clockwork
 
 // Handles alive, suspect and dead messages about the local member (`me`). Such a message is either another member's
-// accusation, or an earlier message of the local member that is still being gossiped, possibly from before a restart.
+// accusation (a suspect or dead message), or an earlier message of the local member that is still being gossiped,
+// possibly from before a restart.
+//
+// The local member refutes a wrong message by gossiping an alive message with a higher incarnation number. Of two
+// messages about a member, the one with the higher number wins.
 
 extension Swim {
   /// Handles an alive message about the local member. A message with a different address is reported as a name
@@ -41,8 +45,8 @@ extension Swim {
   }
 
   /// Refutes a message by broadcasting an alive message with a higher incarnation than `accusedIncarnation`. Also
-  /// raises the local health multiplier, because being accused suggests that the local member is slow (Lifeguard,
-  /// section IV.A).
+  /// raises the local health multiplier, which slows the local member's probing, because being accused suggests that it
+  /// is slow (Lifeguard, section IV.A).
   private mutating func refute(_ accusedIncarnation: UInt32) {
     guard incrementIncarnation(above: accusedIncarnation) else { return ignore(.incarnationExhausted) }
     localHealth.adjust(by: 1)
@@ -80,8 +84,9 @@ extension Swim {
     schedule(.reclaimName, after: configuration.deadNodeReclaimTime + configuration.probeInterval)
   }
 
-  /// Broadcasts the local alive message again and starts a push/pull with a random member. If the response still lists
-  /// the name as suspect or dead at the old address, merging it schedules another attempt.
+  /// Broadcasts the local alive message again and starts a push/pull (an exchange of member lists over TCP) with a
+  /// random member. If the response still lists the name as suspect or dead at the old address, merging it schedules
+  /// another attempt.
   mutating func reclaimName() {
     isNameReclaimScheduled = false
     guard phase == .running else { return }

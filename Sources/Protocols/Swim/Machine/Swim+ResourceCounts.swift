@@ -1,9 +1,11 @@
 extension Swim {
-  /// The sizes of the state machine's collections, for checking its memory use. All are bounded, most by the number of
-  /// members.
+  /// The sizes of the membership state machine's collections, with which simulations and tests check its memory use.
+  /// All are bounded, most by the number of members.
   package struct ResourceCounts: Sendable, Equatable {
     package var members = 0
+    /// The number of records of dead or left members that were removed from the member table.
     package var tombstones = 0
+    /// The number of messages that are queued for gossip.
     package var broadcasts = 0
     package var timers = 0
     /// The number of pings that were sent for other members' indirect probes and still await an ack.

@@ -1,8 +1,12 @@
 import Clockwork
 
-// Handles alive, suspect and dead messages about other members. Each message carries an incarnation number, a counter
-// that the member raises to refute earlier messages about it. A higher incarnation overrides a lower one. At the same
-// incarnation, suspect overrides alive, and dead overrides both (SWIM, section 4.2).
+// Handles alive, suspect and dead messages about other members: updates the member table (`table`), queues each change
+// for gossip (`broadcast`), and reports it to the application (`emit`). `node` names the member that a message is
+// about.
+//
+// Each message carries an incarnation number, a counter that the member raises to refute earlier messages about it. A
+// higher incarnation overrides a lower one. At the same incarnation, suspect overrides alive, and dead overrides both
+// (SWIM, section 4.2).
 
 extension Swim {
   mutating func apply(alive message: Alive) {
@@ -18,8 +22,8 @@ extension Swim {
     }
   }
 
-  /// Adds a new member to the table. Incarnation numbers start at 1, so a message with incarnation 0 is ignored as
-  /// stale.
+  /// Adds a new member to the table, and drops its tombstone (the record of its earlier death or leave), if any.
+  /// Incarnation numbers start at 1, so a message with incarnation 0 is ignored as stale.
   private mutating func addMember(_ message: Alive) {
     guard message.incarnation > 0 else { return ignore(.oldIncarnation) }
     guard table.count < Limits.maxMembers else { return ignore(.tableFull) }
@@ -84,11 +88,11 @@ extension Swim {
     emit(.event(.nameConflict(name: message.node, existing: table[index].member.address, conflicting: message.address)))
   }
 
-  /// Handles a suspect message. Starts a suspicion or, if the member is already suspect, counts the message as a
-  /// confirmation, which shortens the suspicion timeout.
+  /// Handles a suspect message. Starts a suspicion, a timeout after which the member is declared dead unless it
+  /// refutes. If the member is already suspect, counts the message as a confirmation, which shortens that timeout.
   ///
   /// - Parameter source: the source address of the datagram that carried the message. It is nil if the message was
-  ///   created locally or derived from a push/pull.
+  ///   created locally or derived from a push/pull (an exchange of member lists over TCP).
   mutating func apply(suspect message: Accusation, from source: Address? = nil) {
     guard Self.isValidName(message.node), Self.isValidName(message.from) else { return ignore(.unusableName) }
     if message.node == me.name { return apply(localSuspect: message, from: source) }

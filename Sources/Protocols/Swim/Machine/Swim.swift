@@ -29,6 +29,7 @@ package import Clockwork
 /// timer is more than half a probe timeout late, the state machine's own clock (`StallClock`) does not count the stall.
 /// That postpones the timers, so that the shell can read the sockets first.
 package struct Swim: Sendable {
+  /// The local member's life cycle. It is `idle` until `Input.start`, and `left` once a graceful leave is complete.
   enum Phase: Sendable, Equatable {
     case idle
     case running
@@ -43,14 +44,17 @@ package struct Swim: Sendable {
 
   var phase = Phase.idle
   var table = MemberTable()
+  /// The dead and left members that were removed from `table`, kept for listing them and reconnecting to dead ones.
   var tombstones = Tombstones()
+  /// The alive, suspect and dead messages that are waiting to be gossiped.
   var broadcastQueue = BroadcastQueue()
   var timers = TimerQueue()
   var clock: StallClock
+  /// The local member's estimate of its own slowness, which lengthens its probes.
   var localHealth: LocalHealthMultiplier
   var generator: SplitMix64
 
-  /// The probe in progress, if any.
+  /// The probe in progress, if any. A probe pings one member, first directly and then through others (indirectly).
   var probe: Probe?
   /// Whether the next probe became due while the current one was still running.
   var probeIsOverdue = false
@@ -70,6 +74,7 @@ package struct Swim: Sendable {
   /// The last time that the local member notified the sender of a ping that the sender is listed as dead or left. Used
   /// to rate-limit those notices.
   var deadNoticeSentAt: Instant?
+  /// Whether a retry is scheduled to take over the local member's name, which peers still list at an old address.
   var isNameReclaimScheduled = false
   var versionMismatchReportedAt: Instant?
   /// The last time that a stall or event loop lag raised the local health multiplier.

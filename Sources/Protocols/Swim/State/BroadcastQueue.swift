@@ -1,9 +1,11 @@
-/// The queue of messages to gossip, like memberlist's `TransmitLimitedQueue`. Each message is sent a limited number of
-/// times, and only the newest message about each member is kept.
+/// The queue of messages that `Swim` gossips to other cluster members, such as "member A is suspect". It is like
+/// memberlist's `TransmitLimitedQueue`: each message is sent a limited number of times, and only the newest message
+/// about each member is kept.
 ///
 /// Messages with the fewest transmissions go first. Among those, the longest message that fits in the packet goes
 /// first, and among equally long messages the newest.
 struct BroadcastQueue: Sendable {
+  /// A queued message about the member `name`, with its encoded size and the number of times that it has been sent.
   private struct Item: Sendable {
     let name: String
     let message: Message
@@ -25,8 +27,8 @@ struct BroadcastQueue: Sendable {
   /// The ID of the most recently queued item. IDs count up from 1, so this is also the number of items ever queued.
   private(set) var lastID: UInt64 = 0
 
-  /// The total size that the queued messages would have as parts of a compound packet, including each part's length
-  /// field.
+  /// The total size that the queued messages would have as parts of a compound packet (a datagram that bundles several
+  /// messages), including each part's length field.
   private(set) var byteCount = 0
 
   var isEmpty: Bool { items.isEmpty }

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// The table of all known members except the local one, stored in probe order and indexed by name.
+/// The `Swim` state machine's table of all known cluster members except the local one, stored in probe order and
+/// indexed by name. To probe a member is to ping it in order to detect its failure.
 ///
 /// Members are probed round-robin, and the order is shuffled after each round, that is, each pass over the table. Each
 /// alive or suspect member is thus probed once per round, which bounds the time to detect its failure (SWIM, section
@@ -14,12 +15,13 @@ struct MemberTable: Sendable {
 
     init(member: Member) { self.member = member }
 
+    // The timeout after which this member is declared dead, or nil if it is not suspect.
     var suspicion: Suspicion? {
       get { rareFields.suspicion }
       set { rareFields.suspicion = newValue }
     }
 
-    /// The last time that a name conflict was reported for this member.
+    /// The last time that a name conflict (a process at another address using this member's name) was reported.
     var conflictReportedAt: Instant? {
       get { rareFields.conflictReportedAt }
       set { rareFields.conflictReportedAt = newValue }

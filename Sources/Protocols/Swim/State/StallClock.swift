@@ -1,11 +1,12 @@
 import Clockwork
 
-/// The clock that the `Swim` timers run on: the time that the I/O shell (the caller of `Swim.handle`) passes in, minus
-/// the time during which this process was stalled.
+/// The clock that the timers of `Swim`, the cluster membership state machine, run on: the time that the I/O shell (the
+/// caller of `Swim.handle`) passes in, minus the time during which this process was stalled. It keeps a stalled process
+/// from suspecting healthy members.
 ///
 /// If the earliest timer is overdue by more than `tolerance`, the process is assumed to have been suspended or starved
-/// of CPU. The acks that it was waiting for may then be unread in its sockets. So the clock advances only to the
-/// timer's deadline minus `tolerance`, which gives the process time to read the acks before the timer fires.
+/// of CPU. The acks to its pings may then be unread in its sockets. So the clock advances only to the timer's deadline
+/// minus `tolerance`, which gives the process time to read the acks before the timer fires.
 ///
 /// Each deadline is postponed only once. A timer that is late a second time fires, so that a process that is always
 /// slow still makes progress.

@@ -1,7 +1,8 @@
 import Clockwork
 
-/// The suspicion timeout of one member: the time that the member has to refute before it is declared dead. A suspect
-/// message from a further accuser is a confirmation, and shortens the timeout (Lifeguard, section IV.B).
+/// The suspicion timeout of a cluster member that failed a probe: the time that the member has to refute (announce that
+/// it is alive) before `Swim` declares it dead. An accuser is a member that suspects it. A suspect message from a
+/// further accuser is a confirmation, and shortens the timeout (Lifeguard, section IV.B).
 struct Suspicion: Sendable {
   /// The ID that distinguishes this suspicion's timer from those of earlier suspicions.
   let id: UInt64

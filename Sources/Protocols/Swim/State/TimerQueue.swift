@@ -1,11 +1,12 @@
 import Clockwork
 
-/// An action that the `Swim` state machine has scheduled. Timers are not canceled individually: the handler of an
-/// obsolete timer ignores it when it fires.
+/// An action that `Swim`, the cluster membership state machine, has scheduled. Timers are not canceled individually:
+/// the handler of an obsolete timer ignores it when it fires.
 enum Timer: Sendable, Equatable {
-  /// Starts the next periodic probe.
+  /// Starts the next periodic probe, which pings one member to detect its failure.
   case probe
-  /// Ends the wait for a direct ack to the probe with this sequence number, and starts the indirect probe.
+  /// Ends the wait for a direct ack to the probe with this sequence number, and starts the indirect probe, in which
+  /// other members ping the target.
   case probeTimeout(UInt32)
   /// Ends the probe with this sequence number.
   case probeDeadline(UInt32)
@@ -14,7 +15,7 @@ enum Timer: Sendable, Equatable {
   case relayTimeout(UInt32)
   /// Runs the next gossip round.
   case gossip
-  /// Starts the next periodic push/pull.
+  /// Starts the next periodic push/pull, an exchange of member lists over TCP.
   case pushPull
   /// Times out a push/pull that the local member started.
   case exchangeTimeout(Swim.OutgoingExchange)
@@ -26,7 +27,8 @@ enum Timer: Sendable, Equatable {
   case reconnect
   /// Repeats the attempt to reconnect to a member that responded but is still listed as dead.
   case retryReconnect(name: String, address: Swim.Address, triesLeft: Int)
-  /// Repeats the `MemberEvent.joinFailing` event, if the run of failures numbered `series` has not ended.
+  /// Repeats the `MemberEvent.joinFailing` event while joining keeps failing. Each period of consecutive failures gets
+  /// a new `series` number, so that a timer left over from an earlier period is ignored.
   case reportJoinFailure(series: UInt64)
   /// Announces the local member again after it restarted at a new address, because peers still list its name at the old
   /// one.
@@ -88,8 +90,8 @@ struct TimerQueue: Sendable {
     compactionThreshold = Self.minCompactionThreshold
   }
 
-  /// Whether the heap has grown enough that obsolete timers should be dropped with `compact`. Every refuted suspicion
-  /// leaves an obsolete timer in the heap, and forged messages can cause thousands of those per second.
+  /// Whether the heap has grown enough that obsolete timers should be dropped with `compact`. Every suspect that proves
+  /// to be alive leaves an obsolete timer in the heap, and forged messages can cause thousands of those per second.
   var needsCompaction: Bool { heap.count > compactionThreshold }
 
   /// Drops the timers for which `isPending` returns false. Then sets `compactionThreshold` to twice the number of

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// The dead and left members that were removed from the member table. The `Entry` for such a member is its tombstone.
+/// The cluster members that died or left gracefully, and that `Swim` has since removed from its member table (the
+/// members that it probes and gossips with). The `Entry` for such a member is its tombstone.
 ///
 /// For an hour after a member died or left, its tombstone is listed: it appears in `Swim.members(at:)`. After that, the
 /// tombstone of a left member is removed. The tombstone of a dead member is kept unlisted until it is evicted, so that
@@ -9,6 +10,7 @@ struct Tombstones: Sendable {
   private struct Entry: Sendable {
     var member: Member
     var isListed: Bool
+    // The number of the insertion that created this entry (see `insertionOrder`).
     var sequence: UInt64
   }
 
