@@ -1,7 +1,9 @@
 package import HTTP
 import Loop
 
-/// A reader that decodes a request body's `Content-Encoding` and delivers the result in chunks of bounded size.
+/// A reader that decodes a request body's `Content-Encoding` and delivers the result in chunks of bounded size. A
+/// request handler wraps it around an `HTTPExchange` (one request and its response) to accept, for example, a gzipped
+/// upload.
 ///
 /// Gzip input can expand a thousandfold. Each iteration of the event loop therefore decodes only part of the received
 /// data. Reading from the client resumes only after all received data has been decoded and delivered.
@@ -59,7 +61,8 @@ package final class DecodedBody: @unchecked Sendable {
     if case .decoding = state { scheduleDecode() } else { exchange.resumeBody() }
   }
 
-  /// Buffers the whole body. Fails with 413 as soon as the decoded size is known to exceed `limit` bytes.
+  /// Buffers the whole body. Fails with 413 as soon as the decoded size is known to exceed `limit` bytes. The buffer is
+  /// charged to the server's memory budget (`setBufferedBytes`), and exceeding that budget fails with 503.
   package func collect(upTo limit: Int, _ completion: @escaping (Result<[UInt8], HTTPError>) -> Void) {
     let tooLarge = HTTPError(status: 413, reason: "The body is larger than \(limit) bytes.")
     if coding == .identity, case .length(let length) = exchange.request.framing, length > limit {

@@ -1,6 +1,7 @@
 package import HTTP
 
-/// The response headers and escaping shared by all HTML pages.
+/// The response headers and escaping shared by all HTML pages that the server renders, such as the dashboard and the
+/// login page.
 package enum HTMLText {
   /// Returns the headers for an HTML page. The Content Security Policy allows only scripts served by this server. It
   /// forbids embedding the page in a frame, and forbids the page to send requests to other origins.

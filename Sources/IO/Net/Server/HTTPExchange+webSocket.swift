@@ -1,7 +1,8 @@
 package import HTTP
 
 extension HTTPExchange {
-  /// Responds with 101 and upgrades the connection to a WebSocket.
+  /// Responds to this exchange's request, a WebSocket opening handshake, with 101 and upgrades the connection. A
+  /// request from a web page of a disallowed origin is rejected (`checkOrigin`).
   ///
   /// A client may send frames right after its request, without waiting for the response. The delegate may therefore
   /// receive messages before this method returns.

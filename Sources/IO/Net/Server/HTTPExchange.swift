@@ -1,7 +1,8 @@
 package import HTTP
 package import Loop
 
-/// One HTTP request and its response, as seen by an `HTTPHandler`.
+/// One HTTP request and its response, as seen by an `HTTPHandler`. The handler reads the request body with `readBody`
+/// or `collectBody`. It responds either with `respond`, or with `startStream`, `write` and `finish`.
 ///
 /// Guarded by: the thread of the server's event loop, which each entry point asserts.
 package final class HTTPExchange: @unchecked Sendable {
@@ -25,8 +26,8 @@ package final class HTTPExchange: @unchecked Sendable {
   private enum ResponseState {
     case none
     case streaming(chunked: Bool)
-    /// The handler has finished the response, but part of its body is still in `backlog`, and is sent as the client
-    /// reads.
+    /// The handler has finished the response, but part of its body is still queued in `backlog` (see below), and is
+    /// sent as the client reads.
     case ending(chunked: Bool)
     case complete
   }
@@ -37,8 +38,8 @@ package final class HTTPExchange: @unchecked Sendable {
   package let isOverTLS: Bool
   /// The authenticated client. Nil if the server or the route does not require authentication.
   package internal(set) var caller: Caller?
-  /// Whether credentials, such as passwords, must be masked in the task results sent to this client. True if the client
-  /// has only the `read` role.
+  /// Whether credentials, such as passwords, must be masked when the results of submitted tasks are sent to this
+  /// client. True if the client has only the `read` role, the lowest `AccessRole`.
   package var needsRedaction: Bool { caller?.role == .read }
   /// The index of the matched route in `HTTPHandler.routes`, which labels the response in the metrics. Nil if no route
   /// matched.
@@ -46,12 +47,13 @@ package final class HTTPExchange: @unchecked Sendable {
   private var connection: HTTPServerConnection?
   private var body = Body.unread
   private var responseState = ResponseState.none
+  /// The response body bytes that the handler has written, but that do not yet fit in the connection's write queue.
   private var backlog = ResponseBacklog()
   /// Whether the client sent `Expect: 100-continue` and has not yet been sent the 100 (Continue) response.
   private(set) var awaitsContinue: Bool
   /// Whether the request body is exempt from the body timeout and may stay idle indefinitely.
   private(set) var bodyMayIdle = false
-  /// The number of bytes that this request has charged to the server's memory budget.
+  /// The number of bytes that this request has charged to the server's memory budget (see `setBufferedBytes`).
   private var reservedBytes = 0
   /// Whether the connection closes after this response.
   private(set) var mustClose = false

@@ -3,7 +3,11 @@ package import Loop
 package import TLS
 
 /// An HTTP/1.1 server that runs on one event loop. It supports keep-alive, pipelining, streamed request and response
-/// bodies, and WebSockets.
+/// bodies, and WebSockets. It passes each request to `handler` as an exchange (`HTTPExchange`, one request and its
+/// response).
+///
+/// Each connection takes one of `limits.maxConnections` slots. When all are taken, the server is full, and evicts
+/// (closes) idle connections to admit new ones.
 package final class HTTPServer: @unchecked Sendable {
   // Guarded by: the event loop's thread, which each entry point asserts.
 
@@ -44,6 +48,7 @@ package final class HTTPServer: @unchecked Sendable {
   private var closingCount = 0
   /// Whether a rejection phase is in progress (see `rejectionPeriod`).
   private var isRejecting = false
+  /// The limit on connections in lingering close (see `lingeringCount`), which is separate from `maxConnections`.
   private let lingerSlots: LingerSlots
   /// The number of bytes currently charged to the memory budget (see `reserveMemory`).
   private var bufferedBytes = 0

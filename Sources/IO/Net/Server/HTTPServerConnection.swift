@@ -3,12 +3,13 @@ import HTTP
 import Loop
 import TLS
 
-/// The server side of one HTTP/1.1 connection. It parses requests and passes each to the handler as an `HTTPExchange`,
-/// one at a time and in order.
+/// The server side of one HTTP/1.1 connection. It parses requests and passes each to the server's `HTTPHandler` as an
+/// exchange (`HTTPExchange`, one request and its response), one at a time and in order.
 ///
-/// The parser runs only while its events have a consumer: it pauses while the handler is not reading the request body,
-/// and between the end of a request and the end of its response. Input is then buffered until it reaches
-/// `maxPipelinedBytes`. After that the socket is no longer read, so TCP flow control provides the backpressure.
+/// The parser emits events: a request's head (request line and headers), pieces of its body, and its end. It runs only
+/// while those events have a consumer: it pauses while the handler is not reading the request body, and between the end
+/// of a request and the end of its response. Input is then buffered until it reaches `maxPipelinedBytes`. After that
+/// the socket is no longer read, so TCP flow control provides the backpressure.
 final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unchecked Sendable {
   // Guarded by: the event loop's thread.
   private let connection: TCPConnection
@@ -53,6 +54,7 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   var loop: EventLoop { connection.loop }
   var peer: SocketAddress { connection.peer }
+  /// Whether the write queue is above its high watermark.
   var isCongested: Bool { connection.isCongested }
   var queuedBytes: Int { connection.queuedBytes + (exchange?.backlogBytes ?? 0) }
   var hasUnsentResponse: Bool { queuedBytes > 0 || exchange?.isStreaming == true }
@@ -240,7 +242,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   var date: [UInt8] { server.date }
   func recordResponse(route: Int?, status: Int) { server.requestCounts.record(route: route, status: status) }
 
-  /// Returns whether the connection may stay open after the response to `request`.
+  /// Returns whether the connection may stay open after the response to `request`. It may not while the server is
+  /// shutting down (`isDraining`) or has paused accepting at its connection limit (`isAtCapacity`).
   func keepsAlive(_ request: HTTPRequestHead) -> Bool {
     request.keepsAlive && !server.isDraining && !server.isAtCapacity
   }

@@ -8,14 +8,14 @@ package struct HTTPServerLimits: Sendable {
   package var message = HTTPLimits()
   /// The maximum number of concurrent connections, including closing ones that are still sending their last response.
   /// Further connections wait for up to `acceptTimeout`, and then get 503. The default is at most half of the file
-  /// descriptor limit, so that descriptors remain for gossip and outgoing connections.
+  /// descriptor limit, so that descriptors remain for the cluster membership protocol and outgoing connections.
   package var maxConnections = min(Self.defaultMaxConnections, ProcessSetup.openFileLimit / 2)
   /// The default for `maxConnections` if the file descriptor limit is high enough.
   static let defaultMaxConnections = 20_000
   /// How long new connections wait in the listen backlog while the server is at `maxConnections`, before they get 503.
   ///
-  /// It is also a grace period: a connection that has not yet sent a request cannot be evicted as idle until it has
-  /// been open this long.
+  /// It is also a grace period. A full server closes idle connections to admit new ones, but spares a connection that
+  /// has not yet sent a request until it has been open this long.
   package var acceptTimeout: Duration = .seconds(2)
   /// The maximum number of connections per client address: half of the total, so that one client cannot lock out the
   /// others (503). It applies only if authentication is enabled, and loopback addresses are exempt.
@@ -24,7 +24,7 @@ package struct HTTPServerLimits: Sendable {
   /// response and close its side. This count includes rejected connections, and is separate from `maxConnections`.
   /// Beyond the limit, a connection is closed without lingering, which can cause the client to lose the last response.
   package var maxLingeringConnections = min(2_500, ProcessSetup.openFileLimit / 16)
-  /// The maximum time from the first byte of a request to the end of its head (408).
+  /// The maximum time from the first byte of a request to the end of its head, the request line and headers (408).
   package var headTimeout: Duration = .seconds(10)
   /// The time within which `bodyBytesPerTimeout` bytes or the end of the request body must arrive (408). It applies
   /// only while the handler is reading the body. Without this minimum rate, a client could hold a connection

@@ -1,7 +1,7 @@
 package import HTTP
 package import JSON
 
-/// An RFC 9457 problem details object, sent as `application/problem+json`.
+/// An RFC 9457 problem details object: the body of an HTTP error response, sent as `application/problem+json`.
 package struct Problem: Error, Sendable {
   /// One of several validation errors in a request. It is an element of the `errors` array.
   package struct ErrorDetail: Sendable {
@@ -25,6 +25,7 @@ package struct Problem: Error, Sendable {
   package var title: String
   /// A human-readable explanation of the cause and the remedy.
   package var detail: String
+  /// A URI reference that identifies this occurrence of the problem, such as the request path.
   package var instance: String?
   package var errors: [ErrorDetail]
   /// The number of seconds to wait before retrying, sent as `Retry-After`.

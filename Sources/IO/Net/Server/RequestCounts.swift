@@ -1,5 +1,5 @@
-/// Counts of HTTP responses by route and status class. The counters are preallocated, so that counting a response is
-/// only an increment.
+/// Counts of an `HTTPServer`'s responses by route (a path pattern such as `/tasks/{id}`) and status class, for its
+/// Prometheus metrics. The counters are preallocated, so that counting a response is only an increment.
 struct RequestCounts {
   /// The status classes 1xx to 5xx.
   private static let statusClasses = 1...5

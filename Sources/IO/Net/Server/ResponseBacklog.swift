@@ -1,9 +1,10 @@
 import Clockwork
 import Loop
 
-/// A queue of response body bytes that the handler has written but that do not yet fit in the connection's write queue.
-/// They are moved there in chunks, because copying a large body, such as 60 MiB, in one step would block every other
-/// connection on the event loop.
+/// A queue of response body bytes that the request handler has written but that do not yet fit in the connection's
+/// write queue. Each `HTTPExchange` (one request and its response) has one. The bytes are moved to the write queue in
+/// chunks, because copying a large body, such as 60 MiB, in one step would block every other connection on the event
+/// loop.
 struct ResponseBacklog {
   /// The maximum size of a chunk. A write of at most this size bypasses an empty backlog: `HTTPExchange` passes it
   /// straight to the connection.

@@ -10,11 +10,12 @@ protocol ServedConnection: AnyObject {
   var queuedBytes: Int { get }
   /// Whether a response or message has been started but not completely sent.
   var hasUnsentResponse: Bool { get }
-  /// Whether the connection is idle and may be evicted to free a slot for a new one.
+  /// Whether the connection is idle, so that a server at its connection limit may close it to accept a new one.
   var isEvictable: Bool { get }
   /// Closes the connection for a graceful shutdown as soon as nothing remains to be sent, which may be immediately.
   func closeWhenIdle()
-  /// Closes the connection immediately, and notifies the `HTTPExchange` in progress or the `WebSocketDelegate`.
+  /// Closes the connection immediately, and notifies the request in progress (`HTTPExchange`) or the
+  /// `WebSocketDelegate`.
   func abort()
 }
 
