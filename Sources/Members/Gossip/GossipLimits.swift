@@ -1,4 +1,6 @@
 /// The limits and timeouts of gossip I/O and key management. Those of the SWIM state machine are in `Swim.Limits`.
+/// Gossip is the memberlist protocol by which cluster members track each other, over UDP packets and streams (TCP
+/// connections that carry one request and its response).
 enum GossipLimits {
   /// The maximum number of bytes buffered across all incoming TCP streams, including unsent responses. The limit is
   /// enough for one large stream, but not for many at once. When it is exceeded, `StreamEviction` chooses streams to
@@ -10,14 +12,15 @@ enum GossipLimits {
   /// How many ephemeral ports to try when binding port 0. Gossip needs the same port for TCP and UDP, and the port that
   /// the kernel chooses for TCP may be in use for UDP.
   static let maxPortAttempts = 32
-  /// How long startup waits for the first response from a seed member. That response shows whether another member
-  /// already has this member's name.
+  /// How long startup waits for the first response from a seed (a member through which this one joins). That response
+  /// shows whether another member already has this member's name, which is a name conflict.
   static let firstJoinResponseTimeout: Duration = .seconds(1)
   /// A process exits if it loses a name conflict within this time of its start. If it loses one later, it only logs the
   /// conflict.
   static let nameConflictExitWindow: Duration = .seconds(10)
-  /// The minimum interval between name conflict notices. A notice is a push/pull that this member sends to another
-  /// member with the same name, so that the other member learns that it has lost the conflict.
+  /// The minimum interval between name conflict notices. A notice is a push/pull (an exchange of full member lists)
+  /// that this member starts with another member of the same name, so that the other member learns that it has lost the
+  /// conflict.
   static let nameConflictNoticeInterval: Duration = .seconds(1)
   /// The delay before retrying a `--join` host name that has never resolved.
   static let resolveRetryInterval: Duration = .seconds(2)
@@ -67,7 +70,7 @@ enum GossipLimits {
   static let maxKeyFileBytes = 65_536
   /// The maximum size of a key request (a request to list or change a member's gossip keys), or of its response.
   static let maxKeyRequestBytes = 65_536
-  /// How long the challenge that protects a key request from replay stays valid.
+  /// How long a challenge (the single-use token that protects a key request from replay) stays valid.
   static let challengeLifetime: Duration = .seconds(60)
   /// The timeout of a key request to one live member.
   static let keyRequestTimeout: Duration = .seconds(5)
@@ -78,7 +81,8 @@ enum GossipLimits {
   /// The maximum number of dead members that get a key request, most recently dead first. The number is limited because
   /// a request to a member that is really gone can take the whole timeout.
   static let maxDeadMemberKeyRequests = 64
-  /// The maximum number of entries in `PeerKeyCache`, the cache of peers that need a key other than the primary key.
+  /// The maximum number of entries in `PeerKeyCache`, the cache of peers that need a key other than the primary key
+  /// (the one that normally encrypts).
   static let maxPeerKeys = 1024
   /// How long an entry in `PeerKeyCache` stays valid.
   static let peerKeyLifetime: Duration = .seconds(60)

@@ -3,7 +3,8 @@ package import Gossip
 import HTTP
 import Net
 
-/// Declares and parses the command-line flags that nodes and coordinators share.
+/// Declares and parses the command-line flags that both kinds of cluster member share: nodes, which run tasks (such as
+/// fetching a URL), and coordinators, which distribute tasks to nodes.
 ///
 ///     let flags = try FlagScanner(ClusterFlags.declarations(for: .node) + ownFlags).scan(arguments)
 ///     let options = try ClusterFlags.options(from: flags, role: .node)

@@ -3,8 +3,9 @@ package import HTTP
 import Loop
 package import Net
 
-/// The startup configuration that nodes and coordinators share: listen addresses, membership, credentials, logging and
-/// shutdown.
+/// The startup configuration that both kinds of cluster member share: listen addresses, membership, credentials,
+/// logging and shutdown. A node runs tasks (units of work, such as fetching a URL), and a coordinator distributes them
+/// to nodes.
 package struct ClusterOptions: Sendable {
   package enum LogLevel: String, CaseIterable, Sendable {
     case debug, info, warning, error

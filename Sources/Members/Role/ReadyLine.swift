@@ -4,7 +4,8 @@ package import Gossip
 import JSON
 package import Loop
 
-/// The single JSON line that a member prints to standard output once it is ready to serve.
+/// The single JSON line that a cluster member prints to standard output once it is ready to serve. The program that
+/// started the member can wait for the line, and read the member's addresses from it.
 ///
 ///     {"event":"ready","role":"node","name":"n1","http":"127.0.0.1:55568","gossip":"127.0.0.1:7946","pid":123}
 package struct ReadyLine: Sendable {

@@ -5,8 +5,9 @@ package import Gossip
 package import Loop
 package import Net
 
-/// The process lifecycle of a cluster member in either role, node or coordinator: set up, start, report readiness,
-/// serve until a stop is requested, drain, leave the cluster and exit.
+/// The process lifecycle of a cluster member in either role: set up, start, report readiness, serve until a stop is
+/// requested, drain (finish running work), leave the cluster and exit. The roles are node, which runs tasks (units of
+/// work, such as fetching a URL), and coordinator, which distributes tasks to nodes.
 ///
 ///     RoleLifecycle.run(options, role: .node) { lifecycle in … return RoleLifecycle.Running(…) }
 ///
@@ -61,6 +62,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   private var startupTask: Task<Void, Never>?
   private var signals: Signals?
   private var stopSignals = StopSignals()
+  /// Reaps orphaned processes that were reparented to this one, so that they do not remain zombies.
   private var orphanReaper: OrphanReaper?
   /// The timer for the next update of the SSRF guard's list of member addresses.
   private var targetGuardUpdateTimer: LoopTimer?
@@ -264,8 +266,8 @@ package final class RoleLifecycle: @unchecked Sendable {
       ["open_files": "\(files)", "effect": "tasks wait for a free connection", "way_out": "ulimit -n 65536"])
   }
 
-  /// Shuts down because this member lost a name conflict. No leave message is sent: it identifies a member by name, so
-  /// the cluster would apply it to the member that kept the name.
+  /// Shuts down because this member lost a name conflict: another live process uses the same member name. No leave
+  /// message is sent: it identifies a member by name, so the cluster would apply it to the member that kept the name.
   private func exitAfterNameConflict(_ running: Running) {
     guard case .running = state else { return }
     state = .stopping

@@ -1,8 +1,8 @@
 package import Clockwork
 
-/// Decides how to react to each stop signal (SIGTERM, SIGINT). The first signal requests a graceful shutdown (a drain),
-/// even if the API has already started a drain. Signals within `duplicateWindow` of the first are ignored. Any signal
-/// after that requests an immediate exit.
+/// Decides how to react to each stop signal (SIGTERM, SIGINT). The first signal requests a drain (a graceful shutdown
+/// that lets running work finish), even if the HTTP API has already started one. Signals within `duplicateWindow` of
+/// the first are ignored. Any signal after that requests an immediate exit.
 package struct StopSignals {
   package enum SignalAction: Equatable { case stop, ignore, exitImmediately }
 

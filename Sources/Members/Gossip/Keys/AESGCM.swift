@@ -1,8 +1,8 @@
 import COpenSSL
 import Swim
 
-/// AES in Galois/Counter Mode (NIST SP 800-38D), implemented with OpenSSL. `EncryptionFrame` defines the nonce and tag
-/// sizes.
+/// AES in Galois/Counter Mode (NIST SP 800-38D), implemented with OpenSSL. `EncryptionFrame`, the wire format of
+/// encrypted gossip messages, defines the nonce and tag sizes.
 package enum AESGCM {
   private static let tagBytes = EncryptionFrame.tagBytes
 

@@ -2,7 +2,9 @@ import Loop
 import Swim
 
 /// Lists and changes the gossip keys of the whole cluster, from any member. A change has two phases: list every
-/// member's keys, then, if the change is safe for all members, send it to each of them.
+/// member's keys, then, if the change is safe for all members, send it to each of them. Each member has a keyring of
+/// shared encryption keys: all of them decrypt gossip, and the first (the primary key) encrypts it. `KeysEndpoint` uses
+/// this class to serve `/keys`.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this, or is async and runs on the loop.
 package final class ClusterKeys: @unchecked Sendable {
@@ -37,6 +39,7 @@ package final class ClusterKeys: @unchecked Sendable {
     let members = targets
     var requests: [(ClusterMember, KeyRequest)] = []
     for member in members where member.supportsKeyRequests {
+      // The challenge is a single-use token against replay, which the member issued in the list phase.
       guard case .success(let keys, let challenge) = before.response(of: member.name) else { continue }
       requests.append((member, .change(change, challenge: challenge, expected: keys)))
     }

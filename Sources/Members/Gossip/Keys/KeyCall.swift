@@ -1,8 +1,10 @@
 import Loop
 import Swim
 
-/// The client side of one key request, which lists or changes another member's gossip keys. The request and the
-/// response are memberlist user messages on an encrypted stream, and the whole call has a deadline.
+/// The client side of one key request, which lists or changes the keys that another cluster member encrypts gossip
+/// with. The request and the response are memberlist user messages on an encrypted TCP stream, and the whole call has a
+/// deadline. The call opens its own connection, and uses `transport` only for its keys and its `envelope`, which
+/// encodes and encrypts messages.
 ///
 /// Guarded by: the loop's thread.
 final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
@@ -96,7 +98,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   /// Retries on a new connection, and returns whether it did so. The peer may need another key if it was down when the
-  /// cluster changed its primary key.
+  /// cluster changed its primary key (the one that normally encrypts).
   ///
   /// - Parameter key: the only key to retry with, or nil for the next untried key. There is no retry if `key` is not
   ///   among the untried keys, or if none are left.

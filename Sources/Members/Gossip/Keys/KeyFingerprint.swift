@@ -1,7 +1,7 @@
 import Digests
 
-/// An identifier for a gossip key that does not reveal the key: the first 8 bytes of the SHA-256 digest of `domain`
-/// followed by the key, in hex. Listings, logs and responses show the fingerprint instead of the key.
+/// An identifier for a gossip encryption key that does not reveal the key: the first 8 bytes of the SHA-256 digest of
+/// `domain` followed by the key, in hex. Listings, logs and responses show the fingerprint instead of the key.
 package struct KeyFingerprint: Hashable, Sendable, CustomStringConvertible {
   private static let shownBytes = 8
   /// A domain separation prefix, so that the digest is useless in any other context.

@@ -1,8 +1,9 @@
 import Flags
 import Loop
 
-/// A member's most recent gossip keyring and the fingerprints of the keys that the member has removed. They are stored
-/// in a history file next to the key file.
+/// A cluster member's most recent keyring (the keys that encrypt gossip) and the fingerprints (short hashes) of the
+/// keys that the member has removed. They are stored in a history file next to the key file, from which the member
+/// loads its keyring at startup.
 ///
 /// To renew certificates, an operator copies a new credentials directory over the member's existing one. The key file
 /// in the new directory may predate a key rotation, and would then bring back removed keys. The new directory has no

@@ -3,13 +3,14 @@ import HTTP
 import JSON
 import Swim
 
-/// The result of listing or changing gossip keys cluster-wide: for each member, the fingerprints of its keys or the
-/// reason why they are unknown.
+/// The result of listing or changing the gossip encryption keys cluster-wide, as `/keys` returns it: for each member,
+/// the fingerprints (short hashes) of its keys or the reason why they are unknown.
 struct KeyReport {
+  /// The result for one member.
   struct Row {
     enum Outcome: Equatable {
-      /// The request succeeded. `keys` starts with the primary key; `challenge` is the anti-replay token that the
-      /// member requires with the next change request.
+      /// The request succeeded. `keys` starts with the primary key, which encrypts outgoing messages; `challenge` is
+      /// the anti-replay token that the member requires with the next change request.
       case done(keys: [KeyFingerprint], challenge: [UInt8])
       case failed(String)
       /// The member is dead or is not an Ignareo member. The value is a human-readable explanation.

@@ -2,9 +2,9 @@ import Digests
 import HTTP
 import JSON
 
-/// A key request from one member to another: list the keyring, or change it. It is sent as a memberlist user message on
-/// an encrypted stream, and the encryption proves that the sender has a gossip key. Members that are not Ignareo do not
-/// support key requests and are not sent any.
+/// A key request from one cluster member to another: list the keyring (the keys that encrypt gossip), or change it, as
+/// in a key rotation. It is sent as a memberlist user message on an encrypted TCP stream, and the encryption proves
+/// that the sender has a gossip key. Members that are not Ignareo do not support key requests and are not sent any.
 enum KeyRequest: Equatable {
   case list
   /// Changes the keyring. `challenge` is the anti-replay token from the receiver's last response. `expected` lists the
@@ -74,7 +74,8 @@ extension KeyChange {
 
 /// The response to a key request: the member's keys, or the reason why the request failed.
 enum KeyResponse: Equatable {
-  /// The request succeeded. `keys` starts with the primary key; `challenge` must be sent with the next change request.
+  /// The request succeeded. `keys` starts with the primary key, which encrypts outgoing messages; `challenge` must be
+  /// sent with the next change request.
   case success(keys: [KeyFingerprint], challenge: [UInt8])
   case refused(String)
   /// The request conflicts with another change that reached the member first.

@@ -1,6 +1,7 @@
 extension Keyring {
-  /// Returns the keyring with `change` applied. Changes are idempotent, so a change that reached only part of the
-  /// cluster can be retried on all members.
+  /// Returns the keyring (a member's gossip encryption keys) with `change` applied. Changes are idempotent, so a change
+  /// that reached only part of the cluster can be retried on all members. `keys[0]` is the primary key, which encrypts
+  /// outgoing messages; all keys decrypt.
   func applying(_ change: KeyChange) throws(KeyRefusal) -> Keyring {
     switch change {
     case .install(let key):
@@ -21,7 +22,8 @@ extension Keyring {
   var fingerprints: [KeyFingerprint] { keys.map(\.fingerprint) }
 }
 
-/// An operation on the keyring of a running member. Only `install` carries a key; the others carry a fingerprint.
+/// An operation on the keyring of a running member. A key rotation installs the new key, uses it, then removes the old
+/// one. Only `install` carries a key; the others carry a fingerprint (a short hash that identifies a key).
 package enum KeyChange: Equatable, Sendable {
   case install(GossipKey)
   /// Makes the key the primary key, which encrypts outgoing messages.
@@ -54,7 +56,8 @@ enum KeyRefusal: Error, Equatable {
   case primaryKey
   /// The keyring has changed since the requester listed its keys, or another change is in progress.
   case conflict
-  /// The request's anti-replay challenge has expired, was already used, or was not issued by this member.
+  /// The request's challenge (a single-use token against replay) has expired, was already used, or was not issued by
+  /// this member.
   case staleChallenge
   case writeFailed(String)
 

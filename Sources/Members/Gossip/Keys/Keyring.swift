@@ -2,8 +2,8 @@ package import Flags
 import Loop
 package import Swim
 
-/// A member's gossip keyring. The first key is the primary key and encrypts outgoing messages; all keys are tried in
-/// order to decrypt incoming ones.
+/// The shared keys that encrypt gossip between cluster members, as one member holds them. The first key is the primary
+/// key and encrypts outgoing messages; all keys are tried in order to decrypt incoming ones.
 ///
 /// Messages are encrypted into `EncryptionFrame`s. memberlist's encryption version 0 pads the message (PKCS #7) and
 /// version 1 does not. Both are accepted; version 1 is sent.

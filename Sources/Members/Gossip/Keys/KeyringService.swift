@@ -1,8 +1,9 @@
 import Loop
 import Swim
 
-/// Handles key requests for the local member: lists its gossip keys, installs or removes a key, or makes a key the
-/// primary key.
+/// Handles key requests, by which `ignareo keys` rotates the keys that encrypt gossip, for the local cluster member. A
+/// request lists the member's keyring, installs or removes a key, or makes a key the primary key (the one that
+/// encrypts; all keys decrypt).
 ///
 /// A requested change is written to the key file before it takes effect, so that a restart does not undo it.
 ///
@@ -11,8 +12,10 @@ final class KeyringService: @unchecked Sendable {
   private let loop: EventLoop
   private let transport: GossipTransport
   private let file: String?
+  /// Whether removed keys are recorded in a `KeyHistory`, so that a stale key file cannot bring them back.
   private let keepsHistory: Bool
   private let log: Log
+  /// Issues and verifies challenges: the single-use tokens that a change request must include, to prevent replay.
   private var challenges = KeyChallenge()
   private var isWriting = false
 

@@ -2,8 +2,10 @@ import HTTP
 import Loop
 package import Net
 
-/// The HTTP handler for `/keys`, on both nodes and coordinators. `GET` lists the fingerprints of each member's gossip
-/// keys. `POST` changes the keys cluster-wide; its body must be encrypted with one of this member's gossip keys.
+/// The HTTP handler for `/keys`, through which `ignareo keys` manages the shared keys that encrypt gossip. Every
+/// cluster member serves it. `GET` lists the fingerprints (short hashes) of each member's gossip keys. `POST` changes
+/// the keys cluster-wide; its body must be encrypted with one of this member's gossip keys, and must include a
+/// challenge: a single-use token from an earlier `GET`, which prevents replay.
 ///
 /// Guarded by: the loop's thread, on which the HTTP server calls `respond(to:)`.
 package final class KeysEndpoint: @unchecked Sendable {

@@ -1,8 +1,10 @@
 import Clockwork
 import Swim
 
-/// A cache of the gossip key that each peer accepts, for peers that do not accept this member's primary key. For
-/// example, a peer that was down during a key rotation has only the older keys.
+/// A cache of the gossip encryption key that each peer accepts, for peers that do not accept this member's primary key.
+/// The primary key is the first in the keyring and normally encrypts; the others are secondary keys. For example, a
+/// peer that was down during a key rotation has only the older keys. `GossipTransport` consults the cache when it opens
+/// a stream (a TCP connection) to a peer.
 ///
 /// Entries expire after `GossipLimits.peerKeyLifetime`. The primary key is then tried first again, since it may have
 /// been installed on the peer in the meantime.

@@ -2,9 +2,10 @@ import Digests
 import HTTP
 import JSON
 
-/// A request to change the gossip keys cluster-wide, as sent to `POST /keys`. It is sealed (encrypted and
-/// authenticated) with a current gossip key. Sealing proves that the sender has that key, and protects a new key in
-/// transit. The request includes a challenge, a single-use token from the receiver, to prevent replay.
+/// A request to change the gossip keys (the shared keys that encrypt gossip between members) cluster-wide, as `ignareo
+/// keys` sends it to `POST /keys`. It is sealed (encrypted and authenticated) with a current gossip key. Sealing proves
+/// that the sender has that key, and protects a new key in transit. The request includes a challenge, a single-use
+/// token from the receiver, to prevent replay.
 package struct SealedKeyRequest {
   /// Associated data for domain separation: a gossip message cannot pass as a key request, or vice versa.
   private static let domain = Array("ignareo POST /keys".utf8)

@@ -3,7 +3,8 @@ import Flags
 import HTTP
 import Loop
 
-/// Chooses a member's advertise addresses: the gossip and HTTP addresses that it publishes for other members to use.
+/// Chooses a member's advertise addresses: the gossip and HTTP addresses that it publishes for other members to use. A
+/// seed is an existing cluster member to join through (`--join`).
 struct AdvertisedHost {
   /// The timeout for optional DNS lookups, such as resolving a seed to learn which local address routes to it. Startup
   /// continues if such a lookup fails.

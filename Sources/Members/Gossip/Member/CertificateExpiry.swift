@@ -2,7 +2,8 @@ package import Clockwork
 package import JSON
 package import Net
 
-/// The expiry time of a member's TLS certificate or of its CA certificate.
+/// The expiry time of a cluster member's TLS certificate or of its CA certificate. Members gossip these times, so that
+/// `GET /nodes` (the member list) can show which certificates need renewal.
 package struct CertificateExpiry: Hashable, Sendable {
   package enum Kind: String, CaseIterable, Sendable {
     case member, ca

@@ -21,7 +21,8 @@ final class ClusterJoin: @unchecked Sendable {
   private let log: Log
   private let ownAddress: SocketAddress
   private var seeds: JoinAddresses?
-  /// The push/pulls in progress that are attempts to join.
+  /// The push/pulls in progress that are attempts to join. A push/pull swaps full member lists with a peer over TCP,
+  /// and an `OutgoingExchange` identifies its request and response.
   private var attempts: Set<Swim.OutgoingExchange> = []
   /// The continuation and timeout of the `start` call that is waiting; nil if none is.
   private var startup: (continuation: UnsafeContinuation<Outcome, Never>, timeout: LoopTimer)?

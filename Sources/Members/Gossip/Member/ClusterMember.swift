@@ -3,15 +3,19 @@ import HTTP
 package import Loop
 package import Swim
 
-/// A snapshot of one cluster member as this process sees it, with its decoded metadata.
+/// A snapshot of one cluster member as this process sees it, with its decoded metadata. The states are those of the
+/// SWIM gossip protocol: a member that fails a probe becomes suspect, and is declared dead unless it refutes the
+/// suspicion in time.
 package struct ClusterMember: Sendable {
   package let name: String
   /// The member's gossip address.
   package let gossip: SocketAddress
   package let state: MemberState
+  /// SWIM's version number for the member's state. The member raises it to refute a suspicion.
   package let incarnation: UInt32
   /// When `state` began, by this machine's wall clock.
   package let since: Timestamp
+  /// The data that the member gossips about itself, such as its role and HTTP address.
   package var meta: MemberMeta
   /// The names of the members that suspect this member. Set while this member is suspect, and kept if it is declared
   /// dead because the suspicion timed out.

@@ -5,8 +5,8 @@ import Swim
 package enum GossipProfile: String, CaseIterable, Sendable {
   case lan, wan, local
 
-  /// Returns the SWIM configuration for this profile: memberlist's preset, except that a process at another address can
-  /// reclaim a dead member's name.
+  /// Returns the configuration of the SWIM gossip protocol for this profile: the preset of HashiCorp's memberlist,
+  /// except that a process at another address can reclaim a dead member's name.
   ///
   /// - Parameter overheadBytes: the overhead that the cluster label and encryption add to each datagram.
   func configuration(overheadBytes: Int = 0) -> Swim.Configuration {

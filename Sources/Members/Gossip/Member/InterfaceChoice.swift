@@ -1,6 +1,7 @@
 import Loop
 
-/// Heuristics for choosing a member's advertise address among this machine's network interfaces.
+/// Heuristics for choosing a cluster member's advertise address (the one that other members connect to) among this
+/// machine's network interfaces. `AdvertisedHost` uses them when gossip listens on a wildcard address.
 enum InterfaceChoice {
   /// The prefixes of the interface names that Docker, Podman, Kubernetes, LXC and libvirt give their host-local
   /// bridges.

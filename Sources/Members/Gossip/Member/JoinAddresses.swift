@@ -2,8 +2,9 @@ import Clockwork
 import HTTP
 import Loop
 
-/// The addresses of the seed members to join through, such as those given to `--join`. Host names are resolved
-/// periodically, since their addresses can change. After each change, `onChange` receives the complete list.
+/// The addresses of the seeds: the existing members that this process contacts to join the cluster, such as those given
+/// to `--join`. Host names are resolved periodically, since their addresses can change. After each change, `onChange`
+/// receives the complete list.
 final class JoinAddresses: @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let loop: EventLoop

@@ -1,7 +1,8 @@
 import Clockwork
 import Swim
 
-/// A rate limit on log lines about membership changes. It counts the suppressed ones for a summary.
+/// A rate limit on log lines about cluster membership changes, such as a member joining or dying. It counts the
+/// suppressed lines, and `MembershipLog` logs the counts as a summary.
 struct MemberLogRateLimit {
   enum Verdict: Equatable {
     case log

@@ -3,7 +3,8 @@ package import HTTP
 import JSON
 import Messages
 
-/// The metadata that a member gossips about itself: one JSON object of at most 512 bytes.
+/// The metadata that a cluster member gossips about itself: one JSON object of at most 512 bytes. An Ignareo member is
+/// a node, which runs tasks, or a coordinator, which distributes tasks to nodes.
 ///
 ///     {"ignareo":"0.5.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
 ///
@@ -23,6 +24,7 @@ package struct MemberMeta: Hashable, Sendable {
   /// When the member's process started, in microseconds since 1970 by its own wall clock. A changed value reveals a
   /// restart. `NameConflict` compares the values of two members that have the same name.
   package var started: Int64?
+  /// The labels that the operator gave the member with `--tag`, such as `zone=a`.
   package var tags: [String: String]
   /// Whether the member is draining: it is finishing its current work before shutdown, and should get no new work.
   package var isDraining: Bool

@@ -4,7 +4,8 @@ package import Net
 import Swim
 
 extension Membership {
-  /// Writes metrics about this member, its view of the cluster and its gossip traffic.
+  /// Writes metrics about this member, its view of the cluster and its gossip traffic: UDP datagrams, and streams (TCP
+  /// connections that carry one request and its response).
   package func write(into metrics: inout MetricsWriter) {
     loop.assertCurrent()
     metrics.gauge("ignareo_member_info", "This member's name, role and version; always 1.") {

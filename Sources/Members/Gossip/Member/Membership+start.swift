@@ -5,7 +5,8 @@ package import Loop
 import Swim
 
 extension Membership {
-  /// Binds the gossip port and starts to join the cluster. Call it on the loop.
+  /// Creates this process's cluster membership: binds the gossip port and starts to join the cluster. Call it on
+  /// `loop`.
   ///
   /// - Parameters:
   ///   - http: the bound address of this process's HTTP API, from which the advertised HTTP address is derived.
@@ -61,6 +62,7 @@ extension Membership {
     let address = try await ListeningAddress.resolve(
       options.gossip, flag: "--gossip", isSecured: options.isSecured, on: loop, log: log)
     let host = try await AdvertisedHost(options, listening: address, on: loop, log: log)
+    // The relay forwards incoming messages to the `Membership`, which can be created only after the transport.
     let arrivals = ArrivalRelay()
     let transport = GossipTransport(
       loop: loop, envelope: envelope, timeout: configuration.streamTimeout, log: log

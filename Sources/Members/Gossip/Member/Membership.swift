@@ -4,6 +4,8 @@ package import Loop
 import Swim
 
 /// This process's membership in the cluster: it runs the `Swim` state machine on an event loop's sockets and timers.
+/// `Swim` implements memberlist's SWIM gossip protocol without doing I/O. A seed is a known member to join through, an
+/// exchange is one request and its response on a TCP stream, and a push/pull is an exchange of full member lists.
 ///
 /// `feed` passes packets and timer events to the state machine, and `perform` carries out the effects that the state
 /// machine returns. `Membership.start` binds the port, then waits briefly for a seed member's response, to detect
@@ -18,6 +20,7 @@ package final class Membership: @unchecked Sendable {
   package let boundAddress: SocketAddress
   /// The gossip address that is advertised to other members.
   package let address: SocketAddress
+  /// The data that this member gossips about itself, such as its role and HTTP address.
   package private(set) var meta: MemberMeta
   /// Called once, when `hasLostName` becomes true.
   package var onNameLost: (() -> Void)?
@@ -297,7 +300,8 @@ package final class Membership: @unchecked Sendable {
     }
   }
 
-  /// Handles a peer that responded only when the request was encrypted with `key` instead of the primary key.
+  /// Handles a peer that responded only when the request was encrypted with `key` instead of the primary key (the
+  /// gossip key that this member normally encrypts with).
   ///
   /// If the request was an attempt to join and this member knows no other live member, this member assumes that the
   /// cluster uses `key`, and makes `key` its primary key. In any other case, it assumes that the peer is missing the

@@ -3,7 +3,7 @@ import HTTP
 import Loop
 import Swim
 
-/// Logs membership changes and misconfigurations for operators, at a bounded rate.
+/// Logs cluster membership changes and misconfigurations for operators, at a bounded rate.
 ///
 /// Guarded by: the loop's thread.
 final class MembershipLog: @unchecked Sendable {
@@ -20,8 +20,9 @@ final class MembershipLog: @unchecked Sendable {
     self.address = address
   }
 
-  /// Logs an event of the `Swim` state machine. Events that have a `kind`, such as a member joining or dying, are
-  /// rate-limited here. The state machine itself limits how often it emits the other warnings.
+  /// Logs an event of `Swim`, the gossip protocol's state machine. Events that have a `kind`, such as a member joining
+  /// or dying, are rate-limited here. The state machine itself limits how often it emits the other warnings. `join`
+  /// supplies the details for a warning that this process cannot join the cluster.
   func record(_ event: MemberEvent, join: ClusterJoin) {
     if let kind = event.kind, !admitLine(kind) { return }
     switch event {
@@ -86,7 +87,8 @@ final class MembershipLog: @unchecked Sendable {
     logMember("member_restarted", member)
   }
 
-  /// Warns that a peer could not decrypt a request encrypted with the primary key, but accepted `key`.
+  /// Warns that a peer could not decrypt a request encrypted with the primary key (the gossip key that this member
+  /// normally encrypts with), but accepted `key`.
   func warnOfMissingKey(at peer: Swim.Address, accepting key: GossipKey) {
     if let lastKeyWarning, loop.now - lastKeyWarning < GossipLimits.warningInterval { return }
     lastKeyWarning = loop.now

@@ -1,6 +1,7 @@
 package import HTTP
 
-/// The settings that a member starts with: its name, its addresses and the cluster to join.
+/// The settings that a cluster member starts with: its name, its addresses and the cluster to join. Members discover
+/// and monitor each other by gossip (the memberlist protocol).
 package struct MembershipOptions: Sendable {
   /// The member's name in the cluster; nil derives one from the host name and the gossip port, such as `host-7946`.
   package var name: String?
@@ -21,6 +22,7 @@ package struct MembershipOptions: Sendable {
   package var isSecured = false
   /// The gossip addresses of the seed members to join through (`--join`).
   package var join: [Authority] = []
+  /// The kind of network that the gossip timings are tuned for.
   package var profile = GossipProfile.lan
   /// The path of a file with one base64 key per line. The first key encrypts, and all are tried for decryption. Nil
   /// leaves gossip unencrypted.

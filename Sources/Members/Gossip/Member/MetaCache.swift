@@ -1,5 +1,6 @@
-/// A cache of each member's decoded gossip metadata, by member name. It avoids parsing the same JSON repeatedly: the
-/// metadata rarely changes, but a coordinator reads it for every member each second.
+/// A cache of each cluster member's decoded gossip metadata (its role, HTTP address, tags and so on), by member name.
+/// It saves `Membership` from parsing the same JSON repeatedly: the metadata rarely changes, but a coordinator (a
+/// member that distributes tasks) reads it for every member each second.
 struct MetaCache {
   private var entries: [String: (bytes: [UInt8], meta: MemberMeta)] = [:]
 

@@ -1,7 +1,8 @@
 import Clockwork
 import Swim
 
-/// Decides which process keeps a member name that two live processes use: this process or its rival.
+/// Decides which process keeps a cluster member name that two live processes use: this process or the other one, called
+/// its rival. `Membership` passes it the member lists that peers send, and performs the `Effect`s that it returns.
 ///
 /// - If the two started within a minute of each other, the earlier start time wins. With equal start times, the address
 ///   that sorts first as a string wins. Both processes reach the same verdict, whichever of them the cluster learned of

@@ -1,8 +1,9 @@
 import Clockwork
 import Loop
 
-/// Tracks the other members and saves their addresses to the `PeersFile`, so that this member can rejoin its cluster
-/// after a restart. The file is written shortly after a peer joins, changes its address, dies or leaves.
+/// Tracks the peers (the other cluster members) and saves their gossip addresses to the `PeersFile` in the data
+/// directory, so that this member can rejoin its cluster after a restart. The file is written shortly after a peer
+/// joins, changes its address, dies or leaves.
 ///
 /// If the file is unusable, this member still starts, but logs a warning that its peers are not saved.
 ///

@@ -1,7 +1,8 @@
 import Clockwork
 
-/// Detects members that restarted too quickly to be declared dead. Such a member never leaves and rejoins, so only the
-/// new start time in its metadata reveals the restart.
+/// Detects cluster members that restarted too quickly for gossip to declare them dead. Such a member never leaves and
+/// rejoins, so only the new start time in its gossiped metadata reveals the restart. `Membership` uses the detector to
+/// log and count restarts.
 struct RestartDetector {
   /// The process start time in each member's metadata, in microseconds since 1970, by member name.
   private var startTimes: [String: Int64] = [:]

@@ -2,7 +2,8 @@ import Clockwork
 import Loop
 
 /// Converts monotonic instants to wall-clock time. It caches the offset between the two clocks, so converting the same
-/// instant twice gives the same result, unless the system clock was set in between.
+/// instant twice gives the same result, unless the system clock was set in between. `Membership` uses it to report when
+/// each cluster member's state began.
 struct WallClockConverter {
   /// The largest change in the offset between the two clocks that is ignored. The measured offset jitters because the
   /// clocks cannot be read at the same moment. A larger change means that the system clock was set.

@@ -1,5 +1,6 @@
 /// The offset of a node's wall clock from this process's (node minus local), estimated as in NTP from one `GET /status`
-/// request and its response.
+/// request and its response. A coordinator measures it for each node (a member that runs its tasks), to warn operators
+/// of unsynchronized clocks.
 package struct ClockOffset: Equatable, Sendable {
   private static let tolerance = Duration.seconds(1)
 

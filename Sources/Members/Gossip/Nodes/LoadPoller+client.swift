@@ -6,7 +6,9 @@ package import Net
 extension LoadPoller {
   private static let maxBodyBytes = 1 << 20
 
-  /// Creates a poller that sends `GET /status` with `client`, over keep-alive connections.
+  /// Creates a poller that fetches the load (capacity and task counts) of each node, a cluster member that runs tasks.
+  /// It sends `GET /status` with `client`, over keep-alive connections. In `continuous` mode, which coordinators (the
+  /// members that distribute tasks) use, a failure's reason includes the remedy if one is known.
   package convenience init(membership: Membership, client: HTTPClient, requestBuilder: MemberRequestBuilder, mode: Mode)
   {
     self.init(membership: membership, mode: mode) { name, authority, timeout, then in

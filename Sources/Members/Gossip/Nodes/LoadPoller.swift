@@ -4,7 +4,9 @@ import Loop
 package import Messages
 import Swim
 
-/// Polls the cluster's nodes for their load over HTTP (`GET /status`) and caches the results.
+/// Polls the cluster's nodes for their load over HTTP (`GET /status`) and caches the results. A node is a member that
+/// runs tasks, and its load is its capacity, task counts and similar status. Coordinators (the members that distribute
+/// tasks) use the loads for scheduling, and both roles show them at `/nodes`.
 ///
 /// Guarded by: the loop's thread; each entry point asserts this.
 package final class LoadPoller: @unchecked Sendable {
@@ -36,6 +38,7 @@ package final class LoadPoller: @unchecked Sendable {
     var started: Int64?
     var history: PollHistory
     var load: MemberLoad?
+    // Recent samples of the offset between the node's wall clock and this process's.
     var clock = ClockFilter()
     /// The sequence number of the poll that is queued or in flight; nil if there is none.
     var poll: Int?
@@ -83,11 +86,12 @@ package final class LoadPoller: @unchecked Sendable {
   /// The time from which the cached loads count as fresh: when all polls last completed, or when `refresh` stopped
   /// waiting for them.
   private var freshSince: Instant?
+  /// The callbacks of the `refresh` calls that are waiting for polls to complete.
   private var waiters: [() -> Void] = []
   private var queue = FIFO<(name: String, poll: Int)>()
   /// The sequence number of the most recently queued poll, across all nodes.
   private var lastPoll = 0
-  /// The number of nodes in the last round of polls, including the idle nodes that were skipped.
+  /// The number of nodes in the last round of polls (see `beginRound`), including the idle nodes that were skipped.
   private var roundSize = 0
   private var pollsInFlight = 0
   private var isClosed = false

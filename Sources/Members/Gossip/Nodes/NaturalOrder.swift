@@ -1,4 +1,5 @@
-/// Natural sort order, which compares runs of digits numerically: `n2` sorts before `n10`.
+/// Natural sort order, which compares runs of digits numerically: `n2` sorts before `n10`. `NodesPaging` sorts the
+/// names of cluster members this way.
 enum NaturalOrder {
   static func isBefore(_ left: String, _ right: String) -> Bool {
     var a = Substring(left).utf8

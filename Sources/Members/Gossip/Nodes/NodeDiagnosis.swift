@@ -1,6 +1,6 @@
 import Messages
 
-/// The `problem` field of a member in `/nodes`, with its severity.
+/// The `problem` field of a member in `/nodes` (the list of cluster members), with its severity.
 package struct NodeProblem: Equatable, Sendable {
   package enum Severity: String, Sendable {
     /// The member is in the cluster, but receives no tasks or fails them.
@@ -15,23 +15,25 @@ package struct NodeProblem: Equatable, Sendable {
 }
 
 /// The problems that this process has detected with one node, by polling it over HTTP and by observing its task
-/// failures.
+/// failures. A node is a member that runs tasks; a coordinator is a member whose scheduler gives tasks to nodes.
 package struct NodeDiagnosis: Sendable {
   /// The reason why the scheduler ejected the node; nil if it is not ejected. The scheduler ejects a node (stops giving
   /// it tasks) when the node fails to connect to hosts that other nodes can reach.
   package var ejection: String?
   /// A reason why the node fails tasks, with the remedy. Failures that led to an ejection are in `ejection` instead.
   package var impairment: String?
-  /// The reason why the node cannot load a user's program, with the remedy. Other nodes may still be able to run the
-  /// program.
+  /// The reason why the node cannot load a user's program (code submitted with the tasks, such as a Python script),
+  /// with the remedy. Other nodes may still be able to run the program.
   package var programLoadFailure: String?
   /// The reason why gossip with the node fails although it responds over HTTP, with the remedy.
   package var gossipFailure: String?
-  /// The number of batch tasks whose outcome is unknown because the node left, died or canceled them, and whether that
-  /// number is final (`isSettled`). Only coordinators set this property.
+  /// The number of tasks from batches (sets of tasks submitted to a coordinator) whose outcome is unknown because the
+  /// node left, died or canceled them, and whether that number is final (`isSettled`). Only coordinators set this
+  /// property.
   package var losses: (tasks: Int, isSettled: Bool)?
   /// The reason why the node does not respond over HTTP, with the remedy.
   var pollFailure: String?
+  /// The offset of the node's wall clock from this process's; nil if it has not been measured.
   var clock: ClockOffset?
 
   package init() {}
@@ -76,8 +78,8 @@ package struct NodeDiagnosis: Sendable {
     }
   }
 
-  /// Returns warnings about low memory or disk space. They contain no measured values, so that `ignareo nodes` can
-  /// group members with the same warning.
+  /// Returns warnings about low memory, or low disk space in a store (a download directory). They contain no measured
+  /// values, so that `ignareo nodes` can group members with the same warning.
   private static func shortages(of resources: MemberResources) -> [String] {
     let memory =
       "it uses over 90% of its machine's or container's memory, so the kernel may kill it or a worker. Give it more "

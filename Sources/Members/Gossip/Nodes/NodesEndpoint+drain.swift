@@ -7,8 +7,9 @@ extension NodesEndpoint {
   private static let drainTimeout: Duration = .seconds(10)
   private static let maxDrainResponseBytes = 64 << 10
 
-  /// Handles `POST /nodes/{name}/drain`, which asks the named member to finish its work and shut down. If the member is
-  /// another live node, the request is forwarded to that node's `POST /drain`.
+  /// Handles `POST /nodes/{name}/drain`, which asks the named cluster member to finish its work and shut down. If the
+  /// member is another live node (a member that runs tasks), the request is forwarded to that node's `POST /drain`.
+  /// `exchange` is the client's HTTP request and the means to respond to it.
   ///
   /// - Parameter drainSelf: called instead of forwarding if the named member is this process. It must start the drain.
   ///   Nil if this process's role has no drain endpoint.

@@ -4,11 +4,13 @@ import Messages
 package import Net
 import Swim
 
-/// The HTTP handler for `GET /nodes` and `GET /nodes/{name}`, on both nodes and coordinators.
+/// The HTTP handler for `GET /nodes` and `GET /nodes/{name}`, which list the cluster's members. It runs on both nodes
+/// (the members that run tasks) and coordinators (the members that distribute tasks).
 ///
 /// Guarded by: the event loop's thread. The HTTP server calls the handler on that thread.
 package final class NodesEndpoint: @unchecked Sendable {
   let membership: Membership
+  /// Fetches and caches each other node's load: its `GET /status` response, with its capacity and task counts.
   private let poller: LoadPoller
   private let ownStatus: (() -> [UInt8])?
   private let ownResources: ResourceMonitor?

@@ -1,7 +1,8 @@
 package import HTTP
 import Swim
 
-/// The member filter in the query of a `/nodes` request: `?state=alive&role=node&tag=zone=a&find=rack-7`.
+/// The filter in the query of a request to `/nodes`, which lists the cluster's members:
+/// `?state=alive&role=node&tag=zone=a&find=rack-7`.
 ///
 /// A member must have one of the states, one of the roles, and all of the tags. Its name must contain the value of
 /// `find`, ignoring case. An omitted parameter matches every member. `state` and `role` may be repeated, or hold
@@ -9,6 +10,7 @@ import Swim
 package struct NodesFilter: Equatable, Sendable {
   package var states: Set<String>
   package var roles: Set<String>
+  /// The required tags, each as `KEY=VALUE`. Tags are labels that an operator gives a member with `--tag`.
   package var tags: [String]
   /// The lowercase substring that a member's name must contain; empty matches every name.
   private var nameSubstring = ""

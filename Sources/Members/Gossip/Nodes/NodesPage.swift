@@ -5,8 +5,8 @@ import Messages
 import Net
 import Swim
 
-/// Renders `/nodes` as a self-contained HTML page with inline CSS and no JavaScript. The page reloads every two
-/// seconds.
+/// Renders `/nodes`, the list of cluster members, as a self-contained HTML page with inline CSS and no JavaScript. The
+/// page reloads every two seconds.
 struct NodesPage {
   let report: NodesReport
 
@@ -21,6 +21,8 @@ struct NodesPage {
     return Array((Self.head + "<ul>\(summary)</ul><table>\(Self.columns)\(rows)</table></body></html>\n").utf8)
   }
 
+  /// Returns one member's table row. Only nodes (the members that run tasks) have a load: the task counts and capacity
+  /// that they last reported.
   private func row(_ member: ClusterMember) -> String {
     let load = report.load(of: member)
     let isDraining = member.meta.isDraining || load?.isDraining == true
@@ -46,6 +48,7 @@ struct NodesPage {
     return "<tr class=\"\(member.state)\">" + cells.map { "<td>\(HTMLText.escaped($0))</td>" }.joined() + "</tr>\n"
   }
 
+  /// Returns the cells for CPU use, memory use and the free space of each store (download directory).
   private static func cells(_ resources: MemberResources?) -> [String] {
     guard let resources else { return ["", "", ""] }
     let stores = resources.stores.map { "\($0.name)=\($0.freeBytes / 1_000_000)" }

@@ -2,13 +2,14 @@ package import HTTP
 import JSON
 import Messages
 
-/// The sort order and pagination of a `/nodes` request: `?order=trouble&limit=100&after=…`. Without `limit`, all
-/// members are returned.
+/// The sort order and pagination of a request to `/nodes`, which lists the cluster's members:
+/// `?order=trouble&limit=100&after=…`. Without `limit`, all members are returned.
 package struct NodesPaging: Equatable, Sendable {
   package enum Order: String, CaseIterable, Sendable {
     case name
-    /// Unhealthy members first, by condition: suspect, dead, slow, draining, alive, left. Within each condition, nodes
-    /// precede coordinators and other memberlist peers.
+    /// Unhealthy members first, by condition: suspect, dead, slow (its event loops lag), draining (finishing its work
+    /// before shutdown), alive, left. Within each condition, nodes (the members that run tasks) precede coordinators
+    /// and other memberlist peers.
     case trouble
     /// Highest usage first; members that do not report usage come last.
     case cpu, memory

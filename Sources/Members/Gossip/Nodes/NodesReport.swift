@@ -4,7 +4,9 @@ import JSON
 package import Messages
 import Swim
 
-/// A snapshot of the cluster's members with their loads and problems, as served by `/nodes`.
+/// A snapshot of the cluster's members with their loads and problems, as served by `/nodes`. A node is a member that
+/// runs tasks, and a coordinator is one that distributes them. A node's load is its response to a `GET /status` poll,
+/// which includes its capacity (the maximum number of concurrent tasks) and its running tasks.
 package struct NodesReport: Sendable {
   package let members: [ClusterMember]
   /// The last reported load of each node, by name. Nodes that have not responded to a poll yet are missing.
@@ -73,7 +75,8 @@ package struct NodesReport: Sendable {
     return all.min { $0.1.seconds < $1.1.seconds }
   }
 
-  /// The live nodes that report an outdated `MessageVersion`, and so lack some features of this process's release.
+  /// The live nodes that report an outdated `MessageVersion` (the version of the protocol between coordinators and
+  /// nodes), and so lack some features of this process's release.
   package var outdated: [ClusterMember] { members.filter(isOutdated) }
 
   func isOutdated(_ member: ClusterMember) -> Bool { MessageVersion.isOutdated(load(of: member)?.version ?? .max) }
@@ -83,8 +86,8 @@ package struct NodesReport: Sendable {
     member.state == .alive || member.state == .suspect ? loads[member.name] : nil
   }
 
-  /// Returns whether the member is live and reports itself as slow. The flag in its last reported load takes precedence
-  /// over the flag in its gossip metadata.
+  /// Returns whether the member is live and reports itself as slow, which means that its event loops lag. The flag in
+  /// its last reported load takes precedence over the flag in its gossip metadata.
   func isSlow(_ member: ClusterMember) -> Bool {
     member.isAliveOrSuspect && (load(of: member)?.isSlow ?? member.meta.isSlow)
   }

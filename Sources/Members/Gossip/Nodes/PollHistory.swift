@@ -1,7 +1,8 @@
 import Clockwork
 import Swim
 
-/// The diagnosis of a node that does not respond over HTTP.
+/// The diagnosis of a node (a cluster member that runs tasks) that does not respond to polls, the `GET /status`
+/// requests that `LoadPoller` sends.
 package struct NodeUnresponsiveness: Equatable, Sendable {
   /// The error of the last failed poll, with the remedy if one is known.
   package let reason: String

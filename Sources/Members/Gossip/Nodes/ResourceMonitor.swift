@@ -2,7 +2,8 @@ import Loop
 package import Messages
 package import Net
 
-/// Samples this member's CPU, memory and disk usage every five seconds. Reading the latest sample never blocks.
+/// Samples this cluster member's CPU, memory and disk usage every five seconds, for `/nodes` (the member list) and
+/// `/metrics`. Reading the latest sample never blocks.
 package struct ResourceMonitor: Sendable {
   private static let period = Duration.seconds(5)
 

@@ -2,9 +2,9 @@ import Clockwork
 import Loop
 import Swim
 
-/// Counts dropped incoming packets and streams by reason, and logs them with a rate limit: at most one line per second
-/// overall, with exponential backoff for each combination of host and reason. Neither a flood nor a sender that
-/// persists for days can drown out the rest of the log.
+/// Counts the incoming gossip packets and TCP streams that `GossipTransport` drops, by reason, and logs them with a
+/// rate limit: at most one line per second overall, with exponential backoff for each combination of host and reason.
+/// Neither a flood nor a sender that persists for days can drown out the rest of the log.
 package struct DropCounter {
   /// The total drops by reason, such as `truncated` or `wrong_key`.
   package private(set) var counts: [String: Int] = [:]
@@ -78,7 +78,7 @@ package struct DropCounter {
     record(error.code.label, from: source, error.description, remedy: Self.notMemberlistRemedy, at: now)
   }
 
-  /// Counts the invalid member records of one push/pull as a single drop.
+  /// Counts the invalid member records of one push/pull (an exchange of full member lists) as a single drop.
   mutating func record(_ skipped: SkippedMembers, from source: SocketAddress, at now: Instant) {
     record(
       skipped.firstError.code.label, from: source,
@@ -95,7 +95,7 @@ package struct DropCounter {
     }
   }
 
-  /// Counts a message whose label, encryption or encoding is invalid.
+  /// Counts a message whose label (the cluster name that it carries), encryption or encoding is invalid.
   mutating func record(_ error: EnvelopeError, from source: SocketAddress, at now: Instant) {
     switch error {
     case .label(let detail): record("label", from: source, detail, remedy: Self.wrongLabelRemedy, at: now)

@@ -1,12 +1,14 @@
 import Swim
 
 /// Encodes and decodes the outer layers of gossip messages. From the outside in, the layers are the cluster label,
-/// encryption and compression.
+/// encryption and compression. `GossipTransport` uses it for UDP packets and for streams (TCP connections that carry
+/// one request and its response).
 ///
 /// The label is not a secret; it separates clusters that reach each other by mistake. If gossip is encrypted, the label
 /// is authenticated as associated data, so a message whose label was altered fails to decrypt.
 struct Envelope: Sendable {
-  /// The keyring; nil if gossip is unencrypted.
+  /// The shared gossip keys; nil if gossip is unencrypted. All of them decrypt, and the first (the primary key)
+  /// encrypts by default.
   var keyring: Keyring?
   /// The cluster label. If it is empty, no label is sent and labeled messages are rejected.
   let label: [UInt8]

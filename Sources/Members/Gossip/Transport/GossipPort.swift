@@ -1,7 +1,7 @@
 import Loop
 
-/// Binds the gossip port. TCP and UDP must use the same port number, because a member advertises only one port in the
-/// memberlist protocol.
+/// Binds the gossip port, on which cluster members exchange membership messages. TCP and UDP must use the same port
+/// number, because a member advertises only one port in the memberlist protocol.
 enum GossipPort {
   /// Binds TCP first, then UDP on the same port. If `address` has port 0, the kernel chooses the TCP port, which may
   /// already be in use for UDP. In that case both binds are retried, up to `GossipLimits.maxPortAttempts` attempts in

@@ -3,8 +3,10 @@ import HTTP
 import Loop
 import Swim
 
-/// The network transport for the memberlist protocol: UDP packets and TCP streams on one port, encrypted if there is a
-/// keyring. A stream carries one request and its response, which together are called an exchange.
+/// The network transport for the memberlist protocol: UDP packets and TCP streams on one port. A stream carries one
+/// request and its response, which together are called an exchange. `Membership` uses the transport to do the I/O of
+/// the `Swim` state machine. Traffic is encrypted if there is a keyring: a list of shared keys, all of which decrypt,
+/// and whose first (the primary key) encrypts.
 ///
 /// Incoming data is decoded and passed to `onArrival` as an `Arrival`. Invalid data is dropped and counted; the drops
 /// are logged at most once a second.
@@ -19,7 +21,8 @@ final class GossipTransport: @unchecked Sendable {
   }
 
   private let loop: EventLoop
-  /// The label, encryption and compression settings. The keyring may be replaced while streams are open.
+  /// The settings for encryption, compression and the label (a cluster name that packets and requests carry, and that
+  /// must match the receiver's). The keyring may be replaced while streams are open.
   var envelope: Envelope
   private let timeout: Duration
   private let maxBufferedBytes: Int
@@ -28,6 +31,7 @@ final class GossipTransport: @unchecked Sendable {
   private(set) var traffic = GossipTraffic()
   private var port: (listener: TCPListener, socket: UDPSocket)?
   private var incoming: [Swim.IncomingExchange: IncomingStream] = [:]
+  /// The incoming exchanges whose request was passed to `onArrival` and has no response yet.
   private var awaitingReply: Set<Swim.IncomingExchange> = []
   private var outgoing: [Swim.OutgoingExchange: OutgoingStream] = [:]
   /// For each peer that does not accept the primary key, the secondary key (another key in the keyring) that it

@@ -2,14 +2,16 @@ import Loop
 import Swim
 
 /// A gossip stream (TCP connection) that a peer opened. It carries one request and at most one response, within a
-/// deadline.
+/// deadline. `GossipTransport` owns the stream, handles the decoded request and supplies the response, under the ID
+/// `exchange`.
 final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread, like the transport that owns the stream.
   let exchange: Swim.IncomingExchange
   let connection: TCPConnection
   private unowned let transport: GossipTransport
   private var decoder = StreamDecoder(readsLabel: true)
-  /// The cluster label that the peer sent; empty until it arrives, or if the peer sends none.
+  /// The label (a cluster name that must match this member's) that the peer sent; empty until it arrives, or if the
+  /// peer sends none.
   var label: [UInt8] = []
   /// The key that decrypted the request. The response is encrypted with it too, since the peer is known to have it.
   var key: GossipKey?
@@ -36,7 +38,8 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
     connection.startReading()
   }
 
-  /// Sends the response, and closes the stream once the response is flushed or the deadline passes.
+  /// Sends the response, and closes the stream once the response is flushed or the deadline passes. `slots` limits how
+  /// many connections may then linger, waiting for the peer to close.
   ///
   /// Until then, the stream still counts toward the transport's stream and buffer limits. If it did not, peers that
   /// never read could make this process buffer any number of responses.

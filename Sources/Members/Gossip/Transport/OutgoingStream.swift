@@ -12,11 +12,12 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
     case closed
   }
 
+  /// The ID under which the state machine tracks this request and its response.
   let exchange: Swim.OutgoingExchange
   let address: Swim.Address
   let request: StreamMessage
-  /// The keys to try, in order. The first encrypts this stream's request. If the peer cannot decrypt the request,
-  /// `GossipTransport` retries on a new stream with one of the other keys. Empty if gossip is unencrypted.
+  /// The gossip encryption keys to try, in order. The first encrypts this stream's request. If the peer cannot decrypt
+  /// the request, `GossipTransport` retries on a new stream with one of the other keys. Empty if gossip is unencrypted.
   let keys: [GossipKey]
   private unowned let transport: GossipTransport
   private var decoder = StreamDecoder(readsLabel: false)

@@ -1,7 +1,8 @@
 import Loop
 import Swim
 
-/// The eviction policy for incoming gossip streams, applied when there are too many or they buffer too many bytes.
+/// The eviction policy for incoming gossip streams, applied when there are too many or they buffer too many bytes. A
+/// stream is a TCP connection on which another cluster member sends one request and reads the response.
 ///
 /// A stream normally lasts milliseconds, so among equal candidates the oldest is presumed stalled and is evicted first.
 enum StreamEviction {

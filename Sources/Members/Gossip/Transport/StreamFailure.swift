@@ -1,9 +1,11 @@
-/// The failure of an outgoing gossip stream: its category and a human-readable description.
+/// The failure of an outgoing gossip stream (a TCP connection to another cluster member, for one request and its
+/// response): its category and a human-readable description.
 struct StreamFailure: Error, Equatable {
   enum Cause: Equatable {
     case unreachable
     /// The peer did not respond before the deadline.
     case timedOut
+    // Both sides encrypt gossip, but none of the keys that this member tried worked with the peer.
     case wrongKey
     /// Only one side has a gossip key. `noLocalKey`: this member has none. `noPeerKey`: the peer has none.
     case noLocalKey, noPeerKey

@@ -4,8 +4,9 @@ import Loop
 package import Net
 import TLS
 
-/// The directory of a cluster's private CA. It contains the CA bundle and key, the gossip key, the API tokens, and a
-/// subdirectory of credentials for each member. `ignareo certs` and `ignareo token` write it.
+/// The directory of a cluster's private CA. It contains the CA bundle and key, the gossip key (the shared key that
+/// encrypts gossip), the API tokens, and a subdirectory of credentials for each member (a process in the cluster).
+/// `ignareo certs` and `ignareo token` write it.
 package struct CADirectory: Sendable {
   private typealias Name = CredentialFiles.Name
   /// The file that holds the current CA's certificate, cross-signed by the previous CA. It is appended to each member
@@ -18,8 +19,8 @@ package struct CADirectory: Sendable {
 
   // MARK: Creating and locating
 
-  /// Creates the directory with a new CA, a gossip key and one token per access role. Each token is also saved in its
-  /// own `ROLE.token` file.
+  /// Creates the directory with a new CA, a gossip key and one token per access role (`read`, `submit` and `operate`).
+  /// Each token is also saved in its own `ROLE.token` file.
   package init(creatingAt path: String) throws(UsageError) {
     self.path = path
     guard !Directory.exists("\(path)/\(Name.caKey)") else {

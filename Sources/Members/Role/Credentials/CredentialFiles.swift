@@ -1,8 +1,8 @@
 import Flags
 import Loop
 
-/// The paths of a member's credential files. They come from individual flags, or from the `--secure` directory that
-/// `ignareo certs issue` created.
+/// The paths of a cluster member's credential files, for TLS and API authentication. They come from individual flags,
+/// or from the `--secure` directory that `ignareo certs issue` created.
 package struct CredentialFiles: Sendable, Equatable {
   /// The file names in a credentials directory.
   package enum Name {

@@ -6,9 +6,9 @@ import Loop
 package import Net
 import TLS
 
-/// The credentials of a running member. This class applies them to the member's HTTP server (TLS and authentication)
-/// and to its requests to other members. The credential files are reloaded on SIGHUP, and also once a day if TLS is in
-/// use.
+/// The credentials of a running cluster member, which is a node (runs tasks) or a coordinator (sends tasks to nodes).
+/// This class applies them to the member's HTTP server (TLS and authentication) and to its requests to other members.
+/// The credential files are reloaded on SIGHUP, and also once a day if TLS is in use.
 ///
 /// Guarded by: the loop's thread.
 package final class MemberCredentials: @unchecked Sendable {
@@ -26,7 +26,8 @@ package final class MemberCredentials: @unchecked Sendable {
   private var isReloadPending = false
   /// The cluster membership; nil until the member has started.
   private weak var membership: Membership?
-  /// The known coordinators. A node grants the `operate` access role to a client with a coordinator's certificate.
+  /// The known coordinators. A node grants the `operate` access role (full API access, whereas `read` is read-only) to
+  /// a client with a coordinator's certificate.
   private let coordinators: Coordinators
   private var timer: LoopTimer?
 
