@@ -105,8 +105,8 @@ package enum ShardLine: Sendable {
 
   package static let endLine = Array("{\"end\":true}\n".utf8)
 
-  /// The members of one line, collected during parsing. Most of them become the `AttemptResult` or `AttemptError`
-  /// property of the same name, and are documented there.
+  /// The JSON members of one line, collected during parsing. Most become the `AttemptResult` or `AttemptError` property
+  /// of the same name.
   private struct ParsedMembers {
     var index: Int?
     var status: JSONValue?
@@ -117,16 +117,23 @@ package enum ShardLine: Sendable {
     var retryAfter: Duration?
     var startedMilliseconds = 0.0
     var durationMilliseconds = 0.0
+    /// The wait for a connection or a worker process; unrelated to `held`.
     var heldMilliseconds = 0.0
     var hasBegun = true
+    /// The indexes of the tasks that the node has not started yet.
     var held: [Int]?
     var reasons: JSONValue?
+    /// Whether the attempt does not count toward the task's maximum number of attempts.
     var isExcused = false
     var isAccessDenied = false
+    /// Whether no task of the batch can succeed until an operator intervenes.
     var pausesBatch = false
+    /// The name of the download destination whose failure set `pausesBatch`.
     var failedStore: String?
     var hadResponse = false
+    /// Whether the worker process could not load the task's code.
     var hasFailedToLoad = false
+    /// How long after its scheduled time the task started.
     var lateMilliseconds: Double?
     var stepRetries = 0
     var additions: JSONValue?
@@ -277,8 +284,9 @@ extension AttemptResult {
       }
       line.member("started_ms", Self.rounded(startedMilliseconds - heldMilliseconds))
       line.member("duration_ms", Self.rounded(durationMilliseconds))
-      // The wait for a connection or worker is reported as `held_ms` and excluded from `started_ms`. `started_ms` is
-      // meant to show whether the node has spare capacity for tasks, and this wait does not depend on that capacity.
+      // `started_ms` is the time from the shard's arrival to the start of the attempt, so it shows whether the node has
+      // spare capacity. The wait for a connection or worker says nothing about that, and is reported apart as
+      // `held_ms`.
       if heldMilliseconds >= 1 { line.member("held_ms", Self.rounded(heldMilliseconds)) }
       if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
       if stepRetries > 0 { line.member("step_retries", stepRetries) }

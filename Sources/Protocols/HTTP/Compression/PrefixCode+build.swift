@@ -1,5 +1,9 @@
 /// The construction of a Huffman code's lookup table: a root table that is indexed by the first `rootBits` input bits,
-/// and subtables for longer codes. `PrefixCode` describes the bit layout of an entry.
+/// and subtables for longer codes.
+///
+/// In an entry, bits 0-7 count all input bits that the symbol consumes: its code and any extra bits. Bits 8-11 count
+/// the code alone, so that the decoder can find the extra bits. The flag `exception` marks an entry that is not a
+/// literal, length or distance. `PrefixCode` has the whole layout.
 extension PrefixCode {
   /// The symbols of a Huffman code and the size parameters of its lookup table.
   struct Alphabet {
@@ -128,7 +132,7 @@ extension PrefixCode {
       }
     }
 
-    /// Returns the table entry of the next symbol in `sorted`, with the code length added to bits 0-7 and 8-11.
+    /// Returns the table entry of the next symbol in `sorted`, with the code length added to both bit counts.
     private mutating func nextEntry(_ length: Int) -> UInt32 {
       let symbol = symbols[Int(sorted[next])]
       next &+= 1

@@ -43,7 +43,7 @@ extension Swim {
     schedule(.leave, after: Self.minLeaveDuration)
   }
 
-  /// Finishes the leave if the leave message is no longer being gossiped and no TCP request (`exchanges`) is pending.
+  /// Finishes the leave if the leave message is no longer being gossiped and no push/pull or TCP ping is pending.
   /// Also finishes it if no live peer remains or `Limits.leaveTimeout` has passed in `stallClockTime`, which excludes
   /// the time that the process was stalled. Until then, polls every `leavePollInterval`.
   mutating func leaveTick() {
@@ -73,6 +73,7 @@ extension Swim {
     phase = .left
     me.state = .left
     timers.removeAll()
+    // Drop the pings that were sent for other members' indirect probes.
     relays.removeAll()
     cancelExchanges()
     emit(.left)

@@ -1,8 +1,8 @@
 import Loop
 
-/// The allowlist and denylist for the HTTP requests that tasks make (SSRF protection). A task is a job that a user
-/// submits to the cluster, a member is one process of the cluster, and a target is the host that a request goes to. The
-/// lists come from a member's `--allow-target` and `--deny-target` flags.
+/// The allowlist and denylist for the HTTP requests that tasks make (SSRF protection). A task is a unit of work that a
+/// user submits to the cluster, a member is one process of the cluster, and a target is the host that a request goes
+/// to. The lists come from a member's `--allow-target` and `--deny-target` flags.
 ///
 /// An allow rule for an address overrides every denial. An allow rule for a host name overrides only the `denied` list:
 /// if the name resolves to a local address, `deniesLocalTargets` still denies it. The exception is a name that a proxy
