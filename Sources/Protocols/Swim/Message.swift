@@ -8,10 +8,10 @@ package enum Message: Hashable, Sendable {
   case indirectPing(IndirectPing)
   case ack(Ack)
   case nack(Nack)
-  case suspect(Accusation)
+  case suspect(SuspectOrDead)
   case alive(Alive)
   /// Declares a member dead. If `from` equals `node`, that member is announcing its own graceful leave.
-  case dead(Accusation)
+  case dead(SuspectOrDead)
   /// An application-defined payload. `Swim` never sends one and ignores those it receives.
   case user([UInt8])
 }
@@ -86,7 +86,7 @@ package struct Nack: Hashable, Sendable {
 }
 
 /// The body of a suspect or dead message: the member `from` declares `node` suspect or dead at `incarnation`.
-package struct Accusation: Hashable, Sendable {
+package struct SuspectOrDead: Hashable, Sendable {
   package var incarnation: UInt32
   package var node: String
   package var from: String

@@ -43,8 +43,8 @@ struct Flood: Sendable {
       .indirectPing(
         IndirectPing(
           sequence: 1, target: Swim.Address(version4: 0x7f00_0001, port: 9), node: "nobody", wantsNack: true)),
-      .suspect(Accusation(incarnation: 1, node: "nobody", from: "stranger")),
-      .dead(Accusation(incarnation: 1, node: "nobody", from: "nobody")),
+      .suspect(SuspectOrDead(incarnation: 1, node: "nobody", from: "stranger")),
+      .dead(SuspectOrDead(incarnation: 1, node: "nobody", from: "nobody")),
     ]
     all += messages.map(\.encoded) + [Packet.encode(messages)]
     var nested = Message.nack(Nack(sequence: 1)).encoded

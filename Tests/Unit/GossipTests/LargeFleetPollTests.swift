@@ -74,7 +74,7 @@ import Testing
     try await withFleet { fleet in
       _ = fleet.respond()
       let address = Swim.Address(fleet.membership.address)
-      fleet.membership.feed(.datagram([.suspect(Accusation(incarnation: 1, node: "n7", from: "n8"))], from: address))
+      fleet.membership.feed(.datagram([.suspect(SuspectOrDead(incarnation: 1, node: "n7", from: "n8"))], from: address))
       #expect(fleet.respond() == ["n7"])
       let meta = fleet.membership.member(named: "n7")?.meta.bytes ?? []
       let refutation = Alive(incarnation: 2, node: "n7", address: address, meta: meta, versions: .memberlistDefault)

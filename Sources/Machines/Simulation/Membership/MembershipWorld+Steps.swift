@@ -65,9 +65,9 @@ extension MembershipWorld {
           incarnation: incarnation, node: name, address: VirtualNode.address(place), meta: [],
           versions: .memberlistDefault))
     case .suspect(let subject, let incarnation, let from):
-      message = .suspect(Accusation(incarnation: incarnation, node: name(subject), from: name(from)))
+      message = .suspect(SuspectOrDead(incarnation: incarnation, node: name(subject), from: name(from)))
     case .dead(let subject, let incarnation, let from):
-      message = .dead(Accusation(incarnation: incarnation, node: name(subject), from: name(from)))
+      message = .dead(SuspectOrDead(incarnation: incarnation, node: name(subject), from: name(from)))
     }
     feed(.datagram([message], from: VirtualNode.address(nodes.count)), to: number)
   }

@@ -9,8 +9,8 @@ extension Swim {
     guard !gossipIsScheduled, phase != .idle, phase != .left else { return }
     gossipIsScheduled = true
     // Wait briefly even if the last round was long ago, so that all broadcasts from one `Input` go out together.
-    // `stallClockTime` is the current time on the timers' clock.
-    let due = max(lastGossip + configuration.gossipInterval, stallClockTime + configuration.gossipInterval / 10)
+    // `activeTime` is the current time on the timers' clock.
+    let due = max(lastGossip + configuration.gossipInterval, activeTime + configuration.gossipInterval / 10)
     timers.schedule(.gossip, at: due)
   }
 
@@ -18,7 +18,7 @@ extension Swim {
   mutating func gossipTick() {
     gossipIsScheduled = false
     guard phase != .left, !broadcastQueue.isEmpty else { return }
-    lastGossip = stallClockTime
+    lastGossip = activeTime
     let maxDeadTime = configuration.gossipToTheDeadTime
     let targets = table.randomMembers(configuration.gossipNodes, using: &generator) { [now] in
       switch $0.state {

@@ -26,13 +26,13 @@ extension Swim {
     case .idle: return finishLeaving()
     case .running: break
     }
-    phase = .leaving(stallClockTime)
+    phase = .leaving(activeTime)
     me.state = .left
     me.since = now
     finishProbe(healthDelta: 0)
     stopJoining()
     guard livePeerCount > 0 else { return finishLeaving() }
-    let leaveMessage = Message.dead(Accusation(incarnation: me.incarnation, node: me.name, from: me.name))
+    let leaveMessage = Message.dead(SuspectOrDead(incarnation: me.incarnation, node: me.name, from: me.name))
     broadcast(leaveMessage, about: me.name)
     for member in table.randomMembers(
       Self.maxNotifiedDirectly, using: &generator, where: { $0.state == .alive || $0.state == .suspect })
@@ -44,12 +44,12 @@ extension Swim {
   }
 
   /// Finishes the leave if the leave message is no longer being gossiped and no push/pull or TCP ping is pending.
-  /// Also finishes it if no live peer remains or `Limits.leaveTimeout` has passed in `stallClockTime`, which excludes
+  /// Also finishes it if no live peer remains or `Limits.leaveTimeout` has passed in `activeTime`, which excludes
   /// the time that the process was stalled. Until then, polls every `leavePollInterval`.
   mutating func leaveTick() {
     guard case .leaving(let since) = phase else { return }
     let isSending = broadcastQueue.contains(me.name) || !exchanges.isEmpty
-    guard isSending, livePeerCount > 0, stallClockTime - since < Limits.leaveTimeout else { return finishLeaving() }
+    guard isSending, livePeerCount > 0, activeTime - since < Limits.leaveTimeout else { return finishLeaving() }
     schedule(.leave, after: Self.leavePollInterval)
   }
 

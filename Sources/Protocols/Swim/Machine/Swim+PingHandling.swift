@@ -44,7 +44,7 @@ extension Swim {
       deadNoticeSentAt.map({ now - $0 >= configuration.probeInterval / 4 }) ?? true
     else { return nil }
     deadNoticeSentAt = now
-    return .dead(Accusation(incarnation: member.incarnation, node: member.name, from: me.name))
+    return .dead(SuspectOrDead(incarnation: member.incarnation, node: member.name, from: me.name))
   }
 
   /// Sends `message`. If the receiver is a known member, also piggybacks queued broadcasts (gossip) on it.

@@ -53,7 +53,7 @@ extension Swim {
     probe = Probe(sequence: sequence, target: target, sentAt: now)
     let ping = Message.ping(Ping(sequence: sequence, node: target.name, source: localSource))
     if target.state == .suspect, configuration.lifeguard.contains(.buddy) {
-      let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
+      let accusation = SuspectOrDead(incarnation: target.incarnation, node: target.name, from: me.name)
       emit(.send([ping, .suspect(accusation)], to: target.address))
     } else {
       send(ping, to: target.address)
@@ -146,7 +146,7 @@ extension Swim {
   /// directly to `target`. Gossip picks its receivers at random, so with gossip alone the target might never learn that
   /// it has to refute.
   private mutating func raiseSuspicion(_ target: Member) {
-    let accusation = Accusation(incarnation: target.incarnation, node: target.name, from: me.name)
+    let accusation = SuspectOrDead(incarnation: target.incarnation, node: target.name, from: me.name)
     apply(suspect: accusation)
     guard configuration.lifeguard.contains(.buddy), let index = table.index(of: target.name),
       table[index].member.state == .suspect, table[index].member.incarnation == target.incarnation
@@ -162,7 +162,7 @@ extension Swim {
   /// and then piggybacks the refutation on its ack.
   mutating func challenge(_ name: String, overStream: Bool) {
     guard let member = suspectOrDeadMember(name) else { return ignore(.nothingToDo) }
-    let accusation = Accusation(incarnation: member.incarnation, node: name, from: me.name)
+    let accusation = SuspectOrDead(incarnation: member.incarnation, node: name, from: me.name)
     let ping = Ping(sequence: nextSequence(), node: name, source: localSource)
     emit(.send([.suspect(accusation), .ping(ping)], to: member.address))
     if overStream { openChallenge(to: member, isRepeat: false) }

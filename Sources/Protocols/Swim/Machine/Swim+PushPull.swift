@@ -148,9 +148,9 @@ extension Swim {
         alive: Alive(
           incarnation: state.incarnation, node: state.name, address: state.address, meta: state.meta,
           versions: state.versions))
-    case .left: apply(dead: Accusation(incarnation: state.incarnation, node: state.name, from: state.name))
+    case .left: apply(dead: SuspectOrDead(incarnation: state.incarnation, node: state.name, from: state.name))
     case .suspect, .dead:
-      apply(suspect: Accusation(incarnation: state.incarnation, node: state.name, from: me.name))
+      apply(suspect: SuspectOrDead(incarnation: state.incarnation, node: state.name, from: me.name))
     }
   }
 

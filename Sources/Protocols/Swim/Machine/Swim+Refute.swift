@@ -21,7 +21,7 @@ extension Swim {
     refute(message.incarnation)
   }
 
-  mutating func apply(localSuspect message: Accusation, from source: Address?) {
+  mutating func apply(localSuspect message: SuspectOrDead, from source: Address?) {
     guard phase == .running else { return ignore(.leaving) }
     guard message.incarnation >= me.incarnation else { return resendRefutation(message.from, at: source) }
     refute(message.incarnation)
@@ -38,7 +38,7 @@ extension Swim {
     emit(.send([.alive(localAliveMessage)], to: source))
   }
 
-  mutating func apply(localDead message: Accusation, from source: Address?) {
+  mutating func apply(localDead message: SuspectOrDead, from source: Address?) {
     guard phase == .running else { return ignore(.leaving) }
     guard message.incarnation >= me.incarnation else { return resendRefutation(message.from, at: source) }
     refute(message.incarnation)

@@ -93,7 +93,7 @@ extension Swim {
   ///
   /// - Parameter source: the source address of the datagram that carried the message. It is nil if the message was
   ///   created locally or derived from a push/pull (an exchange of member lists over TCP).
-  mutating func apply(suspect message: Accusation, from source: Address? = nil) {
+  mutating func apply(suspect message: SuspectOrDead, from source: Address? = nil) {
     guard Self.isValidName(message.node), Self.isValidName(message.from) else { return ignore(.unusableName) }
     if message.node == me.name { return apply(localSuspect: message, from: source) }
     guard let index = table.index(of: message.node) else { return ignore(.unknownMember) }
@@ -103,7 +103,7 @@ extension Swim {
     broadcast(.suspect(message), about: message.node)
     lastSuspicionID += 1
     let suspicion = Suspicion(
-      id: lastSuspicionID, accuser: message.from, at: stallClockTime, clusterSize: clusterSize,
+      id: lastSuspicionID, accuser: message.from, at: activeTime, clusterSize: clusterSize,
       configuration: configuration)
     table[index].suspicion = suspicion
     table[index].member.incarnation = message.incarnation
@@ -113,7 +113,7 @@ extension Swim {
     emit(.event(.suspected(table[index].member)))
   }
 
-  private mutating func confirmSuspicion(_ message: Accusation, at index: Int) {
+  private mutating func confirmSuspicion(_ message: SuspectOrDead, at index: Int) {
     guard table[index].suspicion!.confirm(by: message.from) else { return ignore(.alreadyKnown) }
     let suspicion = table[index].suspicion!
     table[index].member.suspectedBy = suspicion.accusers
@@ -124,14 +124,14 @@ extension Swim {
   /// Declares a suspect dead when its suspicion timeout expires. Ignores the timer of an earlier suspicion.
   mutating func suspicionTimerFired(_ name: String, _ suspicionID: UInt64) {
     guard let index = table.index(of: name), let suspicion = table[index].suspicion, suspicion.id == suspicionID,
-      suspicion.deadline <= stallClockTime
+      suspicion.deadline <= activeTime
     else { return }
-    apply(dead: Accusation(incarnation: table[index].member.incarnation, node: name, from: me.name))
+    apply(dead: SuspectOrDead(incarnation: table[index].member.incarnation, node: name, from: me.name))
   }
 
   /// Handles a dead message. If its accuser (`from`) and its subject (`node`) are the same member, that member is
   /// leaving gracefully.
-  mutating func apply(dead message: Accusation, from source: Address? = nil) {
+  mutating func apply(dead message: SuspectOrDead, from source: Address? = nil) {
     guard Self.isValidName(message.node), Self.isValidName(message.from) else { return ignore(.unusableName) }
     if message.node == me.name { return apply(localDead: message, from: source) }
     guard let index = table.index(of: message.node) else { return ignore(.unknownMember) }

@@ -83,7 +83,7 @@ package struct Swim: Sendable {
   /// The time of the current input on the shell's clock.
   var now = Instant.zero
   /// The time of the current input on the `StallClock`, which excludes stalls. Timers use this time.
-  var stallClockTime: Instant { clock.time }
+  var activeTime: Instant { clock.time }
   /// The effects produced by the current input. `handle` swaps the caller's array in here, and swaps it back on return.
   private var effects: [Effect] = []
   /// The deadline that the shell's timer is set to, or nil if that timer is not running.
@@ -121,7 +121,7 @@ package struct Swim: Sendable {
     if clock.advance(to: now, nextTimer: timers.nextDeadline) { recordLag() }
     if case .wake = input { scheduledWake = nil }
     dispatch(input)
-    while let timer = timers.pop(until: stallClockTime) { fire(timer) }
+    while let timer = timers.pop(until: activeTime) { fire(timer) }
     if timers.needsCompaction { dropStaleTimers() }
     updateWakeTimer()
   }
@@ -129,7 +129,7 @@ package struct Swim: Sendable {
   mutating func emit(_ effect: Effect) { effects.append(effect) }
   mutating func ignore(_ reason: IgnoreReason) { effects.append(.ignored(reason)) }
 
-  mutating func schedule(_ timer: Timer, after delay: Duration) { timers.schedule(timer, at: stallClockTime + delay) }
+  mutating func schedule(_ timer: Timer, after delay: Duration) { timers.schedule(timer, at: activeTime + delay) }
 
   /// Emits `.wake(at:)` if the earliest deadline differs from the one that the shell's timer is set to.
   private mutating func updateWakeTimer() {

@@ -78,8 +78,8 @@ extension MessagePackReader {
     return nack
   }
 
-  mutating func accusation() throws(WireError) -> Accusation {
-    var accusation = Accusation(incarnation: 0, node: "", from: "")
+  mutating func accusation() throws(WireError) -> SuspectOrDead {
+    var accusation = SuspectOrDead(incarnation: 0, node: "", from: "")
     try fields(["Incarnation", "Node", "From"]) { (reader, field) throws(WireError) in
       switch field {
       case 0: accusation.incarnation = try reader.uint32()

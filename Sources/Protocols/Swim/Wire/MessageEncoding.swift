@@ -97,7 +97,7 @@ extension Ack {
   }
 }
 
-extension Accusation {
+extension SuspectOrDead {
   fileprivate func write(to writer: inout MessagePackWriter) {
     writer.mapHeader(3)
     writer.key("From")

@@ -36,8 +36,8 @@ struct Lab {
     Ping(sequence: sequence, node: "me", source: PingSource(name: "n\(number)", address: address(number)))
   }
 
-  static func accusation(_ node: String, by from: String, _ incarnation: UInt32 = 1) -> Accusation {
-    Accusation(incarnation: incarnation, node: node, from: from)
+  static func accusation(_ node: String, by from: String, _ incarnation: UInt32 = 1) -> SuspectOrDead {
+    SuspectOrDead(incarnation: incarnation, node: node, from: from)
   }
 
   @discardableResult

@@ -81,7 +81,7 @@ extension Ack {
   fileprivate var fields: [String: Any] { ["Payload": payload.map(shown) ?? NSNull(), "SeqNo": sequence] }
 }
 
-extension Accusation {
+extension SuspectOrDead {
   fileprivate var fields: [String: Any] { ["From": from, "Incarnation": incarnation, "Node": node] }
 }
 
