@@ -1,7 +1,8 @@
 internal import Charsets
 
+/// Converts a response body to UTF-8, using the charset that `BodyText` has detected.
 extension BodyText {
-  /// Of a text at a time: three times as much is set aside for it.
+  /// The number of input bytes decoded per step. The decoder reserves three times as much for the output.
   private static let piece = 256 << 10
 
   /// Whether decoding must first build a charset's table, which takes too long for an event loop.
@@ -9,7 +10,7 @@ extension BodyText {
     if case .coded(.multiByte(let pairs), _) = self { !DoubleByteTable.isLoaded(pairs) } else { false }
   }
 
-  /// The body in UTF-8; nil if it is not text.
+  /// Returns the body as UTF-8, or nil if the body is not text.
   static func read(_ body: [UInt8], type: ArraySlice<UInt8>?, isJSON: Bool = false) -> [UInt8]? {
     BodyText.of(body, type: type, isJSON: isJSON).decode(body)
   }
@@ -27,9 +28,9 @@ extension BodyText {
 }
 
 extension CharsetReader {
-  /// Nil for what turned out to be no text.
+  /// The decoded text, or nil if the input turned out to be binary.
   fileprivate var result: [UInt8]? {
-    // Said to be in another charset, and wrong in it, but without a flaw in UTF-8: that is no chance.
+    // Bytes that are invalid in the declared charset but valid as UTF-8 are almost certainly mislabeled UTF-8.
     if replacementCount > 0, (try? UTF8Span(validating: bytes.span)) != nil { return bytes }
     return hasNull || replacementCount * 3 > bytes.count ? nil : text
   }

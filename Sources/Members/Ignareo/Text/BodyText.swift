@@ -2,35 +2,42 @@ internal import Charsets
 internal import Glibc
 internal import JSON
 
-/// What an answer's body is as text: which bytes of it, and in which charset.
+/// The result of charset detection for a response body: whether the body is text, at which offset the text starts, and
+/// in which charset.
 ///
-/// The charset is the first that is named by
+/// The charset comes from the first of these sources that names one:
 /// 1. a byte order mark,
-/// 2. the `Content-Type`,
-/// 3. the page itself, where it is HTML or XML, or nobody says what it is.
+/// 2. the `Content-Type` header,
+/// 3. the document itself, if it is HTML or XML or has no declared type.
 ///
-/// Where none is, it is UTF-8, if that is what the bytes are, all or most of them. Else a text is read as windows-1252,
-/// as browsers do: each of its bytes is another letter, so that nothing is lost where it was meant otherwise. JSON is
-/// UTF-8 (or in units of two and four bytes) before the `Content-Type` is believed, as its standard has it.
+/// Without a declared charset, a body that is entirely or mostly valid UTF-8 is read as UTF-8. Other text is read as
+/// windows-1252, as in browsers. That charset maps each byte to a distinct character, so a wrong guess loses no data.
+/// For JSON, detected UTF-8, UTF-16 or UTF-32 takes precedence over `Content-Type`, as the JSON standard requires.
 ///
-/// No text is what has a zero byte where letters have one byte, what has no meaning for a third of its length in the
-/// charset that it is said to be in, and, where no charset is named, what is neither UTF-8 nor called a text, or called
-/// nothing and more than half of it no ASCII. Where a type is no text's, a charset beside it makes it one only if the
-/// bytes are without flaw and without control characters.
+/// Unless it is accepted as valid UTF-8, a body is treated as binary in these cases:
+/// - It contains a NUL character, or more than a third of it is invalid in its charset.
+/// - It has no declared charset, and has a non-text media type or starts with data that contains control characters.
+/// - It has neither a charset nor a media type, and more than half of its first bytes are not ASCII.
+/// - It has a non-text media type, and either is declared as UTF-8, or is declared in another ASCII-compatible charset
+///   and contains control characters.
 enum BodyText {
-  /// UTF-8 behind its byte order mark.
+  /// Valid UTF-8 that starts at the given offset, after any byte order mark.
   case plain(from: Int)
+  /// Text that starts at the given offset and must be decoded from the given charset.
   case coded(Charset, from: Int)
+  /// The body is not text.
   case none
 
+  /// Detects the charset of a body.
+  ///
   /// - Parameters:
   ///   - type: the value of `Content-Type`.
-  ///   - isJSON: it is wanted as JSON, whatever its type says.
-  ///   - validated: set if the body is already known to be UTF-8.
+  ///   - isJSON: whether the caller expects JSON, regardless of `type`.
+  ///   - validated: non-nil if the body is already known to be valid UTF-8.
   static func of(
     _ body: [UInt8], type: ArraySlice<UInt8>?, isJSON: Bool = false, validated: JSONWriter.Repertoire? = nil
   ) -> BodyText {
-    // Most answers name UTF-8, and need nothing of this.
+    // Lazy, because most responses declare UTF-8 and never need `kind`.
     lazy var kind = isJSON ? .json : Kind(type)
     let units = body.prefix(4).contains(0) && kind == .json ? units(body) : nil
     if let (charset, length) = units ?? mark(body) {
@@ -39,13 +46,13 @@ enum BodyText {
     let named = type.flatMap { CharsetName.value(of: "charset", in: $0) }.flatMap { Charset(label: $0) }
     if named == nil || named == .utf8 || kind == .json {
       if let repertoire = validated ?? JSONWriter.Repertoire(of: body.span) {
-        // A page that is all ASCII reads alike in every charset, but for one that works by escapes.
+        // An all-ASCII page is the same in every charset, except one that uses escape sequences (ISO-2022-JP).
         guard named == nil, repertoire != .ascii || hasEscape(body), kind.mayNameCharset else { return .plain(from: 0) }
         let own = PageCharset.find(in: body, .first) ?? .utf8
         return own == .utf8 ? .plain(from: 0) : .coded(own, from: 0)
       }
     }
-    // Some servers name a charset for whatever they send.
+    // Some servers declare a charset even for binary content.
     if kind == .other, named == .utf8 || named?.isASCIICompatible == true && hasControls(body) { return .none }
     let own = named == nil && kind.mayNameCharset ? ownCharset(body) : nil
     return (named ?? own ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
@@ -63,8 +70,9 @@ enum BodyText {
     PageCharset.find(in: body, .first) ?? PageCharset.find(in: body, .long)
   }
 
-  /// What a body is said to be.
+  /// The category of a body's declared media type.
   private enum Kind {
+    /// `page` is HTML or XML, `unknown` means that no type is declared, and `other` is any non-text type.
     case json, page, text, unknown, other
 
     init(_ type: ArraySlice<UInt8>?) {
@@ -84,7 +92,7 @@ enum BodyText {
     var mayNameCharset: Bool { self == .page || self == .unknown }
   }
 
-  // MARK: The first bytes
+  // MARK: Detection from the first bytes
 
   /// The charset that a byte order mark names, and the mark's length.
   private static func mark(_ body: [UInt8]) -> (charset: Charset, length: Int)? {
@@ -97,7 +105,8 @@ enum BodyText {
     }
   }
 
-  /// JSON begins with ASCII: where the zeros are tells how many bytes a unit has (RFC 4627, section 3).
+  /// Detects UTF-16 and UTF-32 in JSON, and returns the charset and the length of any byte order mark. JSON begins with
+  /// ASCII characters, so the pattern of zero bytes shows the encoding (RFC 4627, section 3).
   private static func units(_ body: [UInt8]) -> (charset: Charset, length: Int)? {
     let begin = Array(body.prefix(4)) + [1, 1]
     return switch (begin[0], begin[1], begin[2], begin[3]) {
@@ -111,16 +120,16 @@ enum BodyText {
     }
   }
 
-  // MARK: Where nobody names a charset
+  // MARK: Guessing an undeclared charset
 
-  /// The first bytes tell, as they do for browsers that ask whether it is a text at all (MIME Sniffing standard).
+  /// The number of leading bytes inspected to distinguish text from binary data, as in the MIME Sniffing standard.
   private static let sample = 1_445
 
   private static func guess(_ body: [UInt8], _ kind: Kind) -> Charset? {
     if kind == .other { return nil }
     let begin = body.prefix(sample)
     if hasControls(body) { return nil }
-    // Of short ones, `Grüße` has two letters of five that are no ASCII.
+    // The threshold is as high as one half because short texts can have many non-ASCII characters, as in `Grüße`.
     if kind == .unknown, begin.count(where: { $0 >= 0x80 }) * 2 > begin.count { return nil }
     return isMostlyUTF8(body) ? .utf8 : .windows1252
   }
@@ -129,7 +138,8 @@ enum BodyText {
     body.prefix(sample).contains { $0 < 0x20 && !(0x09...0x0d).contains($0) && $0 != 0x1b }
   }
 
-  /// Cut or damaged UTF-8 has more letters than flaws; in other charsets hardly a pair of bytes looks like one.
+  /// Truncated or corrupt UTF-8 has at least as many valid non-ASCII characters as invalid sequences. Text in other
+  /// charsets rarely contains a valid multi-byte UTF-8 sequence.
   private static func isMostlyUTF8(_ body: [UInt8]) -> Bool {
     let start = body.firstIndex { $0 >= 0x80 } ?? 0
     let letters = String(decoding: body[start...].prefix(64 << 10), as: UTF8.self).unicodeScalars.lazy

@@ -1,6 +1,7 @@
-/// Where a text names a charset: `text/html; charset="utf-8"`.
+/// Case-insensitive byte searches that extract a charset name from text such as `text/html; charset="utf-8"`.
 enum CharsetName {
-  /// What stands behind `name=`, quotes left off. As lenient as browsers: some servers send two of them, or a comma.
+  /// Returns the value after `name=`, without quotes. Parsing is as lenient as in browsers, because some servers send
+  /// the parameter twice or follow it with a comma.
   static func value(of name: StaticString, in text: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
     var start = text.startIndex
     while let end = find(name, in: text[start...]) {
@@ -16,17 +17,17 @@ enum CharsetName {
     return nil
   }
 
-  /// The place behind the first `name`, which is in lower case, whatever the case of the text.
+  /// Returns the index just past the first occurrence of `name`, ignoring the case of `text`. `name` must be lowercase.
   static func find(_ name: StaticString, in text: ArraySlice<UInt8>) -> Int? {
     for place in text.indices where stands(name, at: place, in: text) { return place + name.utf8CodeUnitCount }
     return nil
   }
 
-  /// Without regard to the text's case.
+  /// Whether the lowercase `name` occurs in `text` at the given index, ignoring the case of `text`.
   static func stands(_ name: StaticString, at place: Int, in text: ArraySlice<UInt8>) -> Bool {
     let count = name.utf8CodeUnitCount
     guard place + count <= text.endIndex else { return false }
-    // Guarded by: a literal, which lives as long as the program.
+    // Guarded by: the lifetime of a `StaticString`, whose bytes stay valid as long as the program runs.
     let letters = name.utf8Start
     for offset in 0..<count {
       let byte = text[place + offset]
@@ -37,6 +38,6 @@ enum CharsetName {
     return true
   }
 
-  /// HTML's blanks.
+  /// Whether the byte is ASCII whitespace as HTML defines it.
   static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) && byte != 0x0b }
 }

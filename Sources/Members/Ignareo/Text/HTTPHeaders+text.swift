@@ -1,7 +1,7 @@
 internal import HTTP
 
-/// Values as text. Servers write file names and places in ISO-8859-1 or in UTF-8: what cannot be the one is the other,
-/// and has each of its bytes still.
+/// Decodes header values as text. Servers send file names and locations in either UTF-8 or ISO-8859-1. A value that is
+/// not valid UTF-8 is decoded as ISO-8859-1, which preserves every byte.
 extension HTTPHeaders {
   var texts: [(name: String, value: String)] {
     var texts: [(name: String, value: String)] = []
@@ -9,10 +9,10 @@ extension HTTPHeaders {
     return texts
   }
 
-  /// The values of the fields of that name, each as it came.
+  /// Returns the decoded value of each field with the given name, without joining the values.
   func texts(_ name: String) -> [String] {
     let values = values(name)
-    // Only what was replaced, or may have been, is looked at again.
+    // Decode again only if a value may contain the replacement character U+FFFD, whose UTF-8 starts with 0xEF.
     guard values.contains(where: { $0.utf8.contains(0xef) }) else { return values }
     return texts.filter { $0.name.lowercased() == name.lowercased() }.map(\.value)
   }

@@ -1,13 +1,15 @@
 internal import Charsets
 
-/// The charset that a page names itself, in a `<meta>` or in its XML declaration, found as the HTML standard finds it
-/// before it reads a page (section 13.2.3.2): tags and comments are stepped over, nothing else is understood.
+/// Finds the charset that an HTML or XML page declares in a `<meta>` tag or an XML declaration. Follows the prescan
+/// algorithm of the HTML standard (section 13.2.3.2), which skips tags and comments and parses nothing else.
 struct PageCharset {
+  /// How many bytes to scan.
   enum Look: Int {
-    /// What browsers look at before they read.
+    /// The bytes that browsers prescan before parsing.
     case first = 1_024
-    /// They believe a later `<meta>` when they come to it. Where one is not as it must be (`httpequiv`), they look at
-    /// the letters; here it counts when there is no better one.
+    /// Browsers also honor a later `<meta>` when the parser reaches it, and guess from the content if the tag is
+    /// malformed (such as `httpequiv` for `http-equiv`). Instead of guessing, this scan accepts a charset in the
+    /// `content` of a malformed tag.
     case long = 65_536
   }
 
@@ -20,19 +22,19 @@ struct PageCharset {
     (self.bytes, self.look, end) = (bytes, look, min(bytes.count, look.rawValue))
   }
 
-  /// Nil where the page names none that is known.
+  /// Returns nil if the page declares no known charset.
   static func find(in body: [UInt8], _ look: Look) -> Charset? {
-    // `<?x` in units of two bytes.
+    // `<?x` in UTF-16.
     if body.starts(with: [0x3c, 0, 0x3f, 0, 0x78, 0]) { return .utf16(isBigEndian: false) }
     if body.starts(with: [0, 0x3c, 0, 0x3f, 0, 0x78]) { return .utf16(isBigEndian: true) }
     var page = PageCharset(body, look)
     guard let charset = page.declared() ?? page.meta() else { return nil }
-    // What was read byte by byte is not in units of two, whatever it says.
+    // A declaration that was readable as single bytes cannot be in UTF-16, so the standard says to use UTF-8.
     if case .utf16 = charset { return .utf8 }
     return charset
   }
 
-  /// `<?xml version="1.0" encoding="…"?>`, at the very beginning.
+  /// Returns the charset in `<?xml version="1.0" encoding="…"?>` at the start of the page.
   private func declared() -> Charset? {
     guard begins(with: "<?xml"), let close = bytes[..<end].firstIndex(of: UInt8(ascii: ">")) else { return nil }
     return CharsetName.value(of: "encoding", in: bytes[..<close]).flatMap { Charset(label: $0) }
@@ -70,13 +72,13 @@ struct PageCharset {
       if equal(name, "charset"), named == nil { named = value }
       if equal(name, "content"), inContent == nil { inContent = CharsetName.value(of: "charset", in: bytes[value]) }
     }
-    // A tag that the look does not see the end of says nothing yet.
+    // Ignore a tag that extends past the scanned bytes.
     guard place <= end else { return nil }
     let label = named.map { bytes[$0] } ?? (isPragma || look == .long ? inContent : nil)
     return label.flatMap { Charset(label: $0) }
   }
 
-  /// The next attribute of the tag at this place; nil at its end, which is stepped over.
+  /// Reads the next attribute of the current tag. At the end of the tag, skips the `>` and returns nil.
   private mutating func attribute() -> (name: Range<Int>, value: Range<Int>)? {
     while Self.isBlank(byte(at: place)) || byte(at: place) == UInt8(ascii: "/") { place += 1 }
     guard place < end, bytes[place] != UInt8(ascii: ">") else {
@@ -105,7 +107,7 @@ struct PageCharset {
 
   // MARK: Bytes
 
-  /// 0 behind the end.
+  /// Returns 0 past the end of the scanned bytes.
   private func byte(at place: Int) -> UInt8 { place < end ? bytes[place] : 0 }
 
   private mutating func skipBlanks() { while Self.isBlank(byte(at: place)) { place += 1 } }

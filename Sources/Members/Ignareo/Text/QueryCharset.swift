@@ -2,14 +2,15 @@ internal import Charsets
 internal import Crawl
 internal import HTML
 
-/// The charset of a page that is not in Unicode. Browsers send the queries of its links in that charset too (URL
-/// Standard, "percent-encode after encoding"), and so its server expects them.
+/// Encodes the query strings of links in the charset of a non-Unicode page. Browsers do the same (URL Standard,
+/// "percent-encode after encoding"), so the page's server expects that encoding.
 ///
-/// Both directions may load a table, so neither runs on an event loop.
+/// Encoding and decoding may both load a charset table, so neither runs on an event loop.
 struct QueryCharset: Sendable {
   private let charset: Charset
 
-  /// Returns only off the event loop, unless it returns nil.
+  /// Returns nil if the page's links use UTF-8. For any other page, throws if called on an event loop, so that the
+  /// caller retries on a background thread.
   init?(of page: Page) throws {
     charset = try page.charset()
     guard charset != .utf8, charset.isASCIICompatible else { return nil }
@@ -27,7 +28,7 @@ struct QueryCharset: Sendable {
 
   func encodingQuery(of href: String) -> String { encoder(href) }
 
-  /// `encodingQuery` for many links.
+  /// A reusable form of `encodingQuery`, for encoding many links.
   var encoder: (String) -> String {
     guard let writer = CharsetWriter(charset) else { return { $0 } }
     return { Self.encodingQuery(of: $0, writer) }
@@ -39,14 +40,15 @@ struct QueryCharset: Sendable {
     return String(href.unicodeScalars[..<query.startIndex]) + escaped + String(href.unicodeScalars[query.endIndex...])
   }
 
-  /// Nil if there is none, or it is ASCII.
+  /// Returns the query of `href`, or nil if there is no query or the query is all ASCII.
   private static func query(of href: String) -> Substring? {
     guard href.utf8.count != href.utf16.count else { return nil }
     let query = href.utf8.prefix { $0 != UInt8(ascii: "#") }.drop { $0 != UInt8(ascii: "?") }
     return query.contains { $0 >= 0x80 } ? Substring(query) : nil
   }
 
-  /// The URL parser deals with the rest of ASCII. A `#` here is half of a character in ISO-2022-JP.
+  /// Percent-encodes non-ASCII bytes and `#`, which can occur here as half of an ISO-2022-JP character. The URL parser
+  /// escapes other ASCII bytes later.
   private static func escaped(_ byte: UInt8) -> String {
     guard byte >= 0x80 || byte == UInt8(ascii: "#") else { return String(Unicode.Scalar(byte)) }
     return "%" + String(byte, radix: 16, uppercase: true)

@@ -1,3 +1,5 @@
+/// `SchemaDecoder` infers a JSON Schema from a `Decodable` type by recording what the type decodes. Each method here
+/// records the requested JSON type in the schema `node` and returns a dummy value.
 extension SchemaDecoder: SingleValueDecodingContainer {
   func decodeNil() -> Bool { false }
 
@@ -39,7 +41,7 @@ extension SchemaDecoder: SingleValueDecodingContainer {
   }
 }
 
-/// An object whose every member is there.
+/// A keyed container that pretends to contain every key, and records each requested key as a schema property.
 struct SchemaMembers<Key: CodingKey>: KeyedDecodingContainerProtocol {
   let decoder: SchemaDecoder
   var codingPath: [any CodingKey] { [] }
@@ -52,7 +54,7 @@ struct SchemaMembers<Key: CodingKey>: KeyedDecodingContainerProtocol {
     try member(key, isRequired: true).value(type)
   }
 
-  // Each has a default that would ask for the member as if it were required.
+  // Every overload is needed, because the default implementations would record the property as required.
   func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? { absent(type, key) }
   func decodeIfPresent(_ type: Bool.Type, forKey key: Key) throws -> Bool? { absent(type, key) }
   func decodeIfPresent(_ type: String.Type, forKey key: Key) throws -> String? { absent(type, key) }
@@ -82,7 +84,7 @@ struct SchemaMembers<Key: CodingKey>: KeyedDecodingContainerProtocol {
   func superDecoder() throws -> any Decoder { decoder }
   func superDecoder(forKey key: Key) throws -> any Decoder { member(key, isRequired: true) }
 
-  /// An optional member: noted, and then left out.
+  /// Records an optional property in the schema, and returns nil.
   private func absent<Value: Decodable>(_ type: Value.Type, _ key: Key) -> Value? {
     _ = try? member(key, isRequired: false).value(type)
     return nil
@@ -93,7 +95,7 @@ struct SchemaMembers<Key: CodingKey>: KeyedDecodingContainerProtocol {
   }
 }
 
-/// An array of one element.
+/// An unkeyed container that pretends to hold one element, and records that element's type.
 struct SchemaElements: UnkeyedDecodingContainer {
   let decoder: SchemaDecoder
   private(set) var currentIndex = 0

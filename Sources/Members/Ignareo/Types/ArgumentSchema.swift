@@ -1,9 +1,10 @@
 internal import JSON
 
-/// JSON Schema (2020-12) of a Decodable type, learned by letting it decode from a value that says yes to everything.
+/// Infers the JSON Schema (2020-12) of a `Decodable` type by running its initializer against a decoder that records
+/// each request and returns dummy values.
 ///
-/// What cannot be learned so, such as an enum with payloads or a type that checks what it reads, becomes the schema
-/// that allows everything: the type's own decoding still refuses what does not fit.
+/// A part that cannot be inferred this way, such as an enum with associated values or a type that validates its input,
+/// gets a schema that allows any value. Real decoding still rejects invalid arguments.
 enum ArgumentSchema {
   static func of<Arguments: Decodable>(_ type: Arguments.Type) -> JSONValue {
     let node = SchemaNode()
@@ -12,10 +13,11 @@ enum ArgumentSchema {
   }
 }
 
-/// What one place in the value turned out to be.
+/// The inferred schema of one value: the root, a property or an array element.
 final class SchemaNode {
   enum Shape {
     case anything
+    /// A scalar, with its JSON Schema type name.
     case simple(String)
     case oneOf([JSONValue])
     case list(SchemaNode)
@@ -30,7 +32,7 @@ final class SchemaNode {
 
   var shape = Shape.anything
 
-  /// Adds a member, or gives the one that is there already.
+  /// Returns the node of the named property, adding the property if needed.
   func member(_ name: String, isRequired: Bool) -> SchemaNode {
     var members: [Member] = []
     if case .object(let known) = shape { members = known }
@@ -61,9 +63,9 @@ final class SchemaNode {
   }
 }
 
-/// Says yes to every question and notes it down.
+/// A decoder that returns dummy values and records the requested types in `node`.
 struct SchemaDecoder: Decoder {
-  /// A type that holds itself would be asked for ever.
+  /// Limits nesting, because a recursive type would otherwise be decoded forever.
   private static let deepest = 8
 
   struct Unlearnable: Error {}
@@ -73,7 +75,7 @@ struct SchemaDecoder: Decoder {
   var codingPath: [any CodingKey] { [] }
   var userInfo: [CodingUserInfoKey: Any] { [:] }
 
-  /// A stand-in of the type, if one can be made.
+  /// Records the schema of `type` and returns a dummy value. Throws if no dummy value can be created.
   func value<Value: Decodable>(_ type: Value.Type) throws -> Value {
     guard depth < Self.deepest else { throw Unlearnable() }
     if type == JSONValue.self, let value = JSONValue.null as? Value { return value }
@@ -82,7 +84,8 @@ struct SchemaDecoder: Decoder {
     return try Value(from: self)
   }
 
-  /// The cases of an enum that is written as its raw value.
+  /// Records the raw values of an enum as the allowed values, and returns the first case. Returns nil if the cases have
+  /// no encodable raw values.
   private static func first(of type: any CaseIterable.Type, _ node: SchemaNode) -> Any? {
     func open<Cases: CaseIterable>(_ type: Cases.Type) -> Any? {
       let cases = Array(type.allCases)

@@ -1,8 +1,8 @@
 internal import JSON
 
-/// The way between a user's Codable types and the raw JSON that tasks travel as.
+/// Converts between a user's `Codable` types and the raw JSON of task arguments and results.
 enum CodableArguments {
-  /// - Throws: `badArguments` with the pointer of the first part that does not fit.
+  /// - Throws: `badArguments` with the JSON Pointer of the first invalid value.
   static func decode<Arguments: Decodable>(
     _ type: Arguments.Type, from value: JSONValue
   ) throws(TaskFailure) -> Arguments {
@@ -15,7 +15,7 @@ enum CodableArguments {
     }
   }
 
-  /// - Throws: `internal` for what JSON cannot say.
+  /// - Throws: `internal` if the value cannot be represented as JSON.
   static func encode<Value: Encodable>(_ value: Value) throws(TaskFailure) -> JSONValue {
     do { return try JSONValue.encoding(value) } catch {
       throw TaskFailure(.internal, "the value cannot be encoded as JSON: \(error)", isRetryable: false)

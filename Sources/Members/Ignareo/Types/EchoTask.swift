@@ -1,6 +1,6 @@
 internal import JSON
 
-/// `echo`: its value is its arguments.
+/// The built-in `echo` task type, which returns its arguments.
 enum EchoTask {
   static let type = TaskType(
     name: "echo", summary: "returns its arguments", schema: JSONValue(trusted: Array("{}".utf8)[...])

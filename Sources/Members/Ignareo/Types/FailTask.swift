@@ -1,7 +1,8 @@
 internal import JSON
 internal import Messages
 
-/// `fail`: fails with a code and a message, always or the first few times, so that one can see what that looks like.
+/// The built-in `fail` task type, for trying out error handling. A task fails with the given code and message, either
+/// always or for its first few attempts.
 enum FailTask {
   static let type = TaskType(
     name: "fail", summary: "fails with a code and a message, always or for its first attempts",
@@ -29,7 +30,7 @@ enum FailTask {
       default: throw argument.unknown(among: ["code", "message", "times"])
       }
     }
-    // Invalid arguments stay invalid, unless the task is meant to succeed later.
+    // A `badArguments` failure is not retryable, unless `times` says that a later attempt will succeed.
     let isRetryable = code != .badArguments || value["times"] != nil
     let (failure, failures) = (TaskFailure(code, message, isRetryable: isRetryable, mayHaveTakenEffect: false), times)
     return PreparedTask(isRepeatable: true) { context in

@@ -3,36 +3,45 @@ internal import Fetch
 internal import JSON
 internal import Messages
 
-/// Identifies the files of one attempt at a flow, so that a rerun replaces them and no request replaces another's.
+/// Computes an identity for each file that one attempt of a flow saves. (A flow is a task that sends a scripted series
+/// of HTTP requests, called steps.) A download may replace only a file with its own identity, so a rerun replaces its
+/// earlier files, but one request never replaces the file of another.
 ///
-/// A step's headers and body do not count, because they may hold a token that each login renews.
+/// A step's headers and body are not part of the identity, because they may contain a token that changes with each
+/// login.
+///
 /// Guarded by: the attempt's loop.
 final class FlowFiles {
   private static let limit = 1 << 20
 
+  /// A hash of the flow's variables and steps.
   private let account: String
-  /// By step and URL: how many files with a derived name it has had.
+  /// The number of files saved so far under a name derived from the URL, keyed by a hash of the destination, step and
+  /// URL.
   private var occurrences: [OnceKey: Int] = [:]
-  /// By explicit path: the request that was saved there first.
+  /// Maps the hash of each explicit path to the hash of the first request that was saved there.
   private var firstRequests: [OnceKey: OnceKey] = [:]
 
-  /// Two flows may log in as different users and then request the same URL. Secrets count by their names.
+  /// The identity includes the flow's definition, because two flows may log in as different users and then request the
+  /// same URL. Secrets are hashed by name instead of by value.
   init(flow: JSONValue, masks: [SecretMask]) {
     let text = (flow["vars"]?.text ?? "") + (flow["steps"]?.text ?? "")
     let names = masks.flatMap { $0.names(in: text) }.joined(separator: ",")
     account = Digest.identifier(masks.reduce(text) { $1.identity(of: $0) }, names)
   }
 
-  /// Call it once for a request, its retries and the later rounds of its poll.
+  /// Returns the identity of a request's file. Call this once per request, and reuse the result for retries and
+  /// repeated polls.
   ///
-  /// - Parameter url: with its secrets masked.
+  /// - Parameter url: the request URL, with its secrets masked.
   func identify(_ save: SaveArgument, step: String, url: String, arguments: JSONValue) throws(TaskFailure) -> String {
     guard occurrences.count + firstRequests.count < Self.limit else {
       throw TaskFailure(.tooLarge, "a flow may save \(Self.limit) files; use `add` to make each download a task")
     }
     let path = "\(save.store) \(save.path)"
     guard save.isDirectory else {
-      // A rerun may reach the path through another branch, or with a newly signed URL.
+      // The first request for a path is identified by the path alone, because a rerun may reach the path through
+      // another branch or with a newly signed URL.
       let (key, request) = (OnceKey(path.utf8), OnceKey(step.utf8 + arguments.bytes))
       if firstRequests[key] == nil { firstRequests[key] = request }
       return Digest.identifier(account, path, firstRequests[key] == request ? "" : "\(request.hash)")

@@ -5,7 +5,12 @@ internal import JSON
 internal import Loop
 internal import Messages
 
-/// One attempt of a flow, or one of its concurrent rounds: the shell of `FlowMachine`.
+/// Runs one attempt of a flow (a task that sends a scripted series of HTTP requests, called steps) by performing the
+/// effects of the pure `FlowMachine`.
+///
+/// A round is one iteration of a concurrent `for_each` loop, and has its own machine and `FlowRun`. The start time is a
+/// time set by `start_at` or `wait_until`, before which the next request must not be sent. The attempt's timeout starts
+/// at `shared.begin()`.
 struct FlowRun {
   private static let backoff = Backoff(first: Limits.firstBackoff, longest: Limits.longestBackoff)
 
@@ -14,9 +19,9 @@ struct FlowRun {
   private let session: FlowSession
   /// Whether a new attempt would have to repeat requests that succeeded.
   private var hasProgress = false
-  /// That of the last request, with the details that the machine does not carry.
+  /// The failure of the last request, including details that the machine's `FlowFailure` omits.
   private var lastFailure: TaskFailure?
-  /// Identifies the file of the last request.
+  /// The identity of the file that the last request saves, which retries and repeated polls reuse.
   private var file: String?
 
   init(_ plan: FlowPlan, _ session: FlowSession, _ context: TaskContext) {
@@ -39,6 +44,8 @@ struct FlowRun {
     }
   }
 
+  /// Runs the machine until the flow succeeds or fails.
+  ///
   /// - Throws: only when the task is cancelled.
   private mutating func end() async throws -> Result<JSONValue, FlowFailure> {
     var input = FlowMachine.Input.start
@@ -67,7 +74,8 @@ struct FlowRun {
     } catch { return .failed(FlowFailure(error)) }
   }
 
-  /// Ahead of a start time, the machine runs as if that time had come.
+  /// Passes one input to the machine. If the start time is still in the future, the machine sees that time as the
+  /// current time.
   private mutating func step(_ input: FlowMachine.Input) -> FlowMachine.Effect {
     let now = MonotonicClock.now
     let lead = max(.zero, (shared.startTime ?? now) - now)
@@ -77,7 +85,8 @@ struct FlowRun {
 
   // MARK: Requests
 
-  /// Retries the step itself, within the task's attempts: a new attempt would log in again, or be impossible.
+  /// Sends a request. Once an earlier request has succeeded, a failed step is retried here, and each retry uses up one
+  /// of the task's attempts. Restarting the whole flow would repeat its login, and may not be allowed.
   private mutating func perform(_ request: FlowRequest) async throws -> FlowMachine.Input {
     if !request.isRepetition { file = nil }
     while true {
@@ -109,7 +118,7 @@ struct FlowRun {
 
   // MARK: Concurrent rounds
 
-  /// What the tasks that run a loop's rounds share. Guarded by: the attempt's loop.
+  /// The state shared by the Swift tasks that run the rounds of one `for_each`. Guarded by: the attempt's loop.
   private final class RoundRunners: @unchecked Sendable {
     var rounds: FlowRounds
     let session: FlowSession
@@ -120,13 +129,14 @@ struct FlowRun {
   }
 
   private mutating func run(_ rounds: FlowRounds) async throws -> FlowRounds {
-    // The start time and the attempt's start can each hold back only one request.
+    // Wait for the start time and start the timeout here, because both mechanisms handle only a single request, and the
+    // rounds send several at once.
     try await context.waitForStartTime()
     shared.begin()
     let runners = RoundRunners(rounds, session)
     runners.tasks = (0..<rounds.concurrency).map { _ in context.spawn { await Self.runRounds(runners, $0) } }
     defer { runners.tasks = [] }
-    // Also after a timeout, so that the failure names the step that was running.
+    // Wait for every task even after a timeout, so that the failure names the step that was running.
     for task in runners.tasks { try await task.task.endAsPart() }
     (hasProgress, lastFailure) = (true, runners.lastFailure)
     return runners.rounds
@@ -144,7 +154,8 @@ struct FlowRun {
     if runners.rounds.failure != nil { for task in runners.tasks { task.cancel() } }
   }
 
-  /// A cancelled round's machine ends, too: it knows whether its request may have had an effect.
+  /// Runs one round and returns its failure, if any. After cancellation, the machine gets a final input, because only
+  /// the machine knows whether its request may have had an effect.
   private mutating func failureOfRound() async -> FlowFailure? {
     do {
       if case .failure(let failure) = try await end() { return failure }
@@ -156,7 +167,8 @@ struct FlowRun {
 
   // MARK: Waits
 
-  /// Wakes early, so that the next request has its connection in time. The wait does not count toward the timeout.
+  /// Returns shortly before `time`, so that the next request can connect in advance. The wait does not count toward the
+  /// attempt's timeout.
   private func wait(until time: Timestamp) async throws -> FlowMachine.Input {
     try await context.waitForStartTime()
     shared.begin()
@@ -164,7 +176,8 @@ struct FlowRun {
     return .woke
   }
 
-  /// A timeout names the step that it ended, which, unlike a request, has done nothing.
+  /// Passes a timeout to the machine instead of throwing, so that the failure names the sleep step, which has no side
+  /// effects.
   private func sleep(until end: Instant) async throws -> FlowMachine.Input {
     do {
       try await context.waitForStartTime()
@@ -178,6 +191,8 @@ struct FlowRun {
 }
 
 extension TaskFailure {
+  /// Copies the details that `FlowFailure` omits from the last request's failure, if that failure has the same code and
+  /// response.
   fileprivate func withDetails(of request: TaskFailure?) -> TaskFailure {
     guard let request, request.code == code, request.answer == answer else { return self }
     var failure = self

@@ -7,7 +7,9 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Sends the requests of one attempt at a flow through the `FetchPipeline`, with its cookies and its overrides.
+/// Sends the HTTP requests of one attempt of a flow (a task that runs a scripted series of requests, called steps)
+/// through the `FetchPipeline`. The requests share one cookie jar, and the flow's overrides (settings from flags such
+/// as `-H`, `--proxy` and `--save`) apply to them.
 ///
 /// Guarded by: the attempt's loop.
 final class FlowSession {
@@ -25,15 +27,18 @@ final class FlowSession {
   private let flow: JSONValue
   private let overrides: FlowOverrides?
   let cookies: CookieJar
-  /// Nil unless the flow is that of `--login`.
+  /// The history of responses that shows whether a login succeeded. Nil unless this is the `--login` flow.
   private(set) var trail: LoginTrail?
-  /// Nil until that flow has sent a request.
+  /// Checks that the page on which the login ended can be requested again. Nil until the `--login` flow has sent a
+  /// request.
   private(set) var landingCheck: LandingCheck?
-  /// Nil until a request is saved.
+  /// Assigns identities to saved files. Nil until the flow saves a response.
   private var files: FlowFiles?
-  /// An added flow inherits `save`, and may be the one that saves the file.
+  /// Whether this flow has added another flow to its batch. The added flow inherits `save`, and may save the file
+  /// instead.
   private var hasAddedFlow = false
-  /// Set if the latest request was refused. Only the end of the flow shows that no later step logs in.
+  /// Set if the latest request was redirected to a login page. This is reported only when the flow ends, because a
+  /// later step may still log in.
   private var loginRedirect: LoginRedirect?
 
   init(flow: JSONValue, overrides: FlowOverrides?, isLogin: Bool) {
@@ -41,7 +46,8 @@ final class FlowSession {
     (cookies, trail) = (CookieJar(overrides?.login), isLogin ? LoginTrail() : nil)
   }
 
-  /// - Parameter file: identifies the file, if the request is saved. Pass it again to repeat the request.
+  /// - Parameter file: set to the identity of the saved file, if the response is saved. Pass the same value to repeat
+  ///   the request.
   func send(_ request: FlowRequest, file: inout String?, _ context: TaskContext) async throws -> FlowResponse {
     let pipeline = try pipeline(for: request, &file, context)
     loginRedirect = nil
@@ -69,6 +75,7 @@ final class FlowSession {
         hasPasswordField: PasswordField.isIn(response), changedCookies: hasNewCookie))
   }
 
+  /// Returns the JSON of a task that the flow adds to its batch, with the overrides applied.
   func task(of child: FlowChild, _ context: TaskContext) -> JSONValue {
     hasAddedFlow = hasAddedFlow || child.isAgain || FetchKind(task: child.task) == .flow
     var withheld = FlowOverrides.Withheld()
@@ -76,7 +83,8 @@ final class FlowSession {
     return overrides?.task(of: child, masks: context.run.shared.masks, withheld: &withheld) ?? child.task
   }
 
-  /// Call it when the flow has succeeded.
+  /// Call this when the flow has succeeded. Reports a final redirect to a login page, or an expected file that was not
+  /// saved.
   func checkOutcome(mayHaveActed: Bool, _ context: TaskContext) throws(TaskFailure) {
     if let loginRedirect, loginRedirect.isRefusal {
       try loginRedirect.report(isSaved: false, mayHaveActed: mayHaveActed, to: context.run.shared)
@@ -99,7 +107,7 @@ final class FlowSession {
     var plan: FetchPlan
     do { plan = try context.runner.compiler.current.plan(arguments) } catch { throw TaskFailure(error) }
     if let deadline = request.deadline {
-      // A poll's last request must not outlast the poll.
+      // The last request of a polling step must not run past the step's deadline.
       let left = max(.milliseconds(1), deadline - MonotonicClock.now)
       plan.request.timeout = min(left, plan.request.timeout ?? left)
     }
@@ -122,6 +130,7 @@ final class FlowSession {
     return pipeline
   }
 
+  /// Warns about credential headers that were not sent because the flow's steps do not name the request's origin.
   private func warn(of withheld: FlowOverrides.Withheld, _ context: TaskContext) {
     guard !withheld.names.isEmpty else { return }
     context.run.shared.warn(

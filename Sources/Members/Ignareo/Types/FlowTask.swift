@@ -3,17 +3,19 @@ internal import Flow
 internal import JSON
 internal import Messages
 
-/// `flow`: several requests in one session, as data. `FlowMachine` decides, and `FlowRun` performs.
+/// The built-in `flow` task type: a series of HTTP requests in one session, described in JSON. The pure `FlowMachine`
+/// decides each step, and `FlowRun` performs it.
 enum FlowTask {
   enum Purpose: Equatable {
     case task
-    /// The flow of `--login`. See `LandingCheck`.
+    /// The flow that `--login` runs. If `checksLanding` is true, the page on which the login ends is requested again,
+    /// to check that the page can later be used to detect a lost login.
     case login(checksLanding: Bool)
   }
 
   static let type = type(purpose: .task) { _ in }
 
-  /// - Parameter observe: gets the session of each attempt, on its loop.
+  /// - Parameter observe: called with the session of each attempt, on the attempt's event loop.
   static func type(purpose: Purpose, observe: @escaping @Sendable (FlowSession) -> Void) -> TaskType {
     TaskType(
       name: "flow", summary: "makes several HTTP requests in one session, with conditions between them",
@@ -22,7 +24,7 @@ enum FlowTask {
       let plan = try compiler.flow(value)
       let overrides = try FlowOverrides(flow: value, plan, compiler)
       var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) { context in
-        // Fails before the first request, instead of after it.
+        // Adding tasks requires a batch. Check this before any request is sent.
         if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
         let session = FlowSession(flow: value, overrides: overrides, isLogin: purpose != .task)
         observe(session)
@@ -41,7 +43,7 @@ enum FlowTask {
 }
 
 extension TaskFailure {
-  /// The pointer begins at the task, as it does in what is refused when it is registered.
+  /// Prefixes the JSON Pointer with `/args`, so that it is relative to the task, as in validation errors at submission.
   init(_ failure: FlowFailure) {
     self.init(
       Code(failure.code), "/args\(failure.message)", isRetryable: failure.isRetryable,
@@ -67,7 +69,7 @@ extension FlowFailure {
   }
 }
 
-// Every code is named in both: one that is added to either list has to be given its meaning in the other.
+// Both switches are exhaustive on purpose, so that a code added to either enum must be mapped to the other.
 
 extension TaskFailure.Code {
   fileprivate init(_ code: FlowFailure.Code) {
@@ -102,7 +104,8 @@ extension FlowFailure.Code {
       case .badArguments: .badArguments
       case .httpStatus: .httpStatus
       case .tooLarge: .tooLarge
-      // A request is no task of its own: neither its type nor a worker can be at fault.
+      // A flow's request is not a separate task, so it has no task type that could be unknown and no worker that could
+      // crash.
       case .internal, .unknownTask, .workerCrashed: .internal
       }
   }

@@ -4,7 +4,11 @@ internal import JSON
 internal import Messages
 internal import Pagination
 
-/// `http`: assembles the `FetchPipeline` for a task's plan.
+/// The built-in `http` task type. Compiles a task's arguments into a `FetchPlan`, and runs the plan in a
+/// `FetchPipeline`.
+///
+/// A plan with a `follower` adds further tasks to its batch: it either follows links (a crawl, whose first task is the
+/// seed) or requests the next page of a paginated listing.
 enum HTTPTask {
   static let type = TaskType(name: "http", summary: "makes one HTTP request", schema: FetchSchema.value) {
     arguments, compiler throws(ArgumentError) in
@@ -23,9 +27,11 @@ enum HTTPTask {
       self.plan = plan
     }
 
-    /// - Parameter target: differs from the plan's only if no argument depends on the URL.
+    /// - Parameter target: the URL to request. It may differ from the plan's URL only if no other argument depends on
+    ///   the URL.
     func prepared(for target: URLTarget) -> PreparedTask {
-      // With a capture list, Swift 6.3 does not isolate the closure like its caller, which costs eight enqueues.
+      // Avoid a capture list here. With one, Swift 6.3 does not give the closure its caller's isolation, which costs
+      // eight extra executor enqueues.
       var task = PreparedTask(
         isRepeatable: isRepeatable, boundsDepth: true, waitsForPlace: true, authority: target.host
       ) { context in
@@ -34,12 +40,12 @@ enum HTTPTask {
       }
       task.observesStartTime = true
       if case .links(.step(let step, let url), _, _) = plan.follower { task.onceKey = step.onceKey(at: url) }
-      // No total limit suits files of any size. The request's idle timeout ends a stalled transfer.
+      // No total timeout suits files of every size, so rely on the request's idle timeout to end a stalled transfer.
       if transfersFile { task.timeout = Limits.longestTimeout }
       return task
     }
 
-    // These are not inlined, so that a suspended task keeps no copy of the plan in its frames.
+    // These methods are not inlined, so that a suspended task keeps no copy of the plan in its async frames.
 
     @inline(never)
     private func pipeline(for target: URLTarget, _ context: TaskContext) -> FetchPipeline {
@@ -50,7 +56,7 @@ enum HTTPTask {
 
     @inline(never)
     private func follow(_ context: TaskContext) async throws -> JSONValue {
-      // Without a batch, this fails before anything is sent.
+      // Adding tasks requires a batch. Check this before any request is sent.
       _ = try context.additions()
       guard case .links(.step, _, _) = plan.follower else { return try await beginTraversal(context) }
       return try await CrawlVisit(self, context)?.value() ?? .object { $0.member("crawl", "skipped") }

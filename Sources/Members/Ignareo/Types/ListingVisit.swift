@@ -4,7 +4,8 @@ internal import Messages
 internal import Net
 internal import Pagination
 
-/// Requests one page of a listing, with the listing's cookies.
+/// Requests one page of a listing (a paginated resource, fetched with one task per page). The pages of a listing share
+/// a random listing ID and a cookie jar.
 struct ListingVisit {
   let plan: FetchPlan
   let paginator: Paginator
@@ -37,6 +38,8 @@ struct ListingVisit {
     plan.request.method == "GET" && plan.request.body == nil && context.run.shared.saysRepeatable != false
   }
 
+  /// Describes how a node whose jar lacks the listing's cookies gets them, by requesting the first page. Nil if that is
+  /// unnecessary or unsafe.
   private func refill(of jar: SharedCookieJar) -> CookieLayer.Refill? {
     guard isRepeatableRead else { return nil }
     guard paginator.argument.pageNumber > 1 else { return CookieLayer.Refill(jar: jar, ownURL: paginator.request.url) }

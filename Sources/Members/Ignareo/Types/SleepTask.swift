@@ -1,7 +1,7 @@
 internal import JSON
 internal import Messages
 
-/// `sleep`: waits for a time and gives it back.
+/// The built-in `sleep` task type, which waits for the given number of seconds and returns its arguments.
 enum SleepTask {
   static let type = TaskType(
     name: "sleep", summary: "sleeps for the given number of seconds and returns it",

@@ -3,21 +3,23 @@ internal import Fetch
 package import JSON
 internal import Messages
 
-/// A named function that a node can run, over raw JSON: what a built-in, a user's own type and a pool of worker
-/// processes have in common.
+/// A named function from JSON arguments to a JSON result that a node can run. Built-in types, user-defined Swift types
+/// and external worker processes are all represented this way.
 package final class TaskType: Sendable {
   package let name: String
   package let summary: String
-  /// A limit on one attempt where the task names none.
+  /// The timeout of one attempt, unless the task sets its own.
   package let timeout: Duration
-  /// Whether all its tasks may run again when nobody knows whether they took effect; else that is known of each task
-  /// alone, or of none.
+  /// Whether every task of this type is safe to run again when it is unknown whether an attempt took effect. If false,
+  /// `PreparedTask.isRepeatable` decides for each task.
   package let isRepeatable: Bool
   /// The arguments as JSON Schema (2020-12), for `GET /task-types`.
   package let schema: JSONValue
-  /// Checks the arguments before anything is registered. Throws `badArguments` with the pointer of the one at fault.
+  /// Validates and parses the arguments before a task is accepted. Throws `badArguments` with the JSON Pointer of the
+  /// invalid argument.
   package let prepare: @Sendable (JSONValue) throws(TaskFailure) -> PreparedTask
-  /// For a built-in type: like `prepare`, with the compiler of the task's batch.
+  /// Set only for built-in types. Like `prepare`, but uses the batch's `FetchCompiler`, so that arguments shared by
+  /// several tasks are compiled once.
   private let compile: (@Sendable (JSONValue, FetchCompiler) throws(ArgumentError) -> PreparedTask)?
 
   package init(
@@ -52,26 +54,28 @@ package final class TaskType: Sendable {
   }
 }
 
-/// A task whose arguments were checked and read, ready to run as often as its attempts allow.
+/// A task whose arguments have been validated and parsed. It can be run once for each attempt.
 package struct PreparedTask: Sendable {
-  /// Whether it may run again when nobody knows whether it took effect.
+  /// Whether the task is safe to run again when it is unknown whether an attempt took effect.
   package let isRepeatable: Bool
-  /// Whether an attempt begins with a connection to its host, or a process of its worker: until it says that it has
-  /// that (`TaskRun.Shared.begin`), it waits, and no time limit counts.
+  /// Whether an attempt must first acquire a connection to its host, or a worker process. The attempt counts as
+  /// waiting, and its timeout does not start, until it calls `TaskRun.Shared.begin`.
   package let waitsForPlace: Bool
-  /// The `host:port` of its first request, if preparing it has revealed that.
+  /// The `host:port` of the task's first request, if known from the arguments.
   package let authority: String?
-  /// Whether `run` keeps its value within `Limits.valueDepth`, so that the node need not scan it.
+  /// Whether `run` guarantees that its result is nested no deeper than `Limits.valueDepth`, so that the node need not
+  /// check.
   package let boundsDepth: Bool
   /// Replaces the type's default timeout.
   var timeout: Duration?
-  /// Whether it holds its first request back until the context's start time, and so may run ahead of that.
+  /// Whether `run` itself delays its first request until the task's scheduled start time, and so can be called shortly
+  /// before that time.
   var observesStartTime = false
-  /// The memory that its parsed arguments use in addition to their JSON text.
+  /// The memory that the parsed arguments use in addition to their JSON text.
   var parsedBytes = 0
-  /// For a page of a crawl, the `once` key that links to that page have.
+  /// For a page of a crawl, the deduplication key (`once`) that links to this page produce.
   var onceKey: OnceKey?
-  /// One attempt, on the loop of its context. Its value is one JSON value.
+  /// Runs one attempt on the context's event loop, and returns the result.
   package private(set) var run: @Sendable (TaskContext) async throws -> JSONValue
 
   package init(
@@ -83,6 +87,7 @@ package struct PreparedTask: Sendable {
     self.run = run
   }
 
+  /// Makes each attempt redact the given secrets from its result and its log lines.
   mutating func mask(_ mask: SecretMask, isInURL: Bool) {
     run = { [run] context in
       context.run.shared.masks.append(mask)
@@ -91,6 +96,7 @@ package struct PreparedTask: Sendable {
     }
   }
 
+  /// Delays each attempt until `time`.
   mutating func start(at time: Timestamp) {
     run = { [run, observesStartTime] context in
       try await context.approach(time)

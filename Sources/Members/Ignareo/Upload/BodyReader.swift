@@ -1,9 +1,11 @@
 internal import Fetch
 internal import Loop
 
-/// Reads any range of a `FileBody`, and fails if one of its files has changed. Its methods block.
+/// Reads byte ranges of a request body that consists of inline bytes and files, and fails if a file changes during the
+/// upload. All reads block.
 ///
-/// It opens a file for each block, so that uploads take no descriptors from connections.
+/// A file is opened for each block and closed again, so that uploads do not hold file descriptors that connections
+/// need.
 struct BodyReader: Sendable {
   private struct Version: Equatable {
     let inode: UInt

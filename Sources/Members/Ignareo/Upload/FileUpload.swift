@@ -3,11 +3,12 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// Feeds a `FileBody` to the HTTP client from a thread that reads it.
+/// Streams a request body that contains files to the HTTP client. A background thread reads the files.
 ///
 /// Guarded by: the attempt's loop.
 final class FileUpload: UploadSource {
-  /// For one block of each active upload. Blocks shrink as uploads multiply, so none has to wait for memory.
+  /// The memory budget for the current blocks of all active uploads. Blocks shrink as the number of uploads grows, so
+  /// no upload has to wait for memory.
   private static let sharedBytes = 8 << 20
   private static let blockBytes = (8 << 10)...(256 << 10)
   private static let activeCount = Lock(0)
@@ -17,7 +18,7 @@ final class FileUpload: UploadSource {
   private let thread: BackgroundThread
   private let loop: EventLoop
   private var failure: TaskFailure?
-  /// From its first block to its last.
+  /// True from the read of the first block until the last block has been read.
   private var isActive = false
 
   private init(_ reader: BodyReader, _ thread: BackgroundThread, _ loop: EventLoop) {
@@ -26,7 +27,7 @@ final class FileUpload: UploadSource {
 
   deinit { setActive(false) }
 
-  /// Makes the files the request's body. Fails if one is not readable.
+  /// Sets `body` as the request's body. Throws if one of the files is not readable.
   @inline(never)
   static func attach(_ body: FileBody, to request: inout HTTPClientRequest, _ context: TaskContext) async throws
     -> FileUpload
@@ -37,7 +38,7 @@ final class FileUpload: UploadSource {
     let (loop, stores) = (context.runner.loop, context.runner.stores)
     let upload = FileUpload(try await thread.perform(on: loop) { try BodyReader(segments, in: stores) }, thread, loop)
     request.body = .upload(HTTPUpload(source: upload))
-    // An explicit timeout also says how long the server may take to process the file.
+    // An explicit timeout replaces the idle timeout, because the server may need that long to process the file.
     let isUnlimited = request.timeout == nil && context.run.timeout == Limits.longestTimeout
     request.idleTimeout = isUnlimited ? StoreLimits.idleTimeout : nil
     return upload
@@ -58,7 +59,7 @@ final class FileUpload: UploadSource {
     }
   }
 
-  /// Nil unless a failed read has caused the error.
+  /// Returns the file read failure that caused `error`, or nil if `error` has another cause.
   func cause(of error: HTTPClientError) -> TaskFailure? {
     guard error.code == .badRequest, let failure else { return nil }
     return TaskFailure(.internal, failure.message, mayHaveTakenEffect: !error.isKnownUnprocessed)

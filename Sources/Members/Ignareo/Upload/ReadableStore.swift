@@ -2,27 +2,28 @@ internal import Digests
 internal import Glibc
 internal import Loop
 
-/// The files that tasks may upload under one store name. Its methods block.
+/// An allowlist of the local files that tasks may upload, registered under one store name. All methods block.
 ///
-/// Only what an operator or a command wrote may contain `..` or a symbolic link. The rest of a path is opened one
-/// component at a time, so no concurrent rename can lead it outside.
+/// Only the part of a path that comes from a `Grant`, which an operator or the command line has specified, may contain
+/// `..` or a symbolic link. The remainder is opened one component at a time, so that a concurrent rename cannot lead
+/// outside the allowed directory.
 package struct ReadableStore: Sendable {
   package enum Grant: Sendable {
-    /// All files below it, by relative path.
+    /// All files under this directory, addressed by relative path.
     case directory(String)
     case file(String)
-    /// The paths that begin and end so, below the directory of `prefix`.
+    /// All paths that start with `prefix` and end with `suffix`, under the directory part of `prefix`.
     case pattern(prefix: String, suffix: String)
   }
 
   package struct Unreadable: Error {
     package let cause: String
-    /// Whether the node is at fault, and not the path.
+    /// Whether the cause is a temporary problem on the node, such as too many open files, rather than a bad path.
     var isTransient = false
   }
 
   private static let slash = UInt8(ascii: "/")
-  /// Hashing a larger file would delay its upload noticeably.
+  /// Larger files are identified by size and modification time, because hashing them would noticeably delay the upload.
   private static let hashedBytes = 256 << 20
 
   private let grants: [Grant]
@@ -31,7 +32,8 @@ package struct ReadableStore: Sendable {
 
   package func check(_ path: String) throws(Unreadable) { _ = try open(path) }
 
-  /// Changes when the file's content does. Jobs store it, so its form is fixed.
+  /// Returns a fingerprint that changes when the file's content changes. Jobs persist the fingerprint, so its format
+  /// must not change.
   package func version(of path: String) throws -> String {
     let (file, digest) = (try open(path), Digest())
     let status = try file.status()
@@ -61,7 +63,7 @@ package struct ReadableStore: Sendable {
     throw failure
   }
 
-  /// Nil if the grant is for other paths.
+  /// Returns nil if the grant does not cover the path.
   private static func open(_ path: [UInt8], by grant: Grant) throws -> File? {
     switch grant {
     case .file(let name): return path.elementsEqual(name.utf8) ? try File(name, .nonBlocking) : nil

@@ -1,13 +1,14 @@
-/// Cuts what a process says into lines of a bounded length, whatever pieces it comes in; the rest of a longer one is
-/// dropped. Empty lines are left out, a carriage return before the line break is taken off.
+/// Splits a process's output into lines, regardless of chunk boundaries, and truncates each line to a maximum length.
+/// Skips empty lines, and strips a carriage return before the line break.
 struct CutLines {
   private let limit: Int
   private var line: [UInt8] = []
   private var isCut = false
 
-  /// - Parameter limit: bytes of a line that are kept.
+  /// - Parameter limit: the maximum number of bytes kept of each line.
   init(limit: Int) { self.limit = limit }
 
+  /// Consumes a chunk of output, and calls `body` with each completed line.
   mutating func take(_ bytes: Span<UInt8>, _ body: (String) -> Void) {
     var start = 0
     for place in bytes.indices where bytes[place] == 0x0a {
@@ -18,7 +19,7 @@ struct CutLines {
     append(bytes.extracting(start..<bytes.count))
   }
 
-  /// Gives the last line, which may lack its line break.
+  /// Emits the buffered line. Call this at the end of the output, where the last line may lack a line break.
   mutating func finish(_ body: (String) -> Void) {
     if line.last == 0x0d { line.removeLast() }
     if !line.isEmpty { body(String(decoding: line, as: UTF8.self) + (isCut ? "…" : "")) }

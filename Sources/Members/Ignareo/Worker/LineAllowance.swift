@@ -1,6 +1,6 @@
 internal import Clockwork
 
-/// So many lines a second go into the log; of the others there is a count.
+/// Limits the number of log lines per second. Excess lines are counted, so that a summary can be logged instead.
 struct LineAllowance {
   private static let window = Duration.seconds(1)
 
@@ -12,8 +12,9 @@ struct LineAllowance {
   init(linesASecond lines: Int) { self.lines = lines }
 
   enum Verdict: Equatable {
+    /// Log the line.
     case line
-    /// A sum is due at that moment, when this is the first line that it counts.
+    /// Drop the line. For the first dropped line since the last summary, `sumDue` is the time to log the next summary.
     case leftOut(sumDue: Instant?)
   }
 
@@ -27,7 +28,7 @@ struct LineAllowance {
     return .leftOut(sumDue: leftOut == 1 ? windowStart + Self.window : nil)
   }
 
-  /// How many were left out since the last sum.
+  /// Returns the number of lines dropped since the last summary, and resets the count.
   mutating func takeSum() -> Int {
     defer { leftOut = 0 }
     return leftOut

@@ -1,9 +1,10 @@
-/// The last lines that a task has printed. Lines are dropped whole, so that no secret loses the start that masks it.
+/// The last lines that a task has printed. Only whole lines are dropped, because a secret whose start was cut off could
+/// no longer be recognized and redacted.
 struct OutputTail {
   private var lines: ArraySlice<String> = []
   private var byteCount = 0
 
-  /// Nil if it has printed nothing.
+  /// Nil if the task has printed nothing.
   var text: String? { lines.isEmpty ? nil : lines.joined(separator: "\n") }
 
   mutating func append(_ line: String) {

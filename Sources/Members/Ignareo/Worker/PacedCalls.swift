@@ -1,10 +1,12 @@
 internal import Gate
 internal import Messages
 
-/// Calls with a rate limit that have left a worker's queue to wait for their start.
+/// Rate-limited calls (task attempts for a worker process) that have left the worker's queue to wait until the gate,
+/// the node's rate limiter, lets them start.
 ///
-/// Only one call per key and limit asks the gate, and only when a process is free. Starts granted to more calls would
-/// pile up behind busy processes.
+/// Calls are grouped into lanes by key (a host or a custom string) and limit. Only one call per lane, the leader, asks
+/// the gate, and only when a process is free. If more calls were granted a start, they would pile up waiting for busy
+/// processes.
 struct PacedCalls {
   private struct Lane: Hashable {
     let key: TaskKey
@@ -19,7 +21,8 @@ struct PacedCalls {
   var isEmpty: Bool { leaders.isEmpty }
   var arbitrary: WorkerCall? { leaders.first?.value }
 
-  /// Whether it is this call's turn to ask the gate. If not, `remove` returns it when it is.
+  /// Returns whether `call` leads its lane and may ask the gate. If not, the call is queued as a follower, and `remove`
+  /// returns it when it becomes the leader.
   mutating func leads(_ call: WorkerCall, _ ticket: GateTicket) -> Bool {
     let lane = Lane(ticket)
     if leaders[lane] == nil { leaders[lane] = call }
@@ -28,7 +31,10 @@ struct PacedCalls {
     return false
   }
 
-  /// - Returns: the call that takes over the turn, and belongs at the front of the worker's queue.
+  /// Removes a call from its lane.
+  ///
+  /// - Returns: the lane's new leader, if `call` was the leader. The caller must put the new leader at the front of the
+  ///   worker's queue.
   mutating func remove(_ call: WorkerCall) -> WorkerCall? {
     guard let lane = call.ticket.map(Lane.init) else { return nil }
     guard leaders[lane] === call else {

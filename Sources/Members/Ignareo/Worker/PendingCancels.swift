@@ -1,24 +1,25 @@
 internal import Loop
 
-/// The tasks for which one process has got a cancel message and has not sent its final response.
+/// The tasks for which a worker process has been sent a cancel message but has not yet sent a final response.
 ///
-/// Guarded by: the thread of the pool's loop.
+/// Guarded by: the thread of the worker pool's loop.
 struct PendingCancels {
+  /// The grace period timer of each cancelled task, by ID.
   private var timers: [Int: LoopTimer] = [:]
-  /// Tasks that already have their results, but still occupy slots of the process.
+  /// Tasks whose results have already been reported, but which still run in the process and occupy its slots.
   private var abandoned: Set<Int> = []
 
   var abandonedCount: Int { abandoned.count }
-  /// Whether a task has outlasted its timer.
+  /// Whether an abandoned task is still running after its grace period.
   var hasOverdue: Bool { !abandoned.isEmpty && abandoned.contains { timers[$0]?.isPending != true } }
 
   mutating func add(_ id: Int, timer: LoopTimer) { timers[id] = timer }
 
   mutating func abandon(_ id: Int) { abandoned.insert(id) }
 
-  /// The task has ended.
+  /// Call this when the process has sent the task's final response.
   ///
-  /// - Returns: whether it was abandoned.
+  /// - Returns: whether the task was abandoned.
   mutating func remove(_ id: Int) -> Bool {
     guard !timers.isEmpty, let timer = timers.removeValue(forKey: id) else { return false }
     timer.cancel()

@@ -3,14 +3,15 @@ internal import Gate
 internal import HTTP
 internal import JSON
 
-/// The head of an HTTP response that a worker has received: `{"status":429,"headers":{"Retry-After":"5"}}`.
+/// The status and headers of an HTTP response that a worker process has received and reports to the node:
+/// `{"status":429,"headers":{"Retry-After":"5"}}`.
 struct ReportedResponse: Sendable {
   private static let headerCount = 64
 
   let status: Int
   let headers: HTTPHeaders
 
-  /// Nil without a status. Headers that HTTP does not allow are skipped.
+  /// Returns nil if there is no valid status. Invalid headers are skipped.
   init?(_ json: JSONValue) {
     guard let status = json["status"]?.int, (100...999).contains(status) else { return nil }
     var (headers, count) = (HTTPHeaders(), 0)

@@ -2,23 +2,28 @@ internal import Clockwork
 internal import Gate
 internal import JSON
 
-/// One line of a worker's standard output: `{"id":"…","value":…}` or `{"id":"…","error":{"message":"…"}}`.
+/// One parsed line of the standard output of a worker (an external process that runs tasks). Most lines are responses
+/// to tasks: `{"id":"…","value":…}` or `{"id":"…","error":{"message":"…"}}`.
 enum WorkerAnswer {
   case answer(id: Int, Result<WorkerSuccess, TaskFailure>)
+  /// The process reports that it is ready, and which features it supports.
   case hello(WorkerHello)
   /// A line that a task has printed.
   case log(id: Int, String)
-  /// After a cancel message: the task cannot be stopped yet. With `TaskFailure.diagnostics`.
+  /// A reply to a cancel message, saying that the task cannot be stopped yet. The bytes are JSON in the format of
+  /// `TaskFailure.diagnostics`.
   case stillRunning(id: Int, [UInt8]?)
+  /// A message about a permit, which is the rate limiter's permission for the worker to send one HTTP request.
   case permit(PermitMessage)
-  /// No answer, and why.
+  /// A line that is not a valid message, with the reason.
   case noise(String)
 
-  /// Null counts as absent, but for a value that comes alone, so that a worker may always write all three members.
+  /// Parses a line. A null member counts as absent, so that a worker may always write all members. The exception is a
+  /// null `value` without an `error`, which is a successful result.
   ///
   /// - Parameters:
-  ///   - isCut: its line break never came, for its process ended: the answer may be half of one.
-  ///   - now: the reference for dates in the headers that it reports.
+  ///   - isCut: whether the process exited before writing the line break, so that the line may be incomplete.
+  ///   - now: the current time, for interpreting dates in the HTTP headers that the worker reports.
   init(_ line: ArraySlice<UInt8>, isCut: Bool = false, now: @autoclosure () -> Timestamp) {
     let whole: JSONValue
     do throws(JSONError) { whole = try JSONValue.parse(line) } catch {
@@ -67,7 +72,8 @@ enum WorkerAnswer {
     return line["running"]?.bool == true ? .stillRunning(id: id, diagnostics(in: line)) : nil
   }
 
-  /// The last lines of a traceback, which name the cause, and an exception unless it is too large.
+  /// Returns a JSON object with the error's `traceback` and `exception`. A long traceback is cut to its last lines,
+  /// which name the cause. An oversized exception is omitted.
   private static func diagnostics(in error: JSONValue) -> [UInt8]? {
     let limit = Limits.workerDiagnosticBytes
     let traceback = error["traceback"]?.string.map { text in
@@ -97,14 +103,14 @@ enum WorkerAnswer {
     }
   }
 
-  /// The same attempt would be answered in the same way.
+  /// The failure for a malformed response. It is not retryable, because the worker would respond in the same way again.
   private static func refused(_ what: String, _ whole: JSONValue) -> TaskFailure {
     let names = whole.members?.map(\.key.string).joined(separator: ", ") ?? ""
     return TaskFailure(
       .internal, "the worker responded with \(what); the response's fields are \(names)", isRetryable: false)
   }
 
-  /// What a worker says of its error, and behind it what of that means nothing here.
+  /// Converts a worker's `error` member into a failure. Notes about invalid fields are appended to the message.
   private static func failure(_ error: JSONValue, now: Timestamp) -> TaskFailure {
     guard error.kind == .object else { return TaskFailure(.internal, error.string ?? error.text) }
     var message = error["message"]?.string ?? error.text
@@ -122,7 +128,8 @@ enum WorkerAnswer {
       message += " (the worker's retryable \(retryable.text) is neither true nor false)"
     }
     let advice = error["response"].flatMap(ReportedResponse.init)?.advice(at: now)
-    // What the worker did before, whatever its last step failed with, only the worker can say.
+    // Assume side effects regardless of the error code, because only the worker knows what the task did before it
+    // failed.
     var failure = TaskFailure(
       code, message, isRetryable: retryable?.bool ?? (code == .httpStatus ? advice?.isRetryable : nil),
       mayHaveTakenEffect: error["effect"]?.bool ?? true)
@@ -131,7 +138,7 @@ enum WorkerAnswer {
     return failure
   }
 
-  /// Its task would else wait for another answer until its time is over.
+  /// The failure for a response that is not valid JSON. Without this failure, the task would wait until its timeout.
   private static func notJSON(_ error: JSONError) -> TaskFailure {
     TaskFailure(
       .internal,
@@ -139,7 +146,7 @@ enum WorkerAnswer {
       isRetryable: false)
   }
 
-  /// The id of an answer that cannot be read, so that this one task fails and no other waits for it.
+  /// Extracts the ID from a response that cannot be parsed, so that the matching task can fail immediately.
   private static func id(inUnreadable line: ArraySlice<UInt8>) -> Int? {
     var (depth, place) = (0, line.startIndex)
     var key: ArraySlice<UInt8> = []
@@ -164,7 +171,7 @@ enum WorkerAnswer {
     return nil
   }
 
-  /// The place of the quote that closes a string.
+  /// Returns the index of the quote that closes a JSON string.
   private static func endOfString(_ line: ArraySlice<UInt8>, from start: Int) -> Int? {
     var place = start
     while place < line.endIndex {

@@ -1,6 +1,7 @@
 internal import Loop
 
-/// Where a task leaves its `WorkerCall`. Both functions run on `loop`, in either order.
+/// Runs calls (task attempts) in external worker processes. `submit` and `stop` are both called on `loop`, and `stop`
+/// may arrive before `submit`.
 protocol WorkerBackend: AnyObject, Sendable {
   var loop: EventLoop { get }
   func submit(_ call: WorkerCall, _ continuation: WorkerCall.Continuation)
@@ -8,11 +9,13 @@ protocol WorkerBackend: AnyObject, Sendable {
 }
 
 extension WorkerBackend {
-  /// Waits, in a task of any loop, until a process has responded. Cancelling the task stops the call.
+  /// Submits the call and waits for its outcome. Can be called from any event loop. Cancelling the Swift task stops the
+  /// call.
   func outcome(of call: WorkerCall, isolation: isolated (any Actor)? = #isolation) async -> WorkerOutcome {
     defer { call.acquire() }
     return await withTaskCancellationHandler {
-      _ = isolation  // Mentioned, so that the closure is isolated like its caller: else it costs two enqueues.
+      // Capturing `isolation` gives the closure its caller's isolation, which saves two executor enqueues.
+      _ = isolation
       return await withUnsafeContinuation { (continuation: WorkerCall.Continuation) in
         if loop.isCurrent { submit(call, continuation) } else { loop.execute { self.submit(call, continuation) } }
       }

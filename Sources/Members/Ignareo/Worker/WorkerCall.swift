@@ -2,61 +2,68 @@ internal import JSON
 internal import Messages
 internal import Synchronization
 
-/// How a worker's pool has dealt with one attempt at a task.
+/// The outcome of one attempt in a worker pool (the external processes that run one task type).
 enum WorkerOutcome: Sendable {
   case answered(WorkerSuccess)
   case failed(TaskFailure)
-  /// The task was told to stop. `message` says what it waited for.
+  /// The attempt was cancelled or timed out. `message` describes the state that the attempt was in.
   case stopped(mayHaveTakenEffect: Bool, message: String)
-  /// No process has received it, because a `Retry-After` has paused its key.
+  /// No process received the call, because a `Retry-After` has paused all tasks with the same key (usually the host).
   case paused
 }
 
-/// One attempt at a task, as its worker's pool sees it, and the suspension of the task that waits for it.
+/// One attempt of a task in a worker pool, including the continuation of the Swift task that awaits the outcome. The
+/// gate, mentioned below, is the node's rate and concurrency limiter.
 ///
-/// Guarded by: the thread of the pool's loop; once it is over, the task that waited for it.
+/// Guarded by: the thread of the pool's loop until the call finishes, and the awaiting Swift task afterward.
 final class WorkerCall: @unchecked Sendable {
   typealias Continuation = UnsafeContinuation<WorkerOutcome, Never>
 
   enum State {
     case new
-    /// Told to stop before it came here.
+    /// Stopped before the pool received it.
     case stopped
-    /// In the pool's queue, at this place.
+    /// In the pool's queue, at the given index.
     case waiting(Continuation, place: Int)
-    /// Waits for its rate limit: at the gate, or at this index behind the call that does.
+    /// Waiting for its rate limit. If `index` is nil, the call is waiting at the gate. If not, the call is queued at
+    /// that index after another call with the same limit.
     case parked(Continuation, index: Int?)
+    /// Sent to a process, which has not responded yet.
     case held(Continuation, by: WorkerProcess, isStopped: Bool)
     case over
   }
 
   let arguments: JSONValue
+  /// Decides the race between starting this call and handing the task back to the coordinator. Only one succeeds.
   let claim = StartClaim()
   private(set) var state = State.new
-  /// How many processes ended without having read it.
+  /// The number of processes that exited without reading this call.
   private(set) var returns = 0
-  /// Paces the hand-over to a process; nil without a rate limit.
+  /// The call's request to the gate for permission to start. Nil if the task has no rate limit.
   var ticket: GateTicket?
-  /// Nil for a task that no coordinator sent.
+  /// The gate and the limits that apply to the task. Nil unless a coordinator sent the task.
   var gateContext: GateContext?
-  /// Called when one of its requests begins to wait for a permit, and when it stops.
+  /// Called with true when one of the task's HTTP requests starts waiting for the gate's permission, and with false
+  /// when that wait ends.
   var noteWait: ((Bool) -> Void)?
-  /// For the log; nil for a task that no coordinator sent.
+  /// Identifies the task in the log. Nil unless a coordinator sent the task.
   var origin: (batch: String, index: UInt32)?
-  /// The secrets that must not appear in what it prints.
+  /// The secrets to redact from the task's output.
   var masks: [SecretMask] = []
-  /// Nil unless it is for `PythonPrograms`.
+  /// The uploaded Python program to run. Nil unless the call is submitted to `PythonPrograms`.
   var program: PythonProgram?
-  /// Its id in the process that holds it.
+  /// The ID under which the call was sent to its process.
   private(set) var id = 0
-  /// The process's output and fingerprint for `WorkerReport`, and the traceback of an interrupted call.
+  /// The last lines that the task has printed.
   var output = OutputTail()
+  /// A fingerprint of the code of the process that responded.
   var source: String?
+  /// JSON with the traceback of an interrupted call.
   var diagnostics: [UInt8]?
-  /// Called when a process first has it.
+  /// Called the first time that the call is sent to a process.
   private var whenHeld: (() -> Void)?
-  /// The continuation already orders the two threads, but the thread sanitizer misses that if it is resumed before its
-  /// task has suspended.
+  /// Exists only for the thread sanitizer. The continuation already synchronizes the two threads, but the sanitizer
+  /// misses this if the continuation is resumed before its task has suspended.
   private let handOver = Atomic(false)
 
   init(_ arguments: JSONValue, whenHeld: @escaping () -> Void = {}) {
@@ -76,7 +83,7 @@ final class WorkerCall: @unchecked Sendable {
 
   func wait(_ continuation: Continuation, at place: Int) { state = .waiting(continuation, place: place) }
 
-  /// Back into the queue: the process that held it has ended without having read it.
+  /// Marks the call as queued again, after its process exited without reading it.
   func wait(againAt place: Int) {
     guard let continuation else { preconditionFailure("a call came back in the state \(state)") }
     returns += 1
@@ -93,7 +100,7 @@ final class WorkerCall: @unchecked Sendable {
     whenHeld = nil
   }
 
-  /// Its batch has been changed.
+  /// Applies the new limits after the task's batch has been modified.
   func change(to context: GateContext) {
     gateContext = context
     if case .held(_, let process, _) = state { process.permits.change(id, to: context) }
@@ -116,6 +123,6 @@ final class WorkerCall: @unchecked Sendable {
     continuation?.resume(returning: outcome)
   }
 
-  /// The task that waited calls this before it reads what the pool has written.
+  /// The awaiting Swift task must call this before reading properties that the pool has written.
   func acquire() { _ = handOver.load(ordering: .acquiring) }
 }

@@ -1,6 +1,6 @@
 internal import Flags
 
-/// Reads `--worker NAME=COMMAND` and what goes with it.
+/// Parses `--worker NAME=COMMAND` and the related flags. A worker is a task type that external processes run.
 enum WorkerFlags {
   static let declarations = [
     Flag("worker", .repeated("NAME=COMMAND"), "a task type run by local processes, started with /bin/sh -c COMMAND"),
@@ -14,7 +14,7 @@ enum WorkerFlags {
     Flag("worker-env", .list("NAME"), "environment variables for workers (default: all except Ignareo's secrets)"),
   ]
 
-  /// - Throws: a usage error that names flag and cause.
+  /// - Throws: a usage error that names the flag and the cause.
   static func specifications(
     from flags: ScannedFlags, besides types: TaskTypes
   ) throws(UsageError) -> [WorkerSpecification] {
@@ -56,6 +56,7 @@ enum WorkerFlags {
     return bounds
   }
 
+  /// Parses the `NAME=N` values of a flag, and returns each count by the worker's index in `workers`.
   private static func counts(
     _ flag: String, of workers: [WorkerSpecification], in range: ClosedRange<Int>, _ flags: ScannedFlags
   ) throws(UsageError) -> [Int: Int] {

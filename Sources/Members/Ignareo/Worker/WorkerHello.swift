@@ -1,12 +1,14 @@
 internal import JSON
 
-/// The optional line by which a process says that it is ready, and what it supports: `{"hello":{"cancel":true}}`.
+/// The optional line with which a worker process reports that it is ready and which features it supports:
+/// `{"hello":{"cancel":true}}`.
 struct WorkerHello: Sendable {
   private static let sourceBytes = 64
 
-  /// Whether it takes `{"cancel":ID}`. Otherwise, stopping one of its tasks ends the process.
+  /// Whether the process supports `{"cancel":ID}` messages. If not, the node must terminate the process to stop one of
+  /// its tasks.
   let takesCancel: Bool
-  /// A fingerprint of its code, which its results carry.
+  /// A fingerprint of the process's code, which is included in its task results.
   let source: String?
 
   init?(_ json: JSONValue) {

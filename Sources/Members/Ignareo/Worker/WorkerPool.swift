@@ -3,38 +3,45 @@ internal import JSON
 internal import Loop
 internal import Synchronization
 
-/// The processes of one worker, and the queue of calls that wait for one of them.
+/// The processes of one worker (a task type that an external command runs), and the queue of calls (task attempts) that
+/// wait for a free process.
 ///
-/// It lives on one loop; tasks of every loop leave it their calls and are resumed where they are.
-/// Guarded by: the thread of its loop; each entry asserts it, or goes there.
+/// The pool runs on one event loop. Tasks on any loop can submit calls, and are resumed on their own loop. The gate is
+/// the node's rate and concurrency limiter, which applies limits per key (usually a host).
+///
+/// Guarded by: the thread of its loop. Entry points either run on that thread or hop to it.
 final class WorkerPool: WorkerBackend, @unchecked Sendable {
   let specification: WorkerSpecification
   let loop: EventLoop
   let log: Log
-  /// For tasks that no coordinator sent.
+  /// The gate context for tasks that did not come from a coordinator.
   let ownGate: GateContext
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
   private(set) var processes: [WorkerProcess] = []
-  /// Replaced, and still finishing their other calls.
+  /// Processes that have been replaced because a task could not be stopped, and that are finishing their other calls.
   private var retired: [WorkerProcess] = []
   private let watch: WorkerWatch
   private var queue = WorkerQueue()
+  /// Calls that have left `queue` to wait for their rate limit.
   private var paced = PacedCalls()
+  /// Retries dispatch after a delay, when no free process has read its earlier input yet.
   private var readTimer: LoopTimer?
   private var lastID = 0
-  /// How the last process that went down did; what a call that need not wait is told.
+  /// Describes the most recent crash, for the error message of calls that fail because every process keeps crashing.
   private var lastDeath = ""
+  /// Whether `worker_failing` has been logged since the last response.
   private var isFailing = false
   private(set) var isClosing = false
   private var whenClosed: (@Sendable () -> Void)?
+  /// The thread that terminates the leftover descendants of exited processes.
   private lazy var strays = try? BackgroundThread("worker-strays")
   private var closingTimer: LoopTimer?
   // Read by other threads, for `GET /status`.
   private let running = Atomic<Int>(0)
   private let restarts = Atomic<Int>(0)
 
-  /// Any thread. Nothing runs before `start()`.
+  /// Can be called from any thread. No process runs before `start()`.
   init(_ specification: WorkerSpecification, on loop: EventLoop, log: Log, ownGate: GateContext? = nil) {
     self.ownGate = ownGate ?? .standalone(on: loop)
     (self.specification, self.loop, self.log) = (specification, loop, log)
@@ -42,7 +49,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     if !specification.startsOnDemand { processes = (1...specification.processes).map { WorkerProcess($0, of: self) } }
   }
 
-  /// Any thread.
+  /// Can be called from any thread.
   func start() {
     startNext(0)
     loop.execute { [self] in
@@ -54,7 +61,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     }
   }
 
-  /// One in each turn: each costs the loop about a millisecond.
+  /// Starts one process per event loop iteration, because each start blocks the loop for about a millisecond.
   private func startNext(_ place: Int) {
     guard place < processes.count else { return }
     loop.execute { [self] in
@@ -63,12 +70,13 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     }
   }
 
-  /// Any thread: how many processes are up, and how often one was started again.
+  /// The number of running processes and the total number of restarts. Can be read from any thread.
   var counts: (running: Int, restarts: Int) {
     (running.load(ordering: .relaxed), restarts.load(ordering: .relaxed))
   }
 
-  /// Ends what a process has left behind, in whatever session; without a thread for that it stays until the node ends.
+  /// Terminates the leftover descendants of a process, which `mark` identifies even if they are in another session. If
+  /// the background thread could not be started, the descendants survive until the node exits.
   func endStrays(of mark: ProcessMark) {
     strays?.run { [patience = specification.limits.killPatience] in
       StrayProcesses.terminate(with: mark, gracePeriod: patience)
@@ -103,8 +111,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     if call.ticket != nil { loop.execute { [self] in fill() } }
   }
 
-  /// Whether the call's rate limit lets it start now. If not, it returns to the queue when it may. A call whose key
-  /// is paused returns to its task, which waits.
+  /// Whether the call's rate limit lets it start now. If not, the call is parked, and queued again once it may start.
+  /// If a `Retry-After` has paused the call's key, the call finishes as `.paused`, and its task waits and resubmits.
   private func mayStart(_ call: WorkerCall) -> Bool {
     guard call.gateContext?.remainingPause == nil else {
       endPacing(of: call)
@@ -130,10 +138,11 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
 
   var isIdle: Bool { callCount == 0 && paced.isEmpty }
 
-  /// Queued, or held by a process.
+  /// The number of calls that are queued or have been sent to a process.
   private var callCount: Int { (processes + retired).reduce(queue.count) { $0 + $1.heldCount } }
 
-  /// Starts a process for each call, up to their number, and one per call of this function to bound the turn.
+  /// Starts another process if there are more calls than processes, up to the configured number. Starts at most one
+  /// process at a time, to avoid blocking the event loop.
   private func startOnDemand() {
     guard specification.startsOnDemand, !isClosing, processes.count < specification.processes,
       processes.count < callCount
@@ -143,7 +152,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     loop.execute { [self] in withExtendedLifetime(self) { process.start() } }
   }
 
-  /// Replaces a process that runs a task which cannot be stopped. Beyond the limit, it serves on until there is room.
+  /// Replaces a process that runs a task that cannot be stopped. If too many processes are already retired, the process
+  /// stays in service until one of those exits.
   func retire(_ process: WorkerProcess) {
     guard !isClosing, retired.count < Limits.workersRetiring,
       let slot = processes.firstIndex(where: { $0 === process })
@@ -159,7 +169,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   private func process(for call: WorkerCall) -> WorkerProcess? {
     var free = processes.filter(\.hasRoom)
     if specification.startsOnDemand, processes.contains(where: \.isLoading) {
-      // The first process to load must not take the share of the others: tasks that compute would use one core.
+      // Cap each process at an equal share. Otherwise the first process to finish loading would take all calls, and
+      // CPU-bound tasks would use only one core.
       let share = (callCount + processes.count - 1) / processes.count
       free.removeAll { $0.heldCount >= share }
     }
@@ -167,22 +178,23 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     if let process = free.sorted(by: { $0.heldCount < $1.heldCount }).first(where: { $0.isReading() }) {
       return process
     }
-    // The kernel does not report that a pipe has become empty.
+    // Poll, because the kernel does not report when a pipe becomes empty.
     if readTimer?.isPending != true {
       readTimer = loop.schedule(after: Limits.workerReadDelay) { [weak self] in self?.fill() }
     }
     return nil
   }
 
-  /// A request outside any task, as from an initializer, passes the gate of a coordinator that the process works for.
+  /// The gate context for an HTTP request that a process sends outside any task, such as from an initializer. Uses the
+  /// gate of a current or queued call, if there is one.
   func contextWithoutTask(in process: WorkerProcess) -> GateContext {
     (process.held.arbitrary ?? queue.peek() ?? paced.arbitrary)?.gateContext?.withoutTask ?? ownGate
   }
 
-  /// A process has ended without having read it.
+  /// Puts a call back at the front of the queue, after its process exited without reading it.
   func takeBack(_ call: WorkerCall) { call.wait(againAt: queue.prepend(call)) }
 
-  /// Gives away what waits, each call to the process that has the fewest.
+  /// Sends queued calls to free processes, each call to the process with the fewest calls.
   func fill() {
     loop.assertCurrent()
     startOnDemand()
@@ -199,7 +211,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     failIfHopeless()
   }
 
-  /// Where no process is up, and none stayed up before, waiting would be in vain.
+  /// Fails all queued calls if the pool is closing or every process keeps crashing, because waiting would be pointless.
   private func failIfHopeless() {
     if isClosing {
       failAll(TaskFailure(.rejected, "the node is stopping and its worker '\(specification.name)' has exited"))
@@ -224,7 +236,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     log.error("worker_failing", ["worker": specification.name, "cause": lastDeath, "way_out": WorkerWords.wayOut])
   }
 
-  // MARK: What the processes tell
+  // MARK: Events from processes
 
   func noteStart(isFirst: Bool) {
     running.wrappingAdd(1, ordering: .relaxed)
@@ -241,10 +253,10 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     failIfHopeless()
   }
 
-  // MARK: The end
+  // MARK: Shutdown
 
-  /// Lets every process end by itself, then by a signal, then by force, and returns when all have, or when even force
-  /// has not helped.
+  /// Closes each process's standard input, then escalates to SIGTERM and SIGKILL. Returns when all processes have
+  /// exited, or after a timeout if even SIGKILL has no effect.
   func close() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in close { continuation.resume() } }
@@ -277,7 +289,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     watch.stop()
     guard let done = whenClosed else { return }
     whenClosed = nil
-    // Not from within the call of a process: who waits may let go of the pool, and that call goes on.
+    // Deferred, because `done` may release the pool while a `WorkerProcess` method that uses the pool is still on the
+    // stack.
     loop.execute(done)
   }
 }

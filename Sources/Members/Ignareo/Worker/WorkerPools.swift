@@ -3,27 +3,31 @@ internal import Loop
 internal import Net
 internal import Synchronization
 
-/// All workers of a node.
+/// The process pools of all of a node's workers. A worker is a task type that an external command runs.
+///
+/// A stray is a descendant of a worker process that outlives that process. Strays are found by a mark: an environment
+/// variable that they inherit.
 final class WorkerPools: Sendable {
   private let pools: [WorkerPool]
   private let byName: [String: WorkerPool]
   /// Nil without `--python`.
   let python: PythonPrograms?
   private let log: Log
-  /// For what the workers have started, where this process is killed. Guarded by: the first loop's thread.
+  /// Terminates strays if the node is killed. Guarded by: the first loop's thread.
   nonisolated(unsafe) private var keeper: StrayWatchdog?
 
-  /// Tells the processes that this one's workers have started from all others, wherever they have gone.
+  /// Identifies all descendants of this node's workers, even after they have been reparented or changed their session.
   static let mark = ProcessMark("IGNAREO_NODE_PROCESS")
   private static let starts = Atomic<UInt>(0)
 
-  /// The same for one life of one process.
+  /// Returns a mark that identifies the descendants of a single launch of one worker process.
   static func nextMark() -> ProcessMark { mark.subID(starts.wrappingAdd(1, ordering: .relaxed).oldValue) }
 
-  /// For loops without a node.
+  /// An empty instance, for event loops that run tasks outside a node.
   static let none = WorkerPools([], on: [], log: .silent)
 
-  /// Each worker has one of the loops for its home, from the last one on: the first one has the API to serve.
+  /// Assigns the pools to event loops round-robin, starting with the last loop, because the first loop also serves the
+  /// API.
   init(_ specifications: [WorkerSpecification], python: PythonRuntime? = nil, on loops: [EventLoop], log: Log) {
     let gate = loops.last.map(GateContext.standalone)
     self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log, ownGate: gate) }
@@ -36,9 +40,9 @@ final class WorkerPools: Sendable {
 
   subscript(name: String) -> WorkerPool? { byName[name] }
 
-  /// Starts all processes, so that a command that is wrong is seen in the log at once. Nobody waits for them.
+  /// Starts the worker processes without waiting for them, so that a wrong command shows up in the log immediately.
   ///
-  /// - Parameter loop: the first one.
+  /// - Parameter loop: the node's first event loop.
   func start(on loop: EventLoop) {
     guard !pools.isEmpty || python != nil else { return }
     do throws(LoopError) { keeper = try StrayWatchdog(of: Self.mark, on: loop) } catch {
@@ -57,7 +61,7 @@ final class WorkerPools: Sendable {
     }
   }
 
-  /// What workers have started and left behind, in sessions of their own as browsers' drivers do, ends with the node.
+  /// Terminates all strays when the node stops, including those in their own sessions, such as browser drivers.
   func endStrays(on loop: EventLoop) async {
     guard !pools.isEmpty || python != nil else { return }
     let patience = pools.map(\.specification.limits.killPatience).max() ?? Limits.workerKillPatience
@@ -81,7 +85,7 @@ final class WorkerPools: Sendable {
     }
   }
 
-  /// A member of `GET /status`.
+  /// Writes the `workers` member of the `GET /status` response.
   func writeStatus(into object: inout JSONWriter) {
     object.array("workers") { array in
       python?.writeStatus(into: &array)

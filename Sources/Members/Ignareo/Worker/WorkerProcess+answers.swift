@@ -3,7 +3,10 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// What a process writes: its answers, and what is none.
+/// Handles the output of a worker process. Standard output carries one JSON message per line, mostly responses to calls
+/// (task attempts). Standard error goes to the node's log.
+///
+/// A permit is the rate limiter's permission for the process to send one HTTP request.
 extension WorkerProcess {
   func child(_ child: ChildProcess, wrote bytes: Span<UInt8>, to stream: ChildProcess.Stream) {
     guard stream == .output else { return speech.hear(bytes) }
@@ -15,14 +18,16 @@ extension WorkerProcess {
     }
   }
 
-  /// - Parameter isCut: as `WorkerAnswer` has it.
+  /// Parses and handles one line of standard output. A long line is parsed off the event loop.
+  ///
+  /// - Parameter isCut: whether the process exited before writing the line break, so that the line may be incomplete.
   func take(_ line: ArraySlice<UInt8>, isCut: Bool = false) {
     guard state.isUnderstood else { return }
     guard line.count > Limits.answerReadAtOnce else {
       return take(WorkerAnswer(line, isCut: isCut, now: WallClock.now), of: line)
     }
     linesBeingRead += 1
-    // What it writes meanwhile would pile up without a bound.
+    // Pause reading, or further output would pile up without limit while this line is parsed.
     child?.pauseOutput()
     BackgroundThread.offloadIfLarge(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut, now: WallClock.now) })
     {
@@ -35,6 +40,7 @@ extension WorkerProcess {
     }
   }
 
+  /// Runs the work that was deferred while long lines were being parsed.
   private func wasRead() {
     let mayStop = stopsWhenRead
     stopsWhenRead = false
@@ -74,14 +80,16 @@ extension WorkerProcess {
       call.source = hello?.source
       switch result {
       case .success(var success):
-        // The value would keep in memory the other lines of a short one's piece, or the added tasks.
+        // Copy a small value, because as a slice it would keep a larger buffer alive: the chunk that also holds other
+        // lines, or a long line with added tasks.
         if line.count < 65_536 || success.value.bytes.count < 65_536 { success.value = success.value.detached }
         call.finish(.answered(success))
       case .failure(let failure) where call.isStopped && hello?.takesCancel == true:
         call.diagnostics = failure.diagnostics
         call.finish(.stopped(mayHaveTakenEffect: true, message: "the worker '\(specification.name)' has stopped it"))
       case .failure(let failure):
-        // Before its slot goes to a queued call with the same key.
+        // Apply `Retry-After` to the task's key (usually its host) before a queued call with the same key can take the
+        // slot.
         if let pause = failure.retryAfter, pause > .zero { call.gateContext?.pauseKey(for: pause) }
         speech.relayTraceback(of: failure, of: call)
         call.finish(.failed(failure))
@@ -108,7 +116,7 @@ extension WorkerProcess {
   func child(_ child: ChildProcess, closed stream: ChildProcess.Stream) {
     guard case .up = state else { return }
     switch stream {
-    // Mostly its end is only a moment away, and says more.
+    // The process is usually about to exit, so wait for the exit status, which is more informative.
     case .input: leave(child, "closed its standard input")
     case .output: leave(child, "closed its standard output")
     case .errors: break

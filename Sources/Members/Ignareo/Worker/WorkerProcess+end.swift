@@ -2,11 +2,12 @@ internal import Clockwork
 internal import Loop
 internal import Net
 
-/// The end of a process: what becomes of the calls that it held, and when it is started again.
+/// Handles the exit of a worker process: finishes or requeues its calls (task attempts), and decides whether and when
+/// to restart the process.
 extension WorkerProcess {
   func child(_ child: ChildProcess, ended end: ProcessTermination) {
     if state.isUnderstood { try? lines.finish { line, _ in take(line, isCut: true) } }
-    // What it has answered counts, though it is gone.
+    // Responses that were written before the exit still count, so wait until they have been parsed.
     if linesBeingRead > 0 { whenRead = { [self] in settle(child, end) } } else { settle(child, end) }
   }
 
@@ -20,18 +21,20 @@ extension WorkerProcess {
     pool.noteEnd()
     for call in calls.read { call.finish(lost(call, story, before)) }
     giveBack(calls.unread, story, before)
-    // One that was killed could end nothing: browsers that it drove would stay, and more of them with each time-out.
+    // A killed process could not clean up its children, such as browsers, which would accumulate with each timeout.
     if before.cause != nil || end.wasSignaled { pool.endStrays(of: mark) }
     startAgain(after: before, story, lost: calls.read.count)
     pool.fill()
   }
 
+  /// The outcome of a call that the process had read but not responded to.
   private func lost(_ call: WorkerCall, _ story: WorkerStory, _ before: State) -> WorkerOutcome {
     if call.isStopped { return .stopped(mayHaveTakenEffect: true, message: story.stopped(wasRead: true)) }
     return .failed(TaskFailure(.workerCrashed, story.crash(before.cause)))
   }
 
-  /// What nobody has read goes to another process, or to this one's next life; not for ever.
+  /// Requeues calls that the process never read, for another process or the restarted one. A call fails after too many
+  /// requeues.
   private func giveBack(_ calls: [WorkerCall], _ story: WorkerStory, _ before: State) {
     for call in calls.reversed() {
       if call.isStopped {
@@ -68,7 +71,9 @@ extension WorkerProcess {
       ])
   }
 
-  /// - Parameter how: goes on behind the process as its subject.
+  /// Logs a crash and schedules a restart after a backoff delay.
+  ///
+  /// - Parameter how: a phrase that completes the sentence "process N …", such as "cannot be started".
   func backOff(after how: String, lost: Int = 0) {
     let delay = backoff.noteDeath(&pool.generator)
     state = .backingOff(pool.loop.schedule(after: delay) { [weak self] in self?.start() })

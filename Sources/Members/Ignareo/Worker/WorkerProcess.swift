@@ -4,7 +4,10 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// One of a worker's processes: starts it, gives it calls, hears its answers, and starts it again when it has ended.
+/// Supervises one process of a worker (a task type that an external command runs). Starts the child process, sends it
+/// calls (task attempts) as JSON lines, reads its responses, and restarts it after it exits.
+///
+/// A permit is the rate limiter's permission for the child process to send one HTTP request.
 ///
 /// Guarded by: the thread of the pool's loop.
 final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
@@ -12,52 +15,58 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     /// Not started yet.
     case new
     case up(ChildProcess)
-    /// No answer can come any more, or no call can go there: until the timer it may end by itself.
+    /// The process's standard input or output is closed. The process has until the timer fires to exit by itself.
     case leaving(ChildProcess, LoopTimer)
-    /// Told to end by us.
+    /// The node is terminating the process.
     case ending(ChildProcess, Cause)
     case backingOff(LoopTimer)
     case closed
   }
 
+  /// Why the node terminates a process.
   enum Cause {
-    /// A call that it held was told to stop, and could not be stopped otherwise.
+    /// One of the process's calls was cancelled or timed out, and could not be stopped in any other way.
     case stop
-    /// What it did, without its subject.
+    /// The process broke the protocol or a limit. The string completes the sentence "the process …".
     case misbehaviour(String)
   }
 
-  /// From 1.
+  /// The position of this process in its pool, starting at 1.
   let number: Int
   unowned let pool: WorkerPool
   let specification: WorkerSpecification
   let log: Log
+  /// Forwards the process's standard error and other output to the node's log.
   let speech: WorkerSpeech
   var state = State.new
+  /// The calls that have been sent to the process and have no response yet.
   var held = HeldCalls()
   var cancels = PendingCancels()
   private(set) lazy var permits = PermitTable(on: pool.loop) { [weak self] in self?.reply($1, to: $0) }
   private var unreadReplies = UnreadReplies()
-  /// Nil until the current child process has sent its hello.
+  /// The message in which the current child process reported that it is ready. Nil until that message arrives.
   private(set) var hello: WorkerHello?
   private var helloTimer: LoopTimer?
-  /// It has been replaced in its pool, and ends when its other calls have.
+  /// Whether the pool has replaced this process. A retired process is terminated once its remaining calls have
+  /// finished.
   var isRetired = false
   var lines: LineSplitter
-  /// Long ones that are read beside the loop, and what has to wait for them: the process has ended, or is to end for a
-  /// call that one of them may answer.
+  /// The number of long output lines that are being parsed off the event loop.
   var linesBeingRead = 0
+  /// Handles the process's exit once those long lines have been parsed.
   var whenRead: (() -> Void)?
+  /// Whether a stop is deferred until the long lines have been parsed, because one of them may be the response to the
+  /// stopped call.
   var stopsWhenRead = false
-  /// Lines that were no answers, since the last one.
+  /// The number of invalid output lines since the last response.
   var noise = 0
   var backoff: WorkerBackoff
   private var starts = 0
-  /// When it was last seen to have read all of its input.
+  /// The last time at which the process was seen to have read all of its input.
   private var caughtUpAt = Instant.zero
-  /// Of what its present life has started.
+  /// An inherited environment variable that identifies the descendants of the current child process.
   private(set) var mark = WorkerPools.mark
-  /// That it has given, over all its lives.
+  /// The total number of responses, across restarts.
   var answers = 0
 
   init(_ number: Int, of pool: WorkerPool) {
@@ -71,7 +80,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
   var heldCount: Int { held.count }
 
-  /// Nil where none runs.
+  /// The running child process, if any.
   var child: ChildProcess? {
     switch state {
     case .up(let child), .leaving(let child, _), .ending(let child, _): child
@@ -79,13 +88,13 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     }
   }
 
-  /// Whether it takes one more call just now: one that does not read what it was given takes none.
+  /// Whether the process can accept another call now. A process that is not reading its input accepts none.
   var hasRoom: Bool {
     guard case .up(let child) = state, whenRead == nil, !stopsWhenRead, !isLoading else { return false }
     return held.count + cancels.abandonedCount < specification.tasksPerProcess && !child.isCongested
   }
 
-  /// Whether it starts on demand, and will take calls after its `WorkerHello`.
+  /// Whether the process starts on demand and has not sent its `WorkerHello` yet. It gets no calls until then.
   var isLoading: Bool {
     switch state {
     case .new, .up: specification.startsOnDemand && hello == nil
@@ -93,7 +102,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     }
   }
 
-  /// Whether a call would start soon. A process that is loading or blocked would later read its calls in one burst.
+  /// Whether the process keeps up with its input, so that a new call would start promptly. A process that is loading or
+  /// blocked would later read its calls in one burst.
   func isReading() -> Bool {
     if pool.loop.now - caughtUpAt < Limits.workerReadDelay { return true }
     guard child?.hasUnreadInput == false else { return false }
@@ -101,7 +111,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     return true
   }
 
-  /// Whether it is down, as it was several times before, without an answer in between.
+  /// Whether the process is down after several consecutive crashes with no response in between.
   var isHopeless: Bool {
     guard case .backingOff = state else { return false }
     return backoff.isHopeless
@@ -120,11 +130,11 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
         setting: [
           ("IGNAREO_WORKER", specification.name), ("IGNAREO_WORKER_NUMBER", "\(number)"),
           WorkerPools.mark.environmentVariable,
-          // Released nodes ignore a response's `add`.
+          // These variables advertise features that older nodes lack. Older nodes ignore `add` in a response.
           ("IGNAREO_WORKER_CAN_ADD", "1"),
-          // Released nodes take `hello` for noise, and a `log` line for a response.
+          // Older nodes treat `hello` as invalid output, and a `log` line as a response.
           ("IGNAREO_WORKER_PROTOCOL", "2"),
-          // Released nodes take a request for a permit for the task's response.
+          // Older nodes treat a permit request as the task's response.
           ("IGNAREO_WORKER_PERMITS", "1"),
         ],
         without: specification.bounds.environment == nil ? ["IGNAREO_TOKEN"] : [],
@@ -192,7 +202,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
   // MARK: Ending
 
-  /// Sends a cancel message. A process that takes none is ended, but not while it may have answered the call already.
+  /// Sends a cancel message for the call. A process that does not support cancel messages is terminated instead, but
+  /// only after any pending long lines have been parsed, because one of them may be the call's response.
   func stop(_ call: WorkerCall) {
     guard hello?.takesCancel == true, case .up(let child) = state else {
       if linesBeingRead == 0 { end(.stop) } else { stopsWhenRead = true }
@@ -208,7 +219,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     cancels.add(id, timer: timer)
   }
 
-  /// Gives a stopped call its result, although the process still runs it.
+  /// Finishes a stopped call even though the process is still running it.
   func abandon(_ call: WorkerCall) {
     _ = held.take(call.id)
     cancels.abandon(call.id)
@@ -223,7 +234,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     pool.fill()
   }
 
-  /// Ends the process, unless it ends already.
+  /// Terminates the process, unless it is not running or is already being terminated.
   func end(_ cause: Cause) {
     let child: ChildProcess
     switch state {
@@ -237,7 +248,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     child.terminate(gracePeriod: specification.limits.killPatience)
   }
 
-  /// Lets it end by itself for a while: it is of no use any more.
+  /// Gives a process that can no longer serve calls a grace period to exit, and terminates it afterward.
   func leave(_ child: ChildProcess, _ why: String) {
     let timer = pool.loop.schedule(after: specification.limits.exitPatience) { [weak self] in
       self?.end(.misbehaviour(why))
@@ -245,7 +256,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     state = .leaving(child, timer)
   }
 
-  /// The node closes: no call comes any more, and the process may end by itself.
+  /// Closes the process's standard input because the pool is closing, so that the process can exit by itself.
   func close() {
     switch state {
     case .new: state = .closed
@@ -263,12 +274,13 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 }
 
 extension WorkerProcess.State {
-  /// Why we ended the process; nil when it ended by itself.
+  /// Why the node terminated the process, or nil if the node did not terminate it.
   var cause: WorkerProcess.Cause? {
     if case .ending(_, let cause) = self { cause } else { nil }
   }
 
-  /// Behind a line that was too long nothing can be understood, and who has said too much is not heard.
+  /// Whether the process's output should still be parsed. False once the process is being terminated for misbehavior,
+  /// such as an oversized line or too many invalid lines.
   var isUnderstood: Bool {
     if case .misbehaviour? = cause { false } else { true }
   }

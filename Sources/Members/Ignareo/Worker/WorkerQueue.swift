@@ -1,5 +1,5 @@
-/// Calls in the order in which they shall be given away. Each knows its place, so that one that is over leaves at once
-/// and holds no memory, however long the queue stands.
+/// A FIFO queue of calls (task attempts) that wait for a worker process. Each call gets a stable index, so that a
+/// cancelled call can be removed and freed immediately, even if the queue is stalled.
 struct WorkerQueue {
   private var calls: [Int: WorkerCall] = [:]
   private var first = 0
@@ -8,14 +8,14 @@ struct WorkerQueue {
   var isEmpty: Bool { calls.isEmpty }
   var count: Int { calls.count }
 
-  /// - Returns: its place.
+  /// - Returns: the call's index, for `remove(at:)`.
   mutating func append(_ call: WorkerCall) -> Int {
     calls[end] = call
     end += 1
     return end - 1
   }
 
-  /// Before all others.
+  /// Inserts the call at the front of the queue, and returns its index.
   mutating func prepend(_ call: WorkerCall) -> Int {
     first -= 1
     calls[first] = call

@@ -1,13 +1,15 @@
-/// A worker: a task type that the local processes of one command run.
+/// The configuration of a worker: a task type whose tasks run in local processes that one shell command starts.
 package struct WorkerSpecification: Sendable {
   package let name: String
-  /// A line for `/bin/sh -c`.
+  /// The command line for `/bin/sh -c`.
   package let command: String
   package var processes = WorkerSpecification.processesByDefault
-  /// How many tasks one process holds at once. Unless it takes cancel messages, stopping one ends them all.
+  /// The number of tasks that one process runs concurrently. If the process does not support cancel messages, stopping
+  /// one task terminates them all.
   package var tasksPerProcess = 1
-  /// Whether processes start as calls arrive, and get calls only after their `WorkerHello`.
+  /// Whether processes are started as tasks arrive, and get tasks only after reporting readiness with a `WorkerHello`.
   var startsOnDemand = false
+  /// Whether a task is safe to run again when it is unknown whether an attempt took effect.
   var isRepeatable = false
   var summary = "runs in local processes that read and write JSON lines"
   var timeout = Duration.seconds(3600)
@@ -19,28 +21,34 @@ package struct WorkerSpecification: Sendable {
     self.command = command
   }
 
-  /// The cores, and at least two, so that a worker that waits does not hold up the next task.
+  /// The number of CPU cores, but at least two, so that one blocked process does not hold up the next task.
   package static var processesByDefault: Int { max(2, NodeConfiguration.cores) }
 }
 
-/// What each of a worker's processes may use, together with all that it starts; nil: as much as it likes.
+/// Resource limits for each process of a worker, including its descendants. A nil limit means unlimited.
 package struct WorkerBounds: Sendable {
-  /// Resident: a limit on addresses would break browsers and Node.js, which reserve far more than they use.
+  /// The limit on resident memory. Limiting address space would break browsers and Node.js, which reserve far more than
+  /// they use.
   package var memoryBytes: Int?
-  /// Between two answers.
+  /// The CPU time that a process may use between two responses.
   package var processorTime: Duration?
   package var openFiles: Int?
-  /// Variables of the node's environment that it gets; nil: all but the node's own secrets.
+  /// The names of the node's environment variables that a process inherits. Nil means all except the node's own
+  /// secrets.
   package var environment: [String]?
+  /// The interval between checks of memory and CPU usage.
   var lookedAtEvery = Duration.seconds(1)
 }
 
-/// The bounds of one worker: those of every worker, but for tests that have no time.
+/// Timeouts and protocol limits of a worker. Only tests change the defaults, to run faster.
 struct WorkerLimits: Sendable {
   var firstBackoff = Limits.workerFirstBackoff
   var longestBackoff = Limits.workerLongestBackoff
+  /// How long a process may take to exit by itself after its standard input or output is closed.
   var exitPatience = Limits.workerExitPatience
+  /// How long a process may take to stop a task after a cancel message.
   var cancelPatience = Limits.workerCancelPatience
+  /// The time between SIGTERM and SIGKILL.
   var killPatience = Limits.workerKillPatience
   var lineBytes = Limits.workerLineBytes
   var logLinesASecond = Limits.workerLogLinesASecond

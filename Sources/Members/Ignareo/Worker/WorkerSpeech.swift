@@ -1,9 +1,10 @@
 internal import JSON
 internal import Loop
 
-/// What one process of a worker says besides its answers goes into the node's log, line by line, a flood as a count.
+/// Forwards everything that a worker process prints, except its responses, to the node's log line by line. Lines over
+/// the rate limit are dropped, and only their count is logged.
 ///
-/// Guarded by: the thread of the pool's loop.
+/// Guarded by: the thread of the worker pool's loop.
 final class WorkerSpeech: @unchecked Sendable {
   private let worker: String
   private let number: Int
@@ -13,7 +14,7 @@ final class WorkerSpeech: @unchecked Sendable {
   private var lines = CutLines(limit: Limits.workerLogLineBytes)
   private var allowance: LineAllowance
   private var sumTimer: LoopTimer?
-  /// Of its standard error; what it dies of mostly stands there.
+  /// The last line of the process's standard error, which usually explains a crash.
   private(set) var lastLine = ""
 
   init(_ specification: WorkerSpecification, number: Int, loop: EventLoop, log: Log) {
@@ -22,16 +23,16 @@ final class WorkerSpeech: @unchecked Sendable {
     allowance = LineAllowance(linesASecond: specification.limits.logLinesASecond)
   }
 
-  /// A new process begins to speak.
+  /// Call this when a new child process starts.
   func begin(pid: Int32) {
     self.pid = pid
     lastLine = ""
   }
 
-  /// Bytes of its standard error.
+  /// Logs a chunk of the process's standard error.
   func hear(_ bytes: Span<UInt8>) { lines.take(bytes) { say($0) } }
 
-  /// The process has ended: what it began to say is all of it.
+  /// Call this when the process has exited. Logs any unterminated last line and the count of dropped lines.
   func end() {
     lines.finish { say($0) }
     sayLeftOut()
@@ -43,7 +44,7 @@ final class WorkerSpeech: @unchecked Sendable {
     log.relay("worker_says", ["worker": worker, "number": "\(number)", "pid": "\(pid)", "line": line])
   }
 
-  /// A line that one task has printed.
+  /// Logs a line that one task has printed, with the task's batch and index if known.
   func relay(_ line: String, of call: WorkerCall) {
     guard let (batch, index) = call.origin else { return say(line) }
     guard mayLog() else { return }
@@ -57,7 +58,7 @@ final class WorkerSpeech: @unchecked Sendable {
     for line in text.split(separator: "\n") { relay(call.masked(String(line)), of: call) }
   }
 
-  /// A line of its standard output that is no answer.
+  /// Warns about a line of standard output that is not a valid response.
   func ignore(_ line: ArraySlice<UInt8>, because why: String) {
     guard mayLog() else { return }
     let isCut = line.count > Limits.workerLogLineBytes

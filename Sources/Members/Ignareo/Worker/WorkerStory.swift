@@ -1,18 +1,19 @@
 internal import Loop
 
-/// How a worker's process ended, in the words that the submitters of its tasks read.
+/// Describes how a worker process exited, in the error messages of the affected tasks.
 struct WorkerStory {
   let worker: String
   let number: Int
   let pid: Int32
   let end: ProcessTermination
+  /// The last line of the process's standard error, or an empty string.
   let lastLine: String
 
   init(_ worker: String, _ number: Int, _ pid: Int32, _ end: ProcessTermination, _ lastLine: String) {
     (self.worker, self.number, self.pid, self.end, self.lastLine) = (worker, number, pid, end, lastLine)
   }
 
-  /// A shell that runs more than one plain command tells of a signal by a status of its own.
+  /// Describes the exit status. A shell that runs a compound command reports death by signal N as exit status 128 + N.
   private var ending: String {
     guard case .exited(let status) = end, status > 128, status <= 192 else { return "\(end)" }
     let signal = ProcessTermination.killed(signal: status - 128)
@@ -24,7 +25,7 @@ struct WorkerStory {
     lastLine.isEmpty ? "" : "; the last line on its standard error was: \(lastLine)"
   }
 
-  /// Goes on behind the process as its subject.
+  /// Returns a phrase that completes the sentence "the process …".
   func how(_ cause: WorkerProcess.Cause?) -> String {
     switch cause {
     case .misbehaviour(let what): "\(what) and was terminated\(lastWords)"
@@ -32,7 +33,7 @@ struct WorkerStory {
     }
   }
 
-  /// To a task that it had read.
+  /// The message for a task that the process had read before it exited.
   func crash(_ cause: WorkerProcess.Cause?) -> String {
     switch cause {
     case nil: "\(subject) \(ending) while running this task\(lastWords)"
@@ -43,13 +44,13 @@ struct WorkerStory {
     }
   }
 
-  /// To a task that this one and others before it never read.
+  /// The message for a task that several processes in a row, including this one, exited without reading.
   func unread(_ processes: Int) -> String {
     "\(processes) processes in a row exited without reading this task; the last one: "
       + "\(subject) \(ending)\(lastWords); \(WorkerWords.wayOut)"
   }
 
-  /// To a task that was told to stop while it held that.
+  /// The message for a task that was cancelled or timed out after it was sent to the process.
   func stopped(wasRead: Bool) -> String {
     wasRead
       ? "\(subject) had not responded and was terminated; write each response as one line and flush it"

@@ -1,7 +1,8 @@
 internal import JSON
 internal import Messages
 
-/// A worker's response to a task that succeeded: its value, and the tasks in its member `add`.
+/// A worker process's response to a task that succeeded: the result value, and the child tasks that the response's
+/// `add` member adds to the batch.
 struct WorkerSuccess: Sendable {
   var value: JSONValue
   private(set) var children: [ChildTask] = []
@@ -20,6 +21,7 @@ struct WorkerSuccess: Sendable {
 
   private static func child(_ task: JSONValue, at index: Int) throws(TaskFailure) -> ChildTask {
     guard task.kind == .object else { throw invalid("add/\(index) must be a task object") }
+    // `once` is an optional deduplication key, and is not part of the task itself.
     var once = JSONValue.null
     let rest = JSONValue.object { rest in
       task.forEachMember { key, value in if key == "once" { once = value } else { rest.member(key.string, value) } }

@@ -3,7 +3,8 @@ internal import JSON
 internal import Loop
 internal import Messages
 
-/// A worker as a task type: any arguments, and a value that its processes answer with.
+/// Exposes a worker (a pool of external processes) as a task type. The type accepts any arguments, and its result is
+/// the value that a process responds with.
 enum WorkerTask {
   static func type(_ worker: WorkerSpecification) -> TaskType {
     TaskType(
@@ -21,6 +22,8 @@ enum WorkerTask {
     return try await run(arguments, in: pool, context)
   }
 
+  /// Runs one attempt in `pool`. The attempt's `pass` is its handle on the node's rate limiter. While a `Retry-After`
+  /// pauses the task's key (usually its host), the attempt sleeps, and then submits a new call.
   static func run(
     _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerBackend, _ context: TaskContext
   ) async throws -> JSONValue {
@@ -64,6 +67,7 @@ enum WorkerTask {
     return call
   }
 
+  /// Adds child tasks to the batch in chunks, yielding to the event loop between chunks.
   private static func add(_ children: [ChildTask], _ context: TaskContext) async throws {
     let buffer = try context.additions()
     for start in stride(from: 0, to: children.count, by: Limits.tasksPerTurn) {

@@ -2,21 +2,22 @@ internal import Clockwork
 internal import Glibc
 internal import Loop
 
-/// Looks each second at what a worker's processes use, and ends those that use too much. Where nothing is limited it
-/// does nothing.
+/// Periodically measures the memory and CPU usage of a worker's processes, and terminates those that exceed their
+/// limits. Does nothing if neither limit is set.
 ///
-/// Guarded by: the thread of the pool's loop.
+/// Guarded by: the thread of the worker pool's loop.
 final class WorkerWatch: @unchecked Sendable {
   private let bounds: WorkerBounds
   private let loop: EventLoop
   private var timer: LoopTimer?
   private var isLooking = false
-  /// Processor time that each had used when it last gave an answer, or was first seen.
+  /// Each process's response count and CPU time, as of the last check at which the process was new, idle or had
+  /// responded.
   private var before: [pid_t: (answers: Int, time: Duration)] = [:]
 
   init(_ bounds: WorkerBounds, on loop: EventLoop) { (self.bounds, self.loop) = (bounds, loop) }
 
-  /// - Parameter processes: those that run, with how many answers each has given.
+  /// - Parameter processes: returns the processes that are currently running.
   func start(_ processes: @escaping () -> [(WorkerProcess, ChildProcess)]) {
     guard bounds.memoryBytes != nil || bounds.processorTime != nil, timer == nil else { return }
     timer = loop.schedule(after: bounds.lookedAtEvery) { [weak self] in
@@ -44,6 +45,7 @@ final class WorkerWatch: @unchecked Sendable {
     }
   }
 
+  /// Describes the limit that the process has exceeded, or returns nil if there is none.
   private func excess(of used: ProcessTrees.Usage, _ process: WorkerProcess, _ pid: pid_t) -> String? {
     if let most = bounds.memoryBytes, used.memoryBytes > most {
       return "used \(used.memoryBytes >> 20) MiB of memory, over the --worker-memory limit of \(most >> 20) MiB,"

@@ -1,4 +1,4 @@
-/// What a worker's pool says to tasks that no process had.
+/// Error messages for tasks that were never sent to a process of their worker (an external command that runs tasks).
 enum WorkerWords {
   static let wayOut = "run the --worker command in a shell to see why; the node keeps restarting it"
 

@@ -3,7 +3,7 @@ internal import Glibc
 internal import Loop
 
 extension Digest {
-  /// Hashes a range of a file. Blocks.
+  /// Adds a byte range of a file to the hash. Blocks the calling thread.
   func update(_ range: Range<Int>, of file: File) throws(FileError) {
     for offset in stride(from: range.lowerBound, to: range.upperBound, by: StoreLimits.blockBytes) {
       let count = min(StoreLimits.blockBytes, range.upperBound - offset)

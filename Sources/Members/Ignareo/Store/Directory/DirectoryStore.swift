@@ -1,19 +1,23 @@
 internal import Glibc
 internal import Loop
 
-/// A store in a directory of the node. Two threads do its I/O and hashing, however many downloads there are.
+/// A store (a destination for downloads) that is a directory on the node. Two threads do all of its I/O and hashing,
+/// regardless of the number of downloads.
+///
+/// A download is written to a hidden staging area, where a later attempt can resume it. The finished file is then
+/// published: synced and renamed to its final path.
 final class DirectoryStore: Store {
   private let name: String
   let root: String
   private let area: StagingArea
-  /// Separate from the commit thread, so that large files keep streaming during a sync.
+  /// Writes and hashes files. Separate from the commit thread, so that large files keep streaming during a sync.
   private let writer: BackgroundThread
   private let committer: GroupCommit
-  /// Reads and writes the response caches in the store. It starts with the first. Guarded by: its lock.
+  /// Reads and writes the HTTP response caches in this store. The thread starts on first use. Guarded by: its lock.
   private let cacheThread = Lock<BackgroundThread?>(nil)
 
   init(_ location: String, named name: String) throws(StoreSetupError) {
-    // A file over `ulimit -f` must fail its task with EFBIG, and not end the node.
+    // A file that exceeds `ulimit -f` must fail its task with EFBIG instead of killing the node.
     signal(SIGXFSZ, SIG_IGN)
     self.name = name
     root = try Self.create(location)
@@ -26,10 +30,12 @@ final class DirectoryStore: Store {
     FileDestination(store: self, staged: StagedFile(target, in: area), loop: context.runner.loop)
   }
 
+  /// Returns the first bytes of the existing file that the download would replace, or nil if there is no such file.
   func start(ofFileAt target: SaveTarget, _ context: TaskContext) async -> [UInt8]? {
     await writer.run(on: context.runner.loop) { [root] in try? Publisher(root: root).start(ofFileAt: target) }
   }
 
+  /// Returns the existing file that the download would replace, if that file already has the given content.
   func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile? {
     let loop = context.runner.loop
     let found = await writer.run(on: loop) { [root] in try? Publisher(root: root).file(at: target, size: content.bytes)
@@ -38,7 +44,7 @@ final class DirectoryStore: Store {
     let hasher = FileHasher(found.file, size: content.bytes)
     while true {
       try Task.checkCancellation()
-      // A file that cannot be read is written again.
+      // A read error yields an empty hash, which never matches, so the file is written again.
       guard let sha256 = await writer.run(on: loop, { do { return try hasher.step() } catch { return "" } }) else {
         continue
       }
@@ -46,7 +52,7 @@ final class DirectoryStore: Store {
     }
   }
 
-  /// The wait does not count toward the attempt's timeout.
+  /// Runs `work` on the cache thread. The time spent waiting does not count toward the attempt's timeout.
   func onCacheThread<Value: Sendable>(_ context: TaskContext, _ work: @escaping @Sendable () throws -> Value)
     async throws -> Value
   {
@@ -59,6 +65,8 @@ final class DirectoryStore: Store {
     return try await translatingErrors { try await thread.perform(on: context.runner.loop, work) }
   }
 
+  /// Creates the store's directory and its parents.
+  ///
   /// - Returns: the directory's absolute path.
   private static func create(_ location: String) throws(StoreSetupError) -> String {
     do throws(FileError) {
@@ -69,6 +77,7 @@ final class DirectoryStore: Store {
     }
   }
 
+  /// Runs `body`, and converts a `FileError` into a `TaskFailure`, with a suggested fix where there is one.
   private func translatingErrors<Value>(_ body: () async throws -> Value) async throws -> Value {
     do { return try await body() } catch let error as FileError {
       let cause = "cannot write to \(root): \(error.reason)"
@@ -84,6 +93,7 @@ final class DirectoryStore: Store {
     }
   }
 
+  /// Receives the bytes of one download and writes them to its staged file.
   private final class FileDestination: Destination {
     private let store: DirectoryStore
     private let staged: StagedFile

@@ -1,9 +1,11 @@
 internal import CLinux
 internal import Loop
 
-/// Records which download has taken a file without an owner for its own, in an extended attribute.
+/// An extended attribute that records which download has adopted an existing file that has no owner. (The owner
+/// identifies the request that saved a file. A file loses its owner when it is copied, for example.)
 ///
-/// Several downloads with the same content may name such a file in their results. Then none may replace it.
+/// Several downloads with identical content may report the same file as their result. The file is then marked as
+/// shared, and none of them may replace it.
 struct FileClaim {
   private static let attribute = "user.ignareo.claim"
   private static let shared = "shared"
@@ -12,9 +14,13 @@ struct FileClaim {
 
   init(on file: File) { self.file = file }
 
+  /// Whether the file is unclaimed, or claimed only by `owner`.
   func isOpen(to owner: FileOwner) -> Bool { file.text(ofAttribute: Self.attribute).map(owner.owns) != false }
 
-  /// Errors are ignored: nothing replaces a file without an owner where attributes cannot be set.
+  /// Claims the file for `owner`, or marks the file as shared if another download has already claimed it.
+  ///
+  /// Errors are ignored, because on a file system without extended attributes, claims never decide whether a file is
+  /// replaced.
   func add(_ owner: FileOwner) {
     let claim = isOpen(to: owner) ? owner.id : Self.shared
     if claim != file.text(ofAttribute: Self.attribute) {
@@ -24,7 +30,7 @@ struct FileClaim {
 }
 
 extension File {
-  /// Nil unless it is set, and no longer than an owner's id.
+  /// Returns the value of an extended attribute, or nil if the attribute is not set or is longer than an owner ID.
   func text(ofAttribute name: String) -> String? {
     var bytes = [UInt8](repeating: 0, count: FileOwner.idBytes)
     let count = fgetxattr(descriptor, name, &bytes, bytes.count)

@@ -1,9 +1,9 @@
 internal import Digests
 internal import Loop
 
-/// Hashes a file in steps, so that other downloads are written in between.
+/// Computes a file's SHA-256 in steps, so that the I/O thread can write other downloads between the steps.
 ///
-/// Guarded by: its task, which hands it to one thread at a time and waits.
+/// Guarded by: its task, which passes the hasher to one thread at a time and waits for that thread.
 final class FileHasher: @unchecked Sendable {
   private let file: File
   private let size: Int
@@ -15,7 +15,7 @@ final class FileHasher: @unchecked Sendable {
     self.size = size
   }
 
-  /// Blocks.
+  /// Hashes the next part of the file. Blocks the calling thread.
   ///
   /// - Returns: the SHA-256 after the last step, and otherwise nil.
   func step() throws(FileError) -> String? {

@@ -2,12 +2,14 @@ internal import Fetch
 internal import Glibc
 internal import Loop
 
-/// Finishes downloads in groups on one thread: writes their last bytes, syncs, renames, and syncs the directories.
+/// Finishes downloads in groups on one thread. For each group, it writes the last bytes of each file, syncs the files,
+/// renames them from the hidden staging directory to their final paths, and syncs the directories.
 ///
-/// The files that arrive during one commit form the next, so many small files share two syncs.
+/// Files that arrive during one commit form the next group, so many small files share two syncs.
 final class GroupCommit: Sendable {
   private struct Entry: Sendable {
     let staged: StagedFile
+    /// The last bytes of the download, which have not been written yet.
     let tail: [UInt8]
     let continuation: UnsafeContinuation<SavedFile, any Error>
   }
@@ -21,7 +23,10 @@ final class GroupCommit: Sendable {
     (self.root, self.area, thread) = (root, area, try .forStore("store-commit"))
   }
 
-  /// - Throws: `FileError` from writing or syncing, and `TaskFailure` for what concerns only this file's name.
+  /// Appends `tail` to the staged file, and returns once the file is durable under its final name.
+  ///
+  /// - Throws: `FileError` if writing or syncing fails, and `TaskFailure` for a problem with only this file, such as an
+  ///   unusable path.
   func commit(_ staged: StagedFile, tail: [UInt8]) async throws -> SavedFile {
     try await withUnsafeThrowingContinuation { continuation in
       let isFirst = pending.withLock {
@@ -54,7 +59,7 @@ final class GroupCommit: Sendable {
     } catch {
       results = written.map { $0.flatMap { _ in .failure(error) } }
     }
-    // Before any task reports, so that a finished job leaves nothing hidden.
+    // Clean up before any task reports its result, so that a finished job leaves no hidden staging directory.
     if pending.withLock({ $0.isEmpty }) { area.tidy() }
     for (entry, result) in zip(entries, results) { entry.continuation.resume(with: result) }
   }

@@ -4,27 +4,36 @@ internal import Fetch
 internal import Loop
 internal import Net
 
-/// Gives synced files their names for one group commit, and replaces no file but a download's own. All calls block.
+/// Renames the finished, synced downloads of one group commit from the staging directory to their final paths. A
+/// download may replace only a file that it owns, which means that the same request saved the file earlier. All calls
+/// block.
 ///
-/// The owner is an extended attribute of the file. Without those, an empty marker file is named after a hash of the
-/// owner, the path and the content, so it stops matching if anything else replaces the file.
+/// The owner is stored in an extended attribute of the file. On file systems without extended attributes, an empty
+/// marker file records the owner instead. The marker's name is a hash of the owner, the path and the content, so the
+/// marker stops matching if anything else replaces the file.
 struct Publisher {
+  /// Classifies the file that already exists at a destination path.
   private enum Occupant {
+    /// The download owns the file and may replace it. `markers` are the marker files to remove afterward.
     case own(markers: [String])
+    /// The download does not own the file, but the file already has the downloaded content.
     case identical
+    /// The download can neither replace nor reuse the file.
     case foreign
   }
 
   private static let attribute = "user.ignareo.owner"
+  /// The hidden directory that holds the marker files.
   private static let markers = "\(SavePath.reservedPrefix)-owners"
 
   private let root: Directory
   private var lastDirectory: (path: [String], directory: Directory)?
+  /// The directories that have new entries and must be synced.
   private var changed = SyncGroup()
 
   init(root path: String) throws(FileError) { root = try Directory(path) }
 
-  /// Call it before the file is synced.
+  /// Stores the owner in an extended attribute of the file. Call this before the file is synced.
   ///
   /// - Returns: false if the file system has no extended attributes.
   static func tag(_ complete: StagedFile.Complete) throws(FileError) -> Bool {
@@ -37,17 +46,19 @@ struct Publisher {
     return true
   }
 
-  /// - Returns: the path in the store, and whether the staged file moved there.
+  /// Moves the file to the first usable name of its target, unless a file with identical content is already there.
+  ///
+  /// - Returns: the path in the store, and whether the staged file was moved there.
   mutating func publish(_ complete: StagedFile.Complete, isTagged: Bool) throws -> (path: String, wasMoved: Bool) {
     let path = complete.target.path
     let directory = try directory(path.directories)
     changed.add(directory.file)
     var names = path.knownNames
-    // A URL keeps the fallback name of an earlier run, even if a better name has become free.
+    // If an earlier run saved this URL under a fallback name, reuse that name, even if a preferred name is now free.
     if let kept = names.indices.dropFirst().last(where: { Directory.exists(names[$0], in: directory) }) {
       names.insert(names.remove(at: kept), at: 0)
     }
-    // A file that has a shared name already keeps it.
+    // Skip a name that other downloads of the job also derive, unless a file with that name already exists here.
     if let shared = complete.target.sharedName, !Directory.exists(shared, in: directory) {
       names.removeAll { $0 == shared }
     }
@@ -69,7 +80,7 @@ struct Publisher {
     throw complete.target.conflict
   }
 
-  /// As `Store.start(ofFileAt:_:)`.
+  /// Returns the first bytes of the existing file that the download would replace, or nil if there is no such file.
   func start(ofFileAt target: SaveTarget) -> [UInt8]? {
     let directory = existingDirectory(of: target)
     for name in target.path.knownNames.reversed() {
@@ -85,7 +96,8 @@ struct Publisher {
     return nil
   }
 
-  /// The download's earlier file if it has this size, and its path in the store. It may have no owner, as after a copy.
+  /// Returns the download's earlier file and its path in the store, if the file has the given size. A file without an
+  /// owner (a copied file, for example) also qualifies, and is claimed for the download.
   func file(at target: SaveTarget, size: Int) -> (file: File, path: String)? {
     guard let directory = existingDirectory(of: target) else { return nil }
     for name in target.path.knownNames.reversed() {
@@ -106,7 +118,8 @@ struct Publisher {
   /// Makes the new names durable.
   func sync() throws(FileError) { try changed.sync() }
 
-  /// Creates missing directories. It opens one component at a time, so that no symbolic link is followed.
+  /// Opens a directory and creates it if needed. Opens one path component at a time, so that no symbolic link is
+  /// followed.
   private mutating func directory(_ path: [String]) throws(FileError) -> Directory {
     if let lastDirectory, lastDirectory.path == path { return lastDirectory.directory }
     var current = root
@@ -126,10 +139,11 @@ struct Publisher {
     guard let (file, size) = Self.regularFile(name, in: directory) else { return .foreign }
     if let owner = Self.owner(of: file) {
       if complete.target.owner.owns(owner) { return .own(markers: []) }
-      // The other URL may replace its file later, so a download that can choose its name does not share one.
+      // The file's owner may replace the file later, so a download that has fallback names does not share the file.
       if complete.target.path.isDerived { return .foreign }
     } else if isTagged, Self.isCopy(file, size: size, of: complete.target) {
-      // Without attributes, this cannot be told from a file that another URL with the same content has a marker for.
+      // This branch requires extended attributes. Without them, a copy cannot be distinguished from a file that another
+      // URL with the same content owns through a marker.
       return .own(markers: [])
     }
     guard size == complete.size || !isTagged, let sha256 = Self.sha256(of: file, size: size) else { return .foreign }
@@ -140,7 +154,8 @@ struct Publisher {
     return .identical
   }
 
-  /// Whether a file has a content that the cache has stored for this download, and no other has claimed it.
+  /// Whether the file matches a version in this download's response cache entry, and no other download has claimed the
+  /// file.
   private static func isCopy(_ file: File, size: Int, of target: SaveTarget) -> Bool {
     let hashes = target.cachedContents.filter { $0.bytes == size }.map(\.sha256)
     return !hashes.isEmpty && FileClaim(on: file).isOpen(to: target.owner)
@@ -161,7 +176,7 @@ struct Publisher {
     return (try? digest.update(0..<size, of: file)).map { digest.finish() }
   }
 
-  /// Those that exist, and make the file the target's own.
+  /// Returns the existing marker files that show that `target` owns the file.
   private func markers(of name: String, _ target: SaveTarget, sha256: String) -> [String] {
     target.owner.aliases.map { Self.marker($0, target.path.path(of: name), sha256: sha256) }
       .filter { Directory.exists($0, in: root) }
@@ -171,7 +186,7 @@ struct Publisher {
     "\(markers)/\(Digest.identifier(owner, path, sha256))"
   }
 
-  /// A marker that a crash loses can only make a later download refuse to replace the file, so it is not synced.
+  /// The marker is not synced, because losing it in a crash only makes a later download refuse to replace the file.
   private func createMarker(_ marker: String) throws(FileError) {
     _ = try? Directory.create(Self.markers, permissions: StoreLimits.directoryPermissions, in: root)
     _ = try File(marker, [.writeOnly, .create, .noFollow], permissions: StoreLimits.filePermissions, in: root.file)

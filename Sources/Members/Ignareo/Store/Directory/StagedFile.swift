@@ -3,45 +3,53 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// The unfinished file of one download. It is created by the first write. All calls but `begin` block.
+/// The unfinished file of one download, in the store's hidden staging directory. The first write creates the file. All
+/// methods except `begin` block.
 ///
-/// Guarded by: its download, which hands it to one thread at a time and waits.
+/// A download that can be resumed uses a partial file with a predictable name, plus a resume record: a small JSON file
+/// with the remote file's validator (ETag or date) and length. Any other download uses a temporary file.
+///
+/// Guarded by: its download, which passes this object to one thread at a time and waits for that thread.
 final class StagedFile: @unchecked Sendable {
-  /// A partial file is not synced, so its length proves its content only to the kernel that wrote it.
+  /// Identifies the current boot. A partial file is not synced, so after a reboot its length does not prove that its
+  /// content is intact.
   private static let bootID = File.text(at: "/proc/sys/kernel/random/boot_id")
 
   let target: SaveTarget
   private let area: StagingArea
-  /// Its name is its path in the staging area.
+  /// The open file. Its `name` is its path in the staging directory.
   private var opened: File?
   private var digest = Digest()
-  /// Set from `begin` until the first write.
+  /// The version of the remote file that the next write starts. Non-nil from `begin` until the first write.
   private var newVersion: RemoteVersion?
+  /// Whether a resume record may exist for the open file.
   private var hasRecord = false
+  /// The offset up to which writeback to disk has been started.
   private var writebackOffset = 0
   private(set) var size = 0
 
   init(_ target: SaveTarget, in area: StagingArea) { (self.target, self.area) = (target, area) }
 
-  /// The name of the partial file depends on the request alone, so every later attempt finds it.
+  /// The base name of the partial file. It depends only on the request, so every later attempt finds the file.
   private var key: String { target.owner.stableHash }
   var isOpen: Bool { opened != nil }
   var mayHavePartial: Bool { area.mayHavePartial(key) }
 
   // MARK: Resuming
 
-  /// Locks the partial file of an earlier attempt. Call `rehash` next, until it has reached `offset`.
+  /// Locks the partial file of an earlier attempt, and returns nil if the download cannot be resumed. Otherwise, call
+  /// `rehash` until `size` reaches the returned offset.
   func recover() throws(FileError) -> (version: RemoteVersion, offset: Int)? {
     guard let text = try? File.contents(at: area.recordPath(key)), let file = try area.lockPartial(key) else {
       return nil
     }
     (opened, hasRecord) = (file, true)
-    // The first read was not under the lock.
+    // Read the record again, because the first read happened before the lock was taken.
     guard text == (try? File.contents(at: area.recordPath(key))), let record = try? JSONValue.parse(text),
       record["boot"]?.string == Self.bootID, let validator = record["validator"]?.string
     else { return nil }
     let version = RemoteVersion(validator: validator, length: record["length"]?.int)
-    // A range must have at least one byte, even if the file was complete.
+    // A range request must ask for at least one byte, even if the file was complete.
     let offset = min(try file.status().size, max(1, version.length ?? .max) - 1)
     try file.truncate(to: offset)
     return (version, offset)
@@ -67,7 +75,7 @@ final class StagedFile: @unchecked Sendable {
 
   /// A complete file that has yet to be synced and named.
   struct Complete {
-    /// Its name is its path in the staging area.
+    /// The open file. Its `name` is its path in the staging directory.
     let file: File
     let target: SaveTarget
     let size: Int
@@ -77,13 +85,13 @@ final class StagedFile: @unchecked Sendable {
   func finish(_ tail: [UInt8]) throws -> Complete {
     let file = try write(tail, isLast: true)
     let sha256 = digest.finish()
-    // Now, because the lock stops protecting the record once the file has been renamed.
+    // Remove the record here, because the lock stops protecting it once the file has been renamed.
     removeRecord()
     try target.verify(sha256: sha256)
     return Complete(file: file, target: target, size: size, sha256: sha256)
   }
 
-  /// The file has left the staging area.
+  /// Call this after the file has been moved out of the staging directory.
   func didPublish() { opened = nil }
 
   func close(keepingPartial: Bool) {
@@ -109,7 +117,7 @@ final class StagedFile: @unchecked Sendable {
       (opened, hasRecord) = (file, true)
     }
     guard let file = opened else { return opened = try area.createTemporary() }
-    // In this order, a crash never leaves a record that describes other bytes.
+    // Remove the record before truncating, so that a crash never leaves a record that describes different bytes.
     removeRecord()
     try file.truncate(to: 0)
     (digest, size, writebackOffset) = (Digest(), 0, 0)

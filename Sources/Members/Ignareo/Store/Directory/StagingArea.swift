@@ -3,14 +3,15 @@ internal import Fetch
 internal import Glibc
 internal import Loop
 
-/// The hidden directory of a store that holds unfinished files. It exists only while there are any.
+/// The hidden directory that holds a store's unfinished downloads. The directory exists only while it has files.
 ///
-/// A file in use is locked with `flock`, so several processes can share the directory. `KEY.part` can be resumed if
-/// `KEY.resume` describes it. All calls but `mayHavePartial` block.
+/// A file in use is locked with `flock`, so several processes can share the directory. A partial file `KEY.part`, where
+/// the key is a hash of the request, can be resumed if its record `KEY.resume` exists. Methods that access the disk
+/// block; `mayHavePartial` does not.
 final class StagingArea: Sendable {
   private let root: String
   private let path: String
-  /// Spares a fresh download the trip to the disk thread.
+  /// The keys of the known partial files, so that a new download can skip a round trip to the I/O thread.
   private let partials = Lock<Set<String>>([])
   private let lastSweep = Lock(MonotonicClock.now)
 
@@ -28,14 +29,15 @@ final class StagingArea: Sendable {
     partials.withLock { _ = hasPartial ? $0.update(with: key) : $0.remove(key) }
   }
 
-  /// A new, locked file that no other download can know.
+  /// Creates and locks a file with a random name, which no other download can use.
   func createTemporary() throws(FileError) -> File {
     let file = try create("\(path)/\(String(UInt64.random(in: 0 ... .max), radix: 36)).tmp", .createNew)
     try? file.lock()
     return file
   }
 
-  /// Opens or creates the partial file. Nil if another copy of the task has it, or if locks do not work here.
+  /// Opens or creates the partial file, and locks it. Returns nil if another attempt of the same download holds the
+  /// lock, or if the file system does not support locks.
   func lockPartial(_ key: String) throws(FileError) -> File? {
     let file = try create(partialPath(key), .create)
     do { try file.lock() } catch {
@@ -45,7 +47,7 @@ final class StagingArea: Sendable {
     return hasItsName(file) ? file : nil
   }
 
-  /// Removes the directory if it is empty, and stale files now and then.
+  /// Removes the directory if it is empty. If not, deletes stale files, at most once per sweep interval.
   func tidy() {
     do { return try Directory.removeEmpty(path) } catch { guard error.code == ENOTEMPTY else { return } }
     let now = MonotonicClock.now
@@ -75,12 +77,13 @@ final class StagingArea: Sendable {
     return true
   }
 
-  /// The previous holder of the lock may have published or removed the file after it was opened here.
+  /// Whether the file's path still refers to the open file. The previous holder of the lock may have renamed or removed
+  /// the file after this process opened it.
   private func hasItsName(_ file: File) -> Bool {
     (try? FileStatus(at: file.name, followsLink: false).inode == file.status().inode) == true
   }
 
-  /// Deletes what dead processes left, except for recent files that can be resumed.
+  /// Deletes the files that dead processes have left, except for recent files that can be resumed.
   private func sweep() {
     guard (try? FileStatus(at: path, followsLink: false).isDirectory) == true else { return }
     for name in (try? Directory.names(in: path)) ?? [] {

@@ -2,7 +2,7 @@ internal import Loop
 
 /// Files and directories of one file system that are made durable together.
 struct SyncGroup {
-  /// Stops growing at the size from which the whole file system is synced anyway.
+  /// Holds at most `StoreLimits.individualSyncs` files. At that count, `sync` syncs the whole file system instead.
   private var members: [File] = []
 
   mutating func add(_ file: File) {

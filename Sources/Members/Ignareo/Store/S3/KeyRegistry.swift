@@ -1,17 +1,23 @@
 internal import Fetch
 internal import Loop
 
-/// Keeps the uploads of one store from overwriting each other, also on a server without conditional writes.
+/// Prevents concurrent uploads to one S3 store from overwriting each other, even if the server does not support
+/// conditional writes.
+///
+/// A key is an S3 object key. A download without an explicit path derives its key from the URL, so several URLs may
+/// compete for one key. An owner ID identifies the request that an upload belongs to.
 ///
 /// Guarded by: a lock for each table.
 final class KeyRegistry: Sendable {
-  /// The derived names that uploads have chosen but not written yet, with their owners.
+  /// Maps each derived key that an upload has chosen but not yet written to that upload's owner ID.
   private let claims = Lock<[String: String]>([:])
+  /// A mutex for each key in use, with the number of uploads that hold it or wait for it.
   private let writers = Lock<[String: (semaphore: FairSemaphore, count: Int)]>([:])
 
-  /// Claim a key before looking it up, or the result may predate another upload's write.
+  /// Reserves a derived key for `target`. Call this before looking the key up in S3, or the lookup may miss another
+  /// upload's write.
   ///
-  /// - Returns: false if the target must leave this key to an upload of another URL.
+  /// - Returns: false if an upload of another URL has already claimed the key.
   func claim(_ key: String, for target: SaveTarget) -> Bool {
     guard target.path.isDerived, target.path.candidates.contains(key) else { return true }
     return claims.withLock { claims in
@@ -24,6 +30,7 @@ final class KeyRegistry: Sendable {
     claims.withLock { for key in target.path.candidates where $0[key] == target.owner.id { $0[key] = nil } }
   }
 
+  /// Runs `body` while no other upload to this store is writing `key`.
   func exclusively<Value>(_ key: String, _ body: () async throws -> Value) async throws -> Value {
     let semaphore = writers.withLock { writers in
       let entry = writers[key] ?? (FairSemaphore(1), 0)

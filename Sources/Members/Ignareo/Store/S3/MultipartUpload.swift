@@ -4,7 +4,7 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// One multipart upload. A part is sent while the caller fills the next one.
+/// An S3 multipart upload of one downloaded file. Each part is sent while the caller fills the next part.
 ///
 /// Guarded by: the loop's thread.
 final class MultipartUpload: @unchecked Sendable {
@@ -12,11 +12,14 @@ final class MultipartUpload: @unchecked Sendable {
   private let target: SaveTarget
   private let key: String
   private let metadata: [String: String]
+  /// The `uploadId=…` query parameter that identifies this upload.
   private let query: String
   private var parts: [(etag: String, md5: [UInt8]?)] = []
   private var sending: Task<Void, any Error>?
 
-  /// - Parameter length: of the whole file, if known.
+  /// Chooses the object key and initiates the upload.
+  ///
+  /// - Parameter length: the size of the whole file in bytes, if known.
   init(_ target: SaveTarget, length: Int?, metadata: [String: String], _ client: S3Client) async throws {
     (self.client, self.target, self.metadata) = (client, target, metadata)
     key = try await Self.chooseKey(for: target, length: length, client)
@@ -25,7 +28,9 @@ final class MultipartUpload: @unchecked Sendable {
     query = "uploadId=\(PercentEncoding.encoded(S3Document(response.body)["UploadId"] ?? ""))"
   }
 
-  /// The first derived name that is available, or the explicit path unless another file is surely there.
+  /// Chooses the object key. If the name is derived from the URL, returns the first candidate that is available or
+  /// holds this download's earlier object. An explicit path is refused only if it holds another download's object of a
+  /// different length.
   private static func chooseKey(for target: SaveTarget, length: Int?, _ client: S3Client) async throws -> String {
     for path in try await S3Key.candidates(for: target, client) {
       let isClaimed = client.store.keys.claim(path, for: target)
@@ -38,7 +43,7 @@ final class MultipartUpload: @unchecked Sendable {
     throw target.conflict
   }
 
-  /// Waits for the previous part, and starts this one.
+  /// Waits until the previous part has been uploaded, then starts uploading `part`.
   func add(_ part: S3Part) async throws {
     try await finishSending()
     guard parts.count < StoreLimits.parts else {
@@ -52,6 +57,8 @@ final class MultipartUpload: @unchecked Sendable {
     }
   }
 
+  /// Completes the upload, which makes the object visible.
+  ///
   /// - Returns: the key of the object.
   func complete(sha256: String) async throws -> String {
     try await finishSending()
@@ -70,7 +77,7 @@ final class MultipartUpload: @unchecked Sendable {
     }
   }
 
-  /// S3 bills for the parts of an upload until it is completed or aborted.
+  /// Aborts the upload. S3 bills for uploaded parts until the upload is completed or aborted.
   func abort() async {
     sending?.cancel()
     _ = await sending.take()?.result
@@ -88,7 +95,7 @@ final class MultipartUpload: @unchecked Sendable {
 struct S3Part: Sendable {
   let bytes: [UInt8]
   let md5: [UInt8]?
-  /// Counts the bytes toward the memory budget while they exist.
+  /// A reservation that counts `bytes` toward the memory budget until this part is released.
   let share: FairSemaphore.Share?
 
   func request(key: String, query: String = "") -> S3Store.Request {

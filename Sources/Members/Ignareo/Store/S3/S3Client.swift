@@ -2,9 +2,11 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// Sends a store's requests from one loop, retries transient errors with backoff, and explains the others.
+/// Sends the requests of an S3 store from one event loop. Retries transient errors with backoff, and converts other
+/// errors into task failures that suggest a fix where possible.
 struct S3Client: Sendable {
-  /// With 200, S3 reports an error that happened after it sent the status.
+  /// Includes 200, because S3 reports an error in the body of a 200 response if the error occurs after the status was
+  /// sent.
   private static let transientStatuses: Set = [200, 408, 429, 500, 502, 503, 504]
   private static let transientCodes: Set = ["SlowDown", "InternalError", "RequestTimeout", "BadDigest"]
   private static let credentialCodes: Set = [
@@ -14,10 +16,13 @@ struct S3Client: Sendable {
   let store: S3Store
   let runner: LoopRunner
 
+  /// Signs and sends a request, with retries.
+  ///
   /// - Parameters:
   ///   - tolerated: error statuses that the caller handles.
-  ///   - element: a successful response without this XML element was cut off, and is retried.
-  ///   - beforeRetry: throws if the request must not be sent again.
+  ///   - element: an XML element that a successful response must contain. A response without it is truncated, so the
+  ///     request is retried.
+  ///   - beforeRetry: called before each retry. It throws if the request must not be sent again.
   func send(
     _ request: S3Store.Request, tolerating tolerated: Set<Int> = [], requiring element: String? = nil,
     beforeRetry: () async throws -> Void = {}
@@ -33,7 +38,7 @@ struct S3Client: Sendable {
       let failure: TaskFailure
       do throws(HTTPClientError) {
         let response = try await store.transport.fetch(signed).get()
-        // The body is the object's content, whatever it looks like.
+        // The body of a successful GET is the object's content, even if it looks like an error document.
         if request.method == "GET", response.status / 100 == 2 { return response }
         let document = S3Document(response.body)
         let code = document.errorCode
@@ -42,7 +47,8 @@ struct S3Client: Sendable {
         if tries < StoreLimits.s3Tries, store.adopt(region: actual, insteadOf: region) { continue }
         failure = self.failure(status: response.status, code: code ?? "", request)
         if tolerated.contains(response.status), !request.isWrite || !failure.isRetryable { return response }
-        // An expired token is a 400, and a response to HEAD has no error code.
+        // Reload the credentials once after an error that needs an operator, such as rejected credentials. A 400 for
+        // HEAD counts too, because it may mean an expired token and has no body with an error code.
         if failure.pausesBatch || request.method == "HEAD" && response.status == 400,
           !exchange(&hasReloaded, with: true)
         {
@@ -59,7 +65,8 @@ struct S3Client: Sendable {
     }
   }
 
-  /// Retries for at most `StoreLimits.abortTimeout`, also in a cancelled task, and ignores the outcome.
+  /// Sends a cleanup request, even if the calling task is cancelled. Retries for at most `StoreLimits.abortTimeout`,
+  /// and ignores the outcome.
   func sendCleanup(_ request: S3Store.Request) async {
     let sending = runner.loop.start { _ in _ = try? await send(request) }
     let deadline = runner.loop.schedule(after: StoreLimits.abortTimeout) { sending.cancel() }

@@ -2,10 +2,12 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
-/// The request that makes an object visible: a PUT, or the completion of a multipart upload.
+/// The request that makes an S3 object visible: a PUT, or the completion of a multipart upload.
 ///
-/// It never replaces another owner's object. The owner is checked before every try, because some servers silently
-/// ignore conditions. Where they work, they also cover the time between the check and the write.
+/// Each object's metadata names its owner (a hash of the download request that saved it), and a commit never replaces
+/// another owner's object. The owner is checked with HEAD before every try, because some servers silently ignore
+/// conditional headers (`If-Match`, `If-None-Match`). Where those headers work, they also close the race between the
+/// check and the write.
 struct S3Commit {
   enum Outcome {
     case stored
@@ -17,12 +19,12 @@ struct S3Commit {
 
   private struct KeyChanged: Error {}
 
-  /// Races, and the two steps by which conditions can get weaker.
+  /// Allows for races with other writers, plus two fallbacks to weaker conditional headers.
   private static let tries = StoreLimits.keyRaces + 2
 
   let request: S3Store.Request
   let sha256: String
-  /// What the ETag is unless the object is encrypted.
+  /// The expected ETag of the object. An encrypted object has a different ETag.
   let etag: String?
   /// The headers that the object is stored with.
   let metadata: [String: String]
@@ -31,10 +33,11 @@ struct S3Commit {
 
   private var isMultipart: Bool { request.method == "POST" }
 
-  /// - Parameter onUnneeded: called if the key has this content already.
+  /// - Parameter onUnneeded: called if the write is skipped because the object already has this content.
   func run(onUnneeded: () async -> Void = {}) async throws -> Outcome {
     let keys = client.store.keys
-    // Many URLs may derive one name. Only its claimant and its owner take turns at it.
+    // Many URLs may derive the same key. Only the upload that has claimed the key in this process, or the owner of the
+    // existing object, needs to wait for exclusive access.
     if !keys.claim(request.key, for: target), !isMultipart, try await look().etag == nil { return .taken }
     return try await keys.exclusively(request.key) { try await write(onUnneeded) }
   }
@@ -52,7 +55,7 @@ struct S3Commit {
       if case .foreign = key { return .taken }
       let response = try await send(conditions.headers(replacing: key.etag), expecting: key)
       if let response, response.status / 100 == 2 {
-        // Only a success proves that the condition was the obstacle.
+        // Remember weakened conditions only after a success, which proves that the stronger ones caused the refusal.
         client.store.restrictConditions(for: request.method, to: conditions)
         return .stored
       }
@@ -60,7 +63,7 @@ struct S3Commit {
       key = try await look()
       guard let response else { continue }
       let (status, code) = (response.status, S3Document(response.body).errorCode)
-      // An earlier try may have completed the upload, and lost its response.
+      // An earlier try may have completed the upload, even though its response was lost.
       isUploadGone = isMultipart && status == 404
       guard key == earlier else { continue }
       if key == .hidden, status == 400, code != "NotImplemented" {
@@ -71,18 +74,20 @@ struct S3Commit {
     return .contended
   }
 
+  /// Whether the existing object already has the content, so that no write is needed.
   private func isSatisfied(by key: S3Key, ignoringMetadata: Bool) -> Bool {
     switch key {
     case .free, .hidden: false
     case .foreign(let occupant): (isMultipart || !target.path.isDerived) && occupant.has(sha256: sha256, etag: etag)
-    // The owner is metadata too. An adopted object is written again, or the next account would adopt it as well.
+    // The metadata includes the owner. An object that was saved without credentials and is adopted by an account must
+    // be rewritten with the new owner, or the next account would adopt it as well.
     case .own(let occupant):
       occupant.has(sha256: sha256, etag: etag)
         && (ignoringMetadata || metadata.allSatisfy { occupant.headers[$0.key] == $0.value })
     }
   }
 
-  /// Nil if the key changed before a retry.
+  /// Sends the write with the given conditional headers. Returns nil if the object changed before a retry.
   private func send(_ condition: [String: String], expecting key: S3Key) async throws -> HTTPClientResponse? {
     var request = request
     request.headers.merge(condition) { $1 }

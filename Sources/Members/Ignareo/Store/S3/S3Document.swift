@@ -1,4 +1,5 @@
-/// The XML body of an S3 response. Only single text elements are needed, so this is a search and not a full parser.
+/// The XML body of an S3 response. Callers need only the text of single elements, so this type searches the bytes
+/// instead of parsing them.
 struct S3Document {
   private static let entities = [("&quot;", "\""), ("&apos;", "'"), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&")]
 
@@ -14,8 +15,8 @@ struct S3Document {
     return Self.entities.reduce(String(decoding: bytes[start..<end], as: UTF8.self)) { $0.replacing($1.0, with: $1.1) }
   }
 
-  /// S3 may report an error with status 200. The message and other elements can echo credentials, so only the code is
-  /// exposed.
+  /// The S3 error code, or nil if the body is not an error document. S3 may report an error even with status 200. Only
+  /// the code is exposed, because the message and other elements can echo credentials.
   var errorCode: String? {
     guard bytes.firstRange(of: Array("<Error".utf8)) != nil else { return nil }
     return String((self["Code"] ?? "").prefix { $0.isASCII && ($0.isLetter || $0.isNumber) }.prefix(64))

@@ -3,13 +3,17 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
-/// What a HEAD request shows of a key.
+/// The state of an S3 object key as a HEAD request shows it, from the viewpoint of one download (the target).
+///
+/// Each object's metadata names its owner: a hash of the download request that saved the object.
 enum S3Key: Equatable {
+  /// No object has this key.
   case free
-  /// The request was refused. Without s3:ListBucket, that is how AWS reports a missing key.
+  /// The HEAD request was refused. AWS reports a missing key this way if the credentials lack s3:ListBucket.
   case hidden
+  /// The download owns the object and may replace it.
   case own(Occupant)
-  /// It must stay, so the download succeeds only if its content is identical.
+  /// The download does not own the object and must not replace it. The key is usable only if the content is identical.
   case foreign(Occupant)
 
   static let ownerHeader = "x-amz-meta-ignareo-owner"
@@ -22,12 +26,14 @@ enum S3Key: Equatable {
     var etag: String { headers["etag"] ?? "" }
     var length: Int? { headers["content-length"].flatMap { Int($0) } }
 
-    /// An ETag shows the content only if it equals the expected one: encrypted objects have others.
+    /// Whether the object has the given content, judged by its SHA-256 metadata or its ETag. A different ETag does not
+    /// prove different content, because the ETag of an encrypted object is not its MD5.
     func has(sha256: String, etag expected: String?) -> Bool {
       headers[S3Key.sha256Header] == sha256 || etag.filter { $0 != "\"" } == expected
     }
 
-    /// A multipart upload has no hash. With the content's length, and written since that appeared, it is that content.
+    /// Whether the object has the given content. An object from a multipart upload has no SHA-256 metadata. Such an
+    /// object matches if it has the same length and was written after the content was first seen.
     func has(_ content: FileContent) -> Bool {
       if let sha256 = headers[S3Key.sha256Header] { return sha256 == content.sha256 }
       guard length == content.bytes, let firstSeen = content.firstSeen,
@@ -39,10 +45,10 @@ enum S3Key: Equatable {
     static func == (left: Occupant, right: Occupant) -> Bool { left.etag == right.etag }
   }
 
-  /// Of the object that a write would replace.
+  /// The ETag of the object that a write would replace.
   var etag: String? { if case .own(let occupant) = self { occupant.etag } else { nil } }
 
-  /// The keys to try, in order. An object that the target saved under its former name keeps that name.
+  /// The keys to try, in order. If an earlier run saved the target under a different name, that name comes first.
   static func candidates(for target: SaveTarget, _ client: S3Client) async throws -> [String] {
     guard let former = target.path.formerName.map(target.path.path(of:)),
       case .own = try await look(at: former, for: target, client)
@@ -50,8 +56,10 @@ enum S3Key: Equatable {
     return [former] + target.path.candidates
   }
 
-  /// - Parameter mayBeHidden: false makes a refusal an error. A response to HEAD has no body, so a write would explain
-  ///   that error better.
+  /// Sends a HEAD request for `path`.
+  ///
+  /// - Parameter mayBeHidden: if false, a refused request throws instead of returning `.hidden`. Prefer true when a
+  ///   write follows, because a HEAD response has no body and the write's error is more informative.
   static func look(at path: String, for target: SaveTarget, mayBeHidden: Bool = true, _ client: S3Client) async throws
     -> S3Key
   {

@@ -4,11 +4,12 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// A store under a prefix of an S3 bucket: its address, its credentials, and what its uploads share.
+/// A store (a destination for downloads) under a prefix of an S3 bucket. Holds the endpoint, the credentials, and the
+/// state that the store's uploads share.
 final class S3Store: Store {
   struct Request {
     var method: String
-    /// Relative to the prefix.
+    /// The object key, relative to the store's prefix.
     var key: String
     /// Percent-encoded and sorted.
     var query = ""
@@ -18,9 +19,9 @@ final class S3Store: Store {
     var isWrite: Bool { method == "PUT" || method == "POST" }
   }
 
-  /// For messages.
+  /// The store's `s3://bucket/prefix` URL, for error messages.
   let location: String
-  /// Hashes, and reads credentials.
+  /// Computes hashes and reads credentials off the event loop.
   let thread: BackgroundThread
   let transport: S3Transport
   let credentials: AWSCredentialCache
@@ -30,7 +31,7 @@ final class S3Store: Store {
   private let settings: AWSSettings
   /// Guarded by: its lock.
   private let address: Lock<(region: String, endpoint: AWSEndpoint)>
-  /// By request method. Guarded by: its lock.
+  /// The conditional write headers that the server supports, by request method. Guarded by: its lock.
   private let supported = Lock<[String: WriteConditions]>([:])
 
   init(_ location: String) throws(StoreSetupError) {
@@ -55,9 +56,9 @@ final class S3Store: Store {
     supported.withLock { $0[method, default: conditions].restrict(to: conditions) }
   }
 
-  /// Follows a response that names the bucket's real region.
+  /// Switches to the region that a response has named as the bucket's real region.
   ///
-  /// - Returns: false if the request was signed for that region already.
+  /// - Returns: false if the request was already signed for that region, or if the region is not valid.
   func adopt(region: String, insteadOf signed: String) -> Bool {
     guard region != signed, AWSSettings.isRegion(region),
       let endpoint = try? AWSEndpoint.bucket(bucket, in: region, settings)
@@ -66,7 +67,7 @@ final class S3Store: Store {
     return true
   }
 
-  /// Signatures expire, so call it right before each try.
+  /// Builds and signs the HTTP request. Signatures expire, so call this right before each try.
   func signed(_ request: Request, with keys: SignatureV4.Credentials) -> (request: HTTPClientRequest, region: String) {
     let (region, endpoint) = address.withLock { $0 }
     let (scheme, host) = (endpoint.scheme, endpoint.host)

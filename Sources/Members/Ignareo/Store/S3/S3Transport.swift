@@ -1,9 +1,11 @@
 internal import Loop
 internal import Net
 
-/// The HTTP client of all S3 stores, on a loop of its own. It lasts as long as the process.
+/// The HTTP client that all S3 stores share. It runs on a dedicated event loop for the lifetime of the process.
 ///
-/// Uploads cannot share the tasks' connection limits: paused downloads that wait for an upload could hold them all.
+/// Uploads must not share the connection limits of tasks, because downloads that are paused waiting for an upload could
+/// hold every connection.
+///
 /// Guarded by: the thread of its loop.
 final class S3Transport: @unchecked Sendable {
   static let shared = Result { () throws(StoreSetupError) in try S3Transport() }
@@ -19,7 +21,7 @@ final class S3Transport: @unchecked Sendable {
     do { loop = try EventLoop.start(name: "store-s3") } catch { throw StoreSetupError("\(error)") }
   }
 
-  /// Call it from any loop.
+  /// Sends a request. Can be called from any event loop.
   func fetch(_ request: HTTPClientRequest) async -> Result<HTTPClientResponse, HTTPClientError> {
     let task = loop.spawn { [self] () async -> Result<HTTPClientResponse, HTTPClientError> in
       do throws(HTTPClientError) { return .success(try await client.fetch(request)) } catch { return .failure(error) }

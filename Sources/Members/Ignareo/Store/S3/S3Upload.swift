@@ -3,36 +3,40 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// The destination of one download in S3: a single PUT if the file fits one part, and a multipart upload otherwise.
+/// Uploads one download to S3: with a single PUT if the file fits in one part, and as a multipart upload otherwise.
 ///
-/// A part stays in memory until S3 has accepted it, so an error of S3 never repeats the download.
-/// Guarded by: the loop's thread; `digest` is lent to the store's thread while the loop waits for it.
+/// Each part stays in memory until S3 has accepted it, so retrying an S3 request does not repeat the download.
+///
+/// Guarded by: the loop's thread. The store's background thread uses `digest` only while the upload waits for that
+/// thread.
 final class S3Upload: Destination, @unchecked Sendable {
-  /// A multipart upload is tied to its key, so it must start over if another writer gets there first.
+  /// A multipart upload is tied to its key, so the upload must start over if another writer creates that object first.
   struct KeyWasTaken: Error, CustomStringConvertible {
     var description: String { "another writer created the object during the upload" }
   }
 
+  /// The memory budget in bytes for the parts of all uploads.
   private static let memory = FairSemaphore(StoreLimits.partMemoryBytes)
 
   private let target: SaveTarget
   private let client: S3Client
-  /// Set from `begin` until the first write.
+  /// The version of the remote file that the next write starts. Non-nil from `begin` until the first write.
   private var newVersion: RemoteVersion?
   private var length: Int?
   private var metadata: [String: String] = [:]
   private var size = 0
   private var digest = Digest()
   private var buffer: [UInt8] = []
+  /// The memory reserved for `buffer`.
   private var share: FairSemaphore.Share?
   private var multipart: MultipartUpload?
 
   init(_ target: SaveTarget, _ client: S3Client) { (self.target, self.client) = (target, client) }
 
-  /// All parts but the last are equally large, which R2 requires.
+  /// All parts but the last have the same size, as Cloudflare R2 requires.
   private var partBytes: Int { max(StoreLimits.partBytes, (length ?? 0) / StoreLimits.parts + 1) }
 
-  /// The SHA-256 of parts that are already in S3 cannot be continued, so a new attempt starts over.
+  /// Never resumes, because a new attempt cannot continue the SHA-256 of the parts that are already in S3.
   func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)? { nil }
 
   func begin(_ version: RemoteVersion) { newVersion = version }
@@ -43,7 +47,7 @@ final class S3Upload: Destination, @unchecked Sendable {
     while !rest.isEmpty {
       if buffer.count == partBytes { try await sendPart() }
       if share == nil {
-        // A whole part at once: downloads that each held a piece of one could wait for each other forever.
+        // Reserve memory for a whole part at once, because downloads that each held a fraction could deadlock.
         let bytes = min(partBytes, (length ?? .max) - size)
         share = try await Self.memory.acquire(bytes)
         buffer.reserveCapacity(bytes)
@@ -83,7 +87,8 @@ final class S3Upload: Destination, @unchecked Sendable {
     metadata = Self.contentHeaders(of: version).merging([S3Key.ownerHeader: target.owner.id]) { $1 }
   }
 
-  /// A header that S3 could refuse is left out. Signatures collapse whitespace, so the value has it collapsed already.
+  /// Returns the `Content-Type` and `Content-Encoding` to store with the object, omitting values that S3 could reject.
+  /// Whitespace is collapsed, because the signature is computed over collapsed values.
   private static func contentHeaders(of version: RemoteVersion) -> [String: String] {
     var headers: [String: String] = [:]
     let type = version.contentType?.split { $0 == " " || $0 == "\t" }.joined(separator: " ") ?? ""

@@ -18,7 +18,7 @@ struct SignatureV4 {
   ///   - path: percent-encoded.
   ///   - query: percent-encoded and sorted, with `=` after every name.
   ///   - headers: with lowercase names, `host` among them.
-  /// - Returns: `headers` and those that authenticate them.
+  /// - Returns: `headers` plus the authentication headers.
   func sign(
     _ method: String, path: String, query: String, headers: [String: String], payloadHash: String, at now: Timestamp
   ) -> [(key: String, value: String)] {

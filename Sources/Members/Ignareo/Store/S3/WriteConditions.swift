@@ -1,22 +1,26 @@
-/// Which conditional writes a server supports for one operation. They start as those of AWS, and only get weaker.
+/// The conditional write headers (`If-None-Match`, `If-Match`) that an S3 server supports for one operation. The
+/// initial value assumes full support, as on AWS, and is only ever downgraded.
 struct WriteConditions: Sendable, Equatable {
-  /// Ceph and DigitalOcean Spaces are reported to match only an ETag without its quotes.
+  /// The form of `If-Match` that works. Ceph and DigitalOcean Spaces reportedly match an ETag only without its quotes.
   private enum Match: Comparable { case unsupported, unquoted, quoted }
 
-  /// How servers refuse a header that they do not implement.
+  /// The statuses with which servers reject a header that they do not implement.
   static let refusalStatuses: Set = [400, 405, 501]
 
+  /// Whether the server supports `If-None-Match: *`, which makes a write fail if the object already exists.
   private(set) var protectsNewKeys = true
   private var match = Match.quoted
 
-  /// - Parameter etag: of the object to replace; nil for a new key.
+  /// Returns the conditional headers for a write.
+  ///
+  /// - Parameter etag: the ETag of the object to replace, or nil for a new object.
   func headers(replacing etag: String?) -> [String: String] {
     guard let etag else { return protectsNewKeys ? ["if-none-match": "*"] : [:] }
     guard match != .unsupported, !etag.isEmpty else { return [:] }
     return ["if-match": match == .quoted ? etag : etag.filter { $0 != "\"" }]
   }
 
-  /// Call it when a write was refused although its key has not changed.
+  /// Downgrades the conditions. Call this when a write was refused even though the object has not changed.
   ///
   /// A 412 for a new key proves nothing about the server: the object may exist without being visible yet.
   mutating func weaken(afterStatus status: Int, code: String?, isReplacing: Bool) {
