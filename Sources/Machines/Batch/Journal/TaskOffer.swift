@@ -1,31 +1,38 @@
 import JSON
 package import Messages
 
-/// Tasks that are offered to a batch together: by a client, by its pools, or by its own results. Either all of them are
-/// accepted, apart from duplicates, or none.
+/// A group of tasks to add to a batch in one step. Either all of them are accepted, apart from duplicates, or none is.
+///
+/// The tasks come from a client, from the batch's pools (collections of input items that fill in a task template), or
+/// from the batch's own results, which can add child tasks. A result can also update the batch's context, a JSON value
+/// that all later tasks receive.
 package struct TaskOffer: Sendable {
   enum Entry: Sendable {
-    /// - Parameter refusal: why it ends without being sent.
+    /// A task to add. `once` is its deduplication key. If `refusal` is set, the task ends with that error and is never
+    /// sent.
     case task(TaskSpec, once: OnceKey?, quota: Int?, siteQuota: SiteQuota?, refusal: TaskEnd.Detail?)
+    /// The deduplication key of a child task that its parent chose not to add, and the reason.
     case skipped(OnceKey, reason: String)
   }
 
   private(set) var entries: [Entry] = []
-  /// Of its tasks.
+  /// The number of tasks, not counting skipped entries.
   package private(set) var count = 0
-  /// Whether any of them has an `id` or a `meta`.
+  /// Whether any task has an `id` or a `meta`.
   private(set) var hasIDs = false
-  /// The least `delay_s` of its tasks, in milliseconds.
+  /// The smallest `delay_s` among the tasks, in milliseconds.
   private(set) var shortestDelay: UInt32 = 0
   /// The idempotency key of the request, if it has one.
   package var addition: BatchManifest.Addition?
-  /// What each task took from pools; empty for other tasks.
+  /// For each task, the pool items that it was built from. Empty if the tasks do not come from pools.
   package var taken: [[ItemUse]] = []
-  /// For the children of results, the last of those results.
+  /// For child tasks, the position of the last parent result that this offer covers.
   var cursor: Expansion.Cursor?
+  /// A new context that replaces the batch's current context.
   private var context: JSONValue?
+  /// JSON objects whose members are merged into the context, in order.
   private var contextMembers: [JSONValue] = []
-  /// For the batch's later tasks.
+  /// Uploaded code that the batch's later tasks can refer to.
   package var code: ShippedCode?
 
   package init(_ tasks: [TaskSpec] = []) {
@@ -37,7 +44,7 @@ package struct TaskOffer: Sendable {
     append(task, for: nil, refusal: refusal)
   }
 
-  /// - Parameter child: has the quotas, and a `once` key that takes precedence over the task's own.
+  /// - Parameter child: supplies the quotas, and a `once` key that takes precedence over the task's own key.
   mutating func append(_ task: TaskSpec, for child: ChildTask?, refusal: TaskEnd.Detail? = nil) {
     entries.append(
       .task(task, once: child?.once ?? task.once, quota: child?.quota, siteQuota: child?.siteQuota, refusal: refusal))
@@ -46,6 +53,7 @@ package struct TaskOffer: Sendable {
     hasIDs = hasIDs || task.hasEcho
   }
 
+  /// Adds the skipped keys and the context changes from a result's additions, but not its child tasks.
   mutating func appendAllButChildren(of additions: TaskAdditions) {
     for group in additions.skipped { entries += group.keys.map { .skipped($0, reason: group.reason) } }
     if let replacement = additions.context { (context, contextMembers) = (replacement, []) }

@@ -1,19 +1,21 @@
 package import Clockwork
 
-/// Decides when gossip's accusation of a node applies to its tasks.
+/// A state machine that decides when a gossip accusation (a report that a node is suspect or dead) affects scheduling.
 ///
-/// Nodes behind firewalls cannot reach each other, so they accuse each other all the time. A coordinator has better
-/// evidence, because it polls each node over HTTP. It challenges an accused node until the node refutes, and suspends
-/// the accusation while the node responds.
+/// Nodes that firewalls separate cannot reach each other, so they accuse each other all the time. A coordinator has
+/// better evidence, because it polls each node over HTTP. The coordinator challenges an accused node (sends it the
+/// accusation) until the node refutes it by announcing that it is alive. While the node responds to polls, the
+/// accusation is not applied.
 package struct AccusationReview: Sendable {
   package enum State: Sendable { case alive, suspect, dead }
 
   package enum Input: Sendable {
-    /// `alive` is any announcement of the node, whether or not it was accused.
+    /// Gossip reported the named node's state. `alive` covers every announcement by the node, even if it was not
+    /// accused.
     case gossip(String, State)
-    /// `process` differs for each start; nil if the node does not report it.
+    /// The node responded to a poll. `process` changes with each restart, and is nil if the node does not report it.
     case responded(String, process: UInt64?)
-    /// The node has left, or gossip has forgotten it.
+    /// The node has left, or gossip has removed it from the member list.
     case removed(String)
     case wake
   }
@@ -21,11 +23,13 @@ package struct AccusationReview: Sendable {
   package enum Effect: Equatable, Sendable {
     /// The state that scheduling uses has changed.
     case apply(String, State)
+    /// Send the node its accusation by UDP, and also over TCP if `overStream` is true.
     case challenge(String, overStream: Bool)
     case wake(Instant)
   }
 
   private struct Node {
+    /// The state that scheduling uses.
     var applied = State.alive
     var accusation: OpenAccusation?
     var process: UInt64?
@@ -36,16 +40,18 @@ package struct AccusationReview: Sendable {
     var timerDue: Instant?
   }
 
-  /// A node that cannot refute its death, such as one whose gossip key was removed, is expelled after this time.
+  /// How long a node has to refute being declared dead. After this time it counts as dead even if it responds to polls.
+  /// This expels a node that cannot refute, such as one whose gossip key was removed.
   package static let refutationLimit = Duration.seconds(10)
-  /// Two poll intervals, and less than the shortest suspicion, so that a silent node dies when gossip says so.
+  /// How long a node counts as responsive after a response. This is two poll intervals, and less than the shortest
+  /// suspicion timeout, so a silent node counts as dead as soon as gossip declares it dead.
   private static let silenceLimit = Duration.seconds(2)
 
   private let symptomLifetime: Duration
   private var nodes: [String: Node] = [:]
   private var timers = Timers<String>()
 
-  /// - Parameter probeInterval: gossip's, with which the time between two accusations grows.
+  /// - Parameter probeInterval: the gossip probe interval. The time between two accusations is proportional to it.
   package init(probeInterval: Duration) { symptomLifetime = probeInterval * 120 }
 
   package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
@@ -65,12 +71,13 @@ package struct AccusationReview: Sendable {
   /// The state that scheduling uses.
   package func state(of name: String) -> State { nodes[name]?.applied ?? .alive }
 
-  /// Whether a response can still suspend the node's accusation, so that it must be polled even if it is dead.
+  /// Whether a response could still override the node's accusation. If so, the node must be polled even if it is dead.
   package func awaitsRefutation(by name: String, at now: Instant) -> Bool {
     nodes[name]?.accusation?.hasExpired(at: now) == false
   }
 
-  /// The symptom outlasts the accusation, so that it does not flap with the node's state.
+  /// How gossip is failing for the node, if it is. A symptom outlasts its accusation, so that it does not flap with the
+  /// node's state.
   package func symptom(of name: String, at now: Instant) -> GossipSymptom? { nodes[name]?.history.symptom(at: now) }
 
   private mutating func recordGossip(_ state: State, of name: String, at now: Instant) {
@@ -89,7 +96,7 @@ package struct AccusationReview: Sendable {
   private mutating func recordResponse(of name: String, process: UInt64?, at now: Instant) {
     var node = nodes[name] ?? Node()
     if process != node.process {
-      // A stranger that has taken over the address is no evidence for the member.
+      // A response from an unknown process that has taken over the address does not show that the node is alive.
       guard node.mayHaveRestarted else { return }
       node.history = FalseAccusations()
     }
@@ -112,7 +119,7 @@ package struct AccusationReview: Sendable {
     }
     if accusation.ignoresChallenges(at: now) { node.history.recordIgnored(at: now, lifetime: symptomLifetime) }
     if let attempt = accusation.takeChallenge(at: now) {
-      // A stream costs far more than a datagram, so it is only for a node that is known to run.
+      // A TCP connection costs far more than a datagram, so it is used only for a node that is known to be running.
       effects.append(.challenge(name, overStream: attempt > 1 && respondsUntil != nil))
     }
     let due = min(accusation.nextReview, respondsUntil ?? accusation.nextReview)

@@ -2,20 +2,23 @@ import Clockwork
 
 /// How gossip fails for a node that responds over HTTP.
 package enum GossipSymptom: Sendable {
-  /// It refutes one accusation after another.
+  /// Other nodes accuse the node repeatedly, and it refutes each accusation.
   case accusedByPeers
-  /// It does not refute, although the coordinator challenges it.
+  /// The node does not refute an accusation, although the coordinator challenges it (sends it the accusation).
   case ignoresChallenges
 }
 
-/// The recent accusations of a node that responded all the time.
+/// Tracks recent false accusations of one node: gossip reported the node as suspect or dead, although it kept
+/// responding over HTTP. A node refutes an accusation by announcing that it is alive.
 struct FalseAccusations: Sendable {
-  /// Packet loss or a short stall explains fewer.
+  /// The number of refuted accusations that counts as a symptom. Packet loss or a short stall can explain fewer.
   private static let notableCount = 3
 
-  /// Consecutive ones, each within the lifetime of the one before.
+  /// The number of consecutive refuted accusations, each within `lifetime` of the previous one.
   private var refuted = 0
+  /// When `refuted` expires.
   private var refutedUntil = Instant.zero
+  /// When the `ignoresChallenges` symptom expires.
   private var ignoredUntil = Instant.zero
 
   mutating func recordRefuted(at now: Instant, lifetime: Duration) {

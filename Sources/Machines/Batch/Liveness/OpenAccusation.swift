@@ -1,16 +1,19 @@
 import Clockwork
 
-/// A suspicion, or the death that follows it, until the node refutes.
+/// A gossip report that a node is suspect or dead, which the node has not yet refuted by announcing that it is alive.
+/// The coordinator periodically challenges the node (sends it the accusation) to prompt a refutation.
 struct OpenAccusation: Sendable {
   private static let challengeInterval = Duration.seconds(1)
-  /// Packet loss explains a shorter wait for a refutation.
+  /// How long a refutation must be missing before the node counts as ignoring challenges. Packet loss can explain a
+  /// shorter wait.
   private static let notableWait = Duration.seconds(5)
 
   private let since: Instant
   private var challenges = 0
   private var nextChallenge: Instant
-  /// Nil until gossip declares the node dead.
+  /// The deadline for refuting. Nil until gossip declares the node dead.
   private var expiry: Instant?
+  /// Whether the node has responded to the coordinator's HTTP polls throughout the accusation.
   private(set) var hasAlwaysResponded = true
 
   init(at now: Instant) { (since, nextChallenge) = (now, now) }
@@ -23,7 +26,7 @@ struct OpenAccusation: Sendable {
 
   func hasExpired(at now: Instant) -> Bool { expiry.map { $0 <= now } ?? false }
 
-  /// Whether the node runs, and challenges evidently do not get through.
+  /// Whether the node is running, but challenges evidently do not reach it.
   func ignoresChallenges(at now: Instant) -> Bool { hasAlwaysResponded && now - since >= Self.notableWait }
 
   func state(isResponding: Bool, at now: Instant) -> AccusationReview.State {
@@ -31,7 +34,7 @@ struct OpenAccusation: Sendable {
     return expiry == nil ? .suspect : .dead
   }
 
-  /// - Returns: the number of the challenge that is due, from 1; nil if none is.
+  /// - Returns: the number of the challenge that is due, counting from 1, or nil if none is due.
   mutating func takeChallenge(at now: Instant) -> Int? {
     guard nextChallenge <= now else { return nil }
     (challenges, nextChallenge) = (challenges + 1, now + Self.challengeInterval)

@@ -1,14 +1,17 @@
 package import Clockwork
 import JSON
 
-/// Where items that came to a pool together are from, in one record with them: so that none of them comes twice.
+/// The source of a group of items that were added to a pool (a collection of input values from which tasks are built).
+/// The origin is committed together with the items, so that no item is added twice.
 package enum ItemOrigin: Sendable, Equatable {
-  /// A call that had an idempotency key.
+  /// A client request that had an idempotency key.
   case call(BatchManifest.Addition)
-  /// Values or failures among a batch's results, up to this `seq`. Dead letters expire, so they have a worked time.
+  /// The values or failures among a batch's results, up to the sequence number `through`. Only dead letters (copies of
+  /// a queue's failed tasks) have `workedAt`, because they expire. It is the coordinators' cumulative running time, in
+  /// milliseconds.
   case results(of: UUIDv7, through: Int, workedAt: Int64? = nil)
 
-  /// Nil for a call that had no key.
+  /// Decodes an origin. Returns nil for a request that had no idempotency key.
   package init?(_ bytes: ArraySlice<UInt8>) {
     if let addition = BatchManifest.Addition(bytes) {
       self = .call(addition)

@@ -1,19 +1,21 @@
 import JSON
 import Messages
 
-/// One use of an item. Uses of an item are counted, so that whoever reads several logs knows the latest.
+/// One use of a pool item by a task. A pool is a collection of input values (items) from which tasks are built. The
+/// uses of an item are numbered, so that recovery can find the latest use across several logs.
 package struct ItemUse: Sendable, Equatable {
+  /// The item's index in its pool.
   package var item: UInt32
-  /// From 1; 0 for an item that is lent and put back: such uses are not counted.
+  /// The number of this use, counting from 1. It is 0 for an item of a reusable pool, whose uses are not counted.
   package var use: UInt16
-  /// Tasks before this one that took it and failed without effect.
+  /// The number of earlier tasks that took the item and failed without side effects.
   package var failures: UInt8
 
   package init(item: UInt32, use: UInt16 = 0, failures: UInt8 = 0) {
     (self.item, self.use, self.failures) = (item, use, failures)
   }
 
-  /// Stands where the record of what was taken is lost.
+  /// A placeholder for an item whose journal record is lost.
   package static let none = ItemUse(item: .max)
 
   static let byteCount = 7
@@ -29,17 +31,17 @@ package struct ItemUse: Sendable, Equatable {
   }
 }
 
-/// What becomes of the items that a task took when it has its result. At most two bits.
+/// What happens to a task's items when the task ends. The raw value must fit in two bits.
 package enum ItemsEnd: UInt8, Sendable {
-  /// The task may have acted: they are used up.
+  /// The task may have had side effects, so its items are used up.
   case used
-  /// The task was never begun: they go back.
+  /// The task never started, so its items return to their pools.
   case unsent
-  /// The task failed and surely had no effect: they go back, a bounded number of times.
+  /// The task failed and certainly had no side effects, so its items return to their pools, a limited number of times.
   case failed
 
-  /// Codes that say that the world outside never saw the task. Others come of the task itself, such as bad arguments:
-  /// the same items would only fail again.
+  /// Error codes that mean that the task never reached its target. Other errors, such as bad arguments, are caused by
+  /// the task itself, so the same items would only fail again.
   private static let outside: Set<ErrorCode> = [.connect, .dns, .tls, .rejected, .lost, .unknownTask]
 
   package init(_ end: TaskEnd) {
@@ -58,7 +60,7 @@ package enum ItemsEnd: UInt8, Sendable {
   }
 }
 
-/// A use of an item that is over.
+/// A finished use of an item, and its outcome.
 package struct ItemSettlement: Sendable, Equatable {
   package var use: ItemUse
   package var end: ItemsEnd

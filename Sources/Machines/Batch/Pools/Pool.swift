@@ -1,56 +1,60 @@
 import Clockwork
 
-/// One pool inside the machine. A fresh item costs nothing, one that is lent two bytes and its place in a line; the
-/// items themselves are elsewhere.
+/// The state of one pool in `PoolMachine`. A pool is a collection of input values (items) from which tasks are built. A
+/// task leases its items until it ends. Each item is either used once, or lent to tasks repeatedly.
+///
+/// Only item numbers are tracked here; the contents are in the journal. An unused single-use item takes no memory. A
+/// reusable item takes two bytes and an entry in `lendable`.
 package struct Pool: Sendable {
   /// How items are used.
   package enum Use: Sendable, Equatable {
-    /// Nobody has said so yet: there is no item.
+    /// No client has chosen a mode yet, so the pool has no items.
     case undecided
     case once
-    /// By up to so many tasks at a time, and put back whatever becomes of them.
+    /// Each item is lent to at most this many tasks at a time, and is returned regardless of their outcome.
     case lent(Int)
   }
 
   package internal(set) var use: Use
   package internal(set) var isClosed = false
-  /// Items that ever came.
+  /// The total number of items ever added.
   package internal(set) var count = 0
-  /// Items that tasks hold; of a pool that lends, how many times.
+  /// The number of items that tasks hold. A reusable item counts once per loan.
   package internal(set) var leased = 0
   package internal(set) var used = 0
-  /// Items whose tasks failed without effect too often.
+  /// The number of items that were dropped, because their tasks failed without side effects too often.
   package internal(set) var failed = 0
-  /// How often items went back because their task had no effect.
+  /// The number of times that an item was returned because its task had no side effects.
   package internal(set) var returned = 0
-  /// Leased items whose tasks are not durable yet.
+  /// The number of leased items whose tasks are not durable yet.
   var unmade = 0
-  /// The first item that nobody ever took.
+  /// The first item that has never been taken.
   var next: UInt32 = 0
-  /// Items that were taken and are free again, in the order in which they are to be taken: before fresh ones.
+  /// Items that were taken and are free again. They are taken in this order, before any unused item.
   var back = FIFO<ItemUse>()
-  /// By item, how many tasks hold it.
+  /// For each reusable item, the number of tasks that hold it.
   var loans: [UInt16] = []
-  /// Items with a loan left, those that were lent the longest time ago first.
+  /// Reusable items that are below their loan limit, least recently lent first.
   var lendable = FIFO<UInt32>()
-  /// Those of them that an earlier coordinator has lent out: taking each out of the line would look at all of it.
+  /// Entries of `lendable` to skip, because loans restored after a restart have brought them to their limit. Removing
+  /// each entry from the queue would take linear time.
   var lentBefore: Set<UInt32> = []
-  /// Batches that take from it now.
+  /// The batches that currently take items from this pool, by their numbers in `PoolMachine`.
   var takers: Set<Int> = []
 
   package init(_ use: Use = .undecided) { self.use = use }
 
-  /// Items that can be taken now.
+  /// The number of items that can be taken now.
   package var free: Int {
     if case .lent = use { return lendable.count - lentBefore.count }
     return count - Int(next) + back.count
   }
 
-  /// Items that have yet to become tasks. Those of a pool that lends do not count: other pools decide how many tasks
-  /// there will be.
+  /// The number of items that have yet to become tasks. It is 0 for a reusable pool, because a batch's other pools
+  /// determine its number of tasks.
   package var pending: Int { isLent ? 0 : free + unmade }
 
-  /// Whether nothing can be taken any more, ever. What is leased may come back.
+  /// Whether no item can ever be taken again. A pool with leased items is not exhausted, because they may be returned.
   package var isExhausted: Bool {
     guard isClosed else { return false }
     if case .lent = use { return count == 0 }
@@ -67,7 +71,7 @@ package struct Pool: Sendable {
     count += more
   }
 
-  /// Takes an item of a pool that has one.
+  /// Leases the next item. The pool must have a free item.
   mutating func take() -> ItemUse {
     leased += 1
     unmade += 1
@@ -87,8 +91,8 @@ package struct Pool: Sendable {
     return ItemUse(item: item)
   }
 
-  /// Takes back what was taken for a task that was not made. The use stays counted: what was written of it and taken
-  /// back must never be mistaken for the next one.
+  /// Returns an item whose task was never created. The use stays counted, so that a rolled-back journal record of this
+  /// use cannot be mistaken for the next use.
   mutating func untake(_ item: ItemUse) {
     unmade -= 1
     guard !isLent else { return putBack(item.item) }
@@ -100,9 +104,9 @@ package struct Pool: Sendable {
     back.append(item)
   }
 
-  /// The end of a use.
+  /// Ends a lease.
   ///
-  /// - Returns: whether that is to be kept.
+  /// - Returns: whether the outcome must be written to the journal.
   mutating func settle(_ item: ItemUse, _ end: ItemsEnd) -> Bool {
     guard !isLent else {
       putBack(item.item)
@@ -113,7 +117,7 @@ package struct Pool: Sendable {
     return true
   }
 
-  /// What became of a use that is not counted as leased.
+  /// Applies the outcome of a use, without changing `leased`.
   mutating func note(_ item: ItemUse, _ end: ItemsEnd) {
     var item = item
     switch end {
@@ -135,16 +139,16 @@ package struct Pool: Sendable {
     leased -= 1
     guard case .lent(let most) = use else { return }
     loans[Int(item)] -= 1
-    // One with a loan left stands in line already.
+    // An item that was below its loan limit is already in `lendable`.
     if Int(loans[Int(item)]) == most - 1, lentBefore.remove(item) == nil { lendable.append(item) }
   }
 
-  /// An item that a task holds which an earlier coordinator made.
+  /// Restores a loan to a task that an earlier coordinator created.
   mutating func lend(_ item: UInt32) {
     guard case .lent(let most) = use, Int(item) < count else { return }
     leased += 1
     loans[Int(item)] += 1
-    // More than may hold it, if there are now fewer loans than then.
+    // The count can exceed the limit, if the limit was higher when the loans were made.
     if Int(loans[Int(item)]) == most { lentBefore.insert(item) }
   }
 }

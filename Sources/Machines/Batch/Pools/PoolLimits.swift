@@ -1,13 +1,13 @@
-/// The bounds of pools as they are joined, in one place.
+/// Limits for pools. A pool is a collection of input values (items) from which a batch builds its tasks.
 package enum PoolLimits {
-  /// Items that a pool ever takes.
+  /// The maximum number of items that can ever be added to a pool.
   package static let items = Int(UInt32.max) - 1
-  /// Tasks that may take one item and fail without effect; then it is given up.
+  /// An item is dropped after this many tasks have taken it and failed without side effects.
   package static let failures: UInt8 = 3
-  /// Uses of one item that can be counted; then it is given up.
+  /// An item is dropped after this many uses, because its counter would overflow.
   static let uses = UInt16.max
-  /// Tasks at a time that may hold an item that is lent.
+  /// The allowed range for the number of tasks that can hold a reusable item at the same time.
   package static let reuse = 1...60_000
-  /// Pools of one batch.
+  /// The maximum number of pools that one batch takes items from.
   package static let sources = 16
 }

@@ -1,73 +1,77 @@
 package import Clockwork
 
-/// Joins items of pools into tasks: a batch's next task takes one item of each pool that it names, as soon as all of
-/// them have one.
+/// A state machine that assigns pool items to new tasks. A pool is a collection of input values (items). Each task of a
+/// batch takes one item from each of the batch's pools, as soon as all of those pools have a free item.
 ///
-/// A machine: inputs in, effects out. It knows items by their numbers alone. Its rules:
-/// - **All or nothing.** Items are taken for a task together or not at all, so that two batches that want the same
-///   pools never wait for each other.
-/// - **Turns.** Of several batches that could make a task, the one goes next that was served the longest time ago.
-/// - **Room.** A batch makes no more tasks than its shell has room for: what is not made stays in the pools, for
-///   others.
-/// - **Ends.** An item is used up with its task's end, unless that had surely no effect: then it is free again, before
-///   fresh ones. Whoever restarts reads the uses of an item in any order: the latest use counts.
-/// - **Exhaustion.** A batch ends when one of its pools is closed and empty, and nothing that tasks hold of it can come
-///   back.
+/// The machine knows items only by number. It follows these rules:
+/// - **Atomicity.** A task takes all of its items or none, so two batches that share pools cannot deadlock.
+/// - **Fairness.** If several batches could create a task, the least recently served batch goes first.
+/// - **Backpressure.** A batch creates no more tasks than the caller has granted credit for. The remaining items stay
+///   in the pools, available to other batches.
+/// - **Outcomes.** An item is used up when its task ends, unless the task certainly had no side effects. In that case
+///   the item is free again, and is taken before unused items. Recovery may read an item's uses in any order, because
+///   only the latest use counts.
+/// - **Exhaustion.** A batch gets no more tasks once one of its pools is closed and empty, and no leased item can
+///   return to that pool.
 package struct PoolMachine: Sendable {
   package enum Input: Sendable {
-    /// A new pool, or one as it was read from its log.
+    /// A pool was created, or restored from its log.
     case poolAdded(UUIDv7, Pool)
-    /// How the items of a pool are used is known now.
+    /// Sets whether the pool's items are single-use or reusable.
     case use(UUIDv7, Pool.Use)
     case itemsAdded(UUIDv7, Int)
     case poolClosed(UUIDv7)
     case poolRemoved(UUIDv7)
-    /// A batch that takes from these pools, in this order.
+    /// A batch was added that takes items from these pools, in this order.
     case batchAdded(UUIDv7, pools: [UUIDv7])
-    /// Tasks that an earlier coordinator made and that have no result: their items, by index.
+    /// Restores the items held by unfinished tasks that an earlier coordinator created, by task index.
     case restored(UUIDv7, [(index: Int, items: [ItemUse])])
-    /// So many tasks may be made for the batch from here on.
+    /// Sets the number of additional tasks that may be created for the batch.
     case room(UUIDv7, Int)
-    /// Tasks whose items were taken are durable: the first has this index.
+    /// The tasks built from these items are durable. They have consecutive indexes, starting at `first`.
     case made(UUIDv7, first: Int, [[ItemUse]])
-    /// They were not made.
+    /// The tasks for these items could not be created, so the items return to their pools.
     case unmade(UUIDv7, [[ItemUse]])
-    /// Tasks have their results.
+    /// These tasks of the batch have ended.
     case ended(UUIDv7, [(index: Int, end: ItemsEnd)])
-    /// Nothing more is made for the batch.
+    /// No more tasks may be created for the batch.
     case stopped(UUIDv7)
     /// All tasks of the batch have ended.
     case batchEnded(UUIDv7)
   }
 
   package enum Effect: Sendable, Equatable {
-    /// Make tasks of these items: each has one of each of the batch's pools.
+    /// Create one task for the batch from each inner array, which has one item from each of the batch's pools.
     case make(UUIDv7, [[ItemUse]])
-    /// Uses of a pool's items are over: to be kept with the pool.
+    /// These uses of the pool's items have ended. Write them to the pool's log.
     case settled(UUIDv7, [ItemSettlement])
-    /// A pool of the batch is closed and empty: the batch gets no more.
+    /// One of the batch's pools is closed and empty, so the batch gets no more tasks.
     case exhausted(UUIDv7, pool: UUIDv7)
-    /// The input spoke of what is not here.
+    /// The input referred to an unknown pool.
     case ignored
   }
 
+  /// A batch that takes items from pools.
   private struct Taker: Sendable {
     let id: UUIDv7
     let pools: [UUIDv7]
+    /// The number of additional tasks that may be created for the batch.
     var room = 0
-    /// Number of the latest task that was made for it, over all batches.
+    /// The value of `served` when the batch last got a task.
     var servedAt: UInt64 = 0
-    /// By index, what tasks without a result hold.
+    /// The items that unfinished tasks hold, by task index.
     var leases: [Int: [ItemUse]] = [:]
     var isTaking = true
   }
 
   private var pools: [UUIDv7: Pool] = [:]
+  /// The batches, keyed by a number that is assigned in order of arrival.
   private var takers: [Int: Taker] = [:]
   private var takerNumbers: [UUIDv7: Int] = [:]
   private var takersSeen = 0
+  /// The number of tasks created for all batches. It serves as the logical clock for fairness.
   private var served: UInt64 = 0
-  /// Batches that may be able to make a task now, or may have ended.
+  /// Batches to recheck, because they may be able to create a task or may have an exhausted pool.
   private var due: Set<Int> = []
   private var changedPools: Set<UUIDv7> = []
 
@@ -80,10 +84,10 @@ package struct PoolMachine: Sendable {
     takers.values.filter { $0.pools.contains(pool) }.map(\.id).sorted()
   }
 
-  /// Whether tasks are still made for the batch.
+  /// Whether tasks are still being created for the batch.
   package func isTaking(_ batch: UUIDv7) -> Bool { number(batch).map { takers[$0]?.isTaking ?? false } ?? false }
 
-  /// Pools of the batch that have no item to give now.
+  /// The batch's pools that currently have no free item.
   package func missing(of batch: UUIDv7) -> [UUIDv7] {
     guard let taker = number(batch).flatMap({ takers[$0] }), taker.isTaking else { return [] }
     return taker.pools.filter { pools[$0].map { $0.free == 0 } ?? true }
@@ -134,7 +138,7 @@ package struct PoolMachine: Sendable {
 
   private mutating func add(_ id: UUIDv7, _ sources: [UUIDv7]) {
     takersSeen += 1
-    // It is served as late as those that were here before.
+    // A new batch counts as just served, so it does not overtake the existing batches.
     takers[takersSeen] = Taker(id: id, pools: sources, servedAt: served)
     takerNumbers[id] = takersSeen
     for source in sources { pools[source]?.takers.insert(takersSeen) }
@@ -149,7 +153,7 @@ package struct PoolMachine: Sendable {
 
   private mutating func remove(_ id: UUIDv7, into effects: inout [Effect]) {
     guard let number = number(id), let taker = takers[number] else { return }
-    // A damaged batch may have ended without telling of each of its tasks.
+    // A batch with a corrupt log may have ended without reporting the end of every task.
     settle(id, taker.leases.keys.sorted().map { ($0, .used) }, into: &effects)
     stop(number)
     takers[number] = nil
@@ -200,22 +204,22 @@ package struct PoolMachine: Sendable {
   private mutating func endExhausted(into effects: inout [Effect]) {
     for number in due.sorted() {
       guard let taker = takers[number] else { continue }
-      // A pool that is not there, for its log cannot be read, has nothing more.
+      // A pool that is missing because its log is unreadable counts as exhausted.
       guard let empty = taker.pools.first(where: { pools[$0].map(\.isExhausted) ?? true }) else { continue }
       stop(number)
       effects.append(.exhausted(taker.id, pool: empty))
     }
   }
 
-  // MARK: Turns
+  // MARK: Creating tasks
 
   private func canMake(_ number: Int) -> Bool {
     guard let taker = takers[number], taker.isTaking, taker.room > 0 else { return false }
     return taker.pools.allSatisfy { pools[$0].map { $0.free > 0 } ?? false }
   }
 
-  /// Makes what can be made, one task a batch and round. What cannot make one now cannot later in the same call: pools
-  /// only get emptier.
+  /// Creates as many tasks as possible, round-robin across batches. A batch that cannot create a task is dropped from
+  /// the rotation, because pools only get emptier during this call.
   private mutating func make(into effects: inout [Effect]) {
     guard !due.isEmpty else { return }
     var line = due.filter(canMake).sorted { (takers[$0]!.servedAt, $0) < (takers[$1]!.servedAt, $1) }

@@ -1,18 +1,20 @@
 package import Clockwork
 import JSON
 
-/// Who a pool is, as its log keeps it.
+/// The identity and settings of a pool (a collection of input values from which tasks are built), as stored in the
+/// pool's log.
 package struct PoolManifest: Sendable, Equatable {
   package var id: UUIDv7
   package var name: String
   package var createdAt: Timestamp
+  /// Whether the pool's items are single-use or reusable.
   package var use: Pool.Use
 
   package init(id: UUIDv7, name: String, createdAt: Timestamp, use: Pool.Use) {
     (self.id, self.name, self.createdAt, self.use) = (id, name, createdAt, use)
   }
 
-  /// Nil for what no coordinator wrote.
+  /// Decodes a manifest. Returns nil if the bytes are not a valid manifest.
   package init?(_ bytes: ArraySlice<UInt8>) {
     guard let json = try? JSONValue.parse(bytes), let id = json["id"]?.string.flatMap({ UUIDv7($0) }),
       let name = json["name"]?.string, let created = json["created_ms"]?.int

@@ -1,51 +1,53 @@
 package import Clockwork
 
-/// Reads a pool back from its logs, that of items and then that of their uses, and takes in what the logs of running
-/// batches say of its items.
+/// Rebuilds a pool (a collection of input values, called items, from which tasks are built) after a restart. It reads
+/// the pool's item log, then the pool's log of item uses, and finally the uses that running batches have recorded.
 ///
-/// What was never promised (items without their `itemsAccepted`) is left out. Of several uses of an item the latest
-/// counts, so that it does not matter which log told of it, or that two did.
+/// Items that no `itemsAccepted` record follows were never acknowledged, and are dropped. Only the latest use of an
+/// item counts, so it does not matter which log recorded a use, or whether two logs did.
 package struct PoolRecovery: Sendable {
   private enum State: UInt8 { case fresh, leased, used, back }
 
-  /// Four bytes an item, until the machine has its pool.
+  /// The recovered state of one item. It takes four bytes, and is needed only until the `Pool` is built.
   private struct Item: Sendable {
     var use: UInt16 = 0
     var failures: UInt8 = 0
     var state = State.fresh.rawValue
   }
 
-  /// Nil where there is no pool.
+  /// Nil if the log has no valid manifest.
   package private(set) var manifest: PoolManifest?
   package private(set) var isClosed = false
+  /// A sparse index from item numbers to offsets in the item log.
   package private(set) var places = SparsePlaces()
-  /// The end of what was promised: what is behind it is to be cut off before more is written.
+  /// The offset at which the acknowledged records end. The log must be truncated here before more is written.
   package private(set) var promisedEnd = 0
-  /// The keys of the calls that brought items, the oldest first.
+  /// The idempotency keys of the requests that added items, oldest first.
   package private(set) var additions: [BatchManifest.Addition] = []
-  /// By batch, up to which `seq` the values of its results have come.
+  /// For each batch whose results are added to this pool, the sequence number of the last result that was covered.
   package private(set) var resultsThrough: [UUIDv7: Int] = [:]
-  /// The worked time at which the last of those came, if it was recorded.
+  /// When results were last added, if that was recorded, in milliseconds of the coordinators' cumulative running time.
   package private(set) var resultsAddedAt: Int64?
-  /// What was lost, for people; empty for nothing.
+  /// Human-readable descriptions of lost data. Empty if nothing was lost.
   package private(set) var damage: [String] = []
-  /// Whether a batch may have taken items without a word of it being left: what lies between others that were taken
-  /// counts as used, for it may be.
+  /// Whether a batch may have taken items whose records are lost. If so, an item with no recorded use counts as used if
+  /// a later item was taken.
   package var mayLackTakes = false
-  /// How many takes there may have been of which no word is left: items are taken in their order, so that as many
-  /// behind the last one that is known to be taken count as used as well.
+  /// The maximum number of items that were taken and whose records are lost. Items are taken in order, so this many
+  /// items after the last one known to be taken also count as used.
   package var lostTakes = 0
 
-  /// Items that were written; those below `count` are promised.
+  /// The number of items in the log. Only the first `count` of them were acknowledged.
   private var written = 0
   package private(set) var count = 0
   private var items: [Item] = []
   private var returned = 0
-  /// Ends of uses that the log of uses lacks.
+  /// Item outcomes that batches have recorded, but that are missing from the pool's log of uses.
   package private(set) var unwritten: [ItemSettlement] = []
 
   package init() {}
 
+  /// Applies one record of the item log.
   package mutating func takeItem(_ payload: ArraySlice<UInt8>, at offset: Int) {
     let end = offset + RecordFrame.headBytes + payload.count
     switch JournalRecord(payload) {
@@ -70,12 +72,13 @@ package struct PoolRecovery: Sendable {
     }
   }
 
-  /// - Parameter scanner: what read the log, at its end.
+  /// - Parameter scanner: the scanner that read the item log, after it has finished.
   package mutating func endItems(_ scanner: RecordScanner) {
     places.cut(at: promisedEnd)
     note(scanner, in: "items.log")
   }
 
+  /// Applies one record of the log of uses.
   package mutating func takeUse(_ payload: ArraySlice<UInt8>) {
     guard case .itemsSettled(let settlements)? = JournalRecord(payload) else { return }
     for settlement in settlements { _ = note(settlement.use, settlement.end) }
@@ -91,16 +94,16 @@ package struct PoolRecovery: Sendable {
     damage.append("\(scanner.damagedBytes) bytes of \(log) are corrupt, starting at byte \(first.offset)")
   }
 
-  /// What a running batch tells of an item that one of its tasks took. Once the batch has ended nobody reads it again:
-  /// what the pool's own log lacks is to be written there.
+  /// Applies a use that a running batch has recorded. A batch's log is not recovered once the batch has ended, so an
+  /// outcome that the pool's own log lacks is added to `unwritten`.
   package mutating func noteTaken(_ use: ItemUse, _ end: ItemsEnd?) {
     guard note(use, end), let end else { return }
     unwritten.append(ItemSettlement(use, end))
   }
 
-  /// A use of an item: over, or not yet where `end` is nil.
+  /// Applies a use of an item. `end` is nil if the use has not ended.
   ///
-  /// - Returns: whether that was not known.
+  /// - Returns: whether the use changed the item's state.
   private mutating func note(_ use: ItemUse, _ end: ItemsEnd?) -> Bool {
     let place = Int(use.item)
     guard use.use > 0, place < max(written, count) else { return false }
@@ -120,14 +123,14 @@ package struct PoolRecovery: Sendable {
     return true
   }
 
-  /// Whether this use is the item's latest, and not over.
+  /// Whether this use is the item's latest, and has not ended.
   package func isHeld(_ use: ItemUse) -> Bool {
     let place = Int(use.item)
     if use.use == 0 { return place < count }
     return place < items.count && items[place].use == use.use && items[place].state == State.leased.rawValue
   }
 
-  /// How the item's latest use has ended, with `failed` as `unsent`; nil if none has.
+  /// The outcome of the item's latest use, with `failed` reported as `unsent`. Nil if the item is unused or leased.
   func end(of item: Int) -> ItemsEnd? {
     switch item < items.count ? State(rawValue: items[item].state) : nil {
     case .used?: .used
@@ -136,7 +139,7 @@ package struct PoolRecovery: Sendable {
     }
   }
 
-  /// The pool as the machine knows it; what running batches hold of one that lends comes later.
+  /// Builds the state for `PoolMachine`. For a reusable pool, the loans of running batches are restored later.
   package func pool() -> Pool {
     var pool = Pool(manifest?.use ?? .undecided)
     pool.isClosed = isClosed

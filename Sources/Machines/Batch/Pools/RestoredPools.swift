@@ -1,16 +1,16 @@
 package import Clockwork
 
-/// Pools as a coordinator that is started again finds them: their own logs, and what the logs of running batches say of
-/// their items.
+/// The pools that a coordinator recovers at startup. A pool is a collection of input values (items) from which tasks
+/// are built. This type combines each pool's own logs with the item uses recorded in the logs of running batches.
 package struct RestoredPools: Sendable {
   private var byID: [UUIDv7: PoolRecovery] = [:]
-  /// Pools whose items a batch may have that cannot be read.
+  /// Pools that hand out no items, because an unreadable batch may have taken them.
   package private(set) var withheld: [UUIDv7] = []
 
   /// - Parameters:
-  ///   - pools: each with its manifest.
-  ///   - batches: those that run.
-  ///   - isWhole: whether every batch could be read.
+  ///   - pools: the recovered pools. A pool without a manifest is ignored.
+  ///   - batches: the running batches.
+  ///   - isWhole: whether every batch was readable.
   package init(_ pools: [PoolRecovery], takenBy batches: [BatchRecovery], isWhole: Bool) {
     for pool in pools { if let id = pool.manifest?.id { byID[id] = pool } }
     for batch in batches { batch.forEachTake { pool, use, end in byID[pool]?.noteTaken(use, end) } }
@@ -18,17 +18,17 @@ package struct RestoredPools: Sendable {
       let lost = batches.compactMap { $0.lostTakes(of: id) }
       guard !lost.isEmpty || !isWhole else { continue }
       byID[id]?.mayLackTakes = true
-      // Nobody knows what a batch that cannot be read took, nor of which pools: until it can be, or is deleted, no item
-      // is given that it may have.
+      // An unreadable batch may have taken any item of any pool. No such item is handed out until the batch is readable
+      // or deleted.
       byID[id]?.lostTakes = isWhole ? lost.reduce(0, +) : .max
       if !isWhole { withheld.append(id) }
     }
   }
 
-  /// The oldest first.
+  /// All pools, oldest first.
   package var all: [PoolRecovery] { byID.sorted { $0.key < $1.key }.map(\.value) }
 
-  /// What the batch's tasks without a result hold.
+  /// The items that the batch's unfinished tasks hold.
   package func uses(of batch: borrowing BatchRecovery) -> [(index: Int, items: [ItemUse])] {
     guard let sources = batch.manifest?.joining?.sources else { return [] }
     var tasks: [(index: Int, items: [ItemUse])] = []
@@ -42,7 +42,7 @@ package struct RestoredPools: Sendable {
 }
 
 extension BatchRecovery {
-  /// What the batch's tasks took: the pool, the use, and what became of it; nil for a task without a result.
+  /// Calls `body` for each item that a task took, with the pool, the use and the outcome (nil for an unfinished task).
   fileprivate func forEachTake(_ body: (UUIDv7, ItemUse, ItemsEnd?) -> Void) {
     guard let sources = manifest?.joining?.sources else { return }
     for index in seqs.indices {
@@ -51,13 +51,14 @@ extension BatchRecovery {
     }
   }
 
-  /// How many items of a pool it may have taken without a word of it being left; nil where none can be.
+  /// The maximum number of items that the batch took from the pool and whose records are lost. Nil if the batch's logs
+  /// are intact, or if the batch does not take from the pool.
   fileprivate func lostTakes(of pool: UUIDv7) -> Int? {
     guard !damage.isEmpty, let sources = manifest?.joining?.sources,
       let place = sources.firstIndex(where: { $0.pool == pool })
     else { return nil }
     let withoutItem = seqs.indices.count { taken[$0 * sources.count + place].use == 0 }
-    // The tasks that results added never had one.
+    // Child tasks, which results added, never had an item.
     return unpromisedTasks + max(0, withoutItem - growth.frontier.growth.added)
   }
 }

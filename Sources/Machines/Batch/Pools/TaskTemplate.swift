@@ -4,35 +4,39 @@ package import JSON
 package import Messages
 import Substitution
 
-/// A task with places for what its items hold: `{{page}}` is the item of the pool `page`, `{{account.user}}` a part of
-/// one. A string that is one place keeps the item's type; inside a longer string a string gives its text, anything else
-/// its JSON. Functions (`{{page|url}}`) and placeholders in URLs are as in a flow.
+/// A task with placeholders that are filled in with one item from each of the batch's pools (named collections of input
+/// values). `{{page}}` is the item from the pool `page`, and `{{account.user}}` is a member of an item.
 ///
-/// A `flow` has variables of its own, written in the same way: there, names that are no pools are left as they are,
-/// and what is filled in is text for it and no substitution.
+/// A string that consists of a single placeholder keeps the item's JSON type. Within a longer string, a string item is
+/// inserted as text and any other item as JSON. Functions (`{{page|url}}`) and placeholders in URLs work as they do in
+/// a `flow` task (a sequence of HTTP requests).
+///
+/// A `flow` task has its own variables, with the same syntax. In such a task, placeholders that name no pool are left
+/// unchanged, and inserted values are escaped so that the flow treats them as literal text.
 package struct TaskTemplate: Sendable {
-  /// Why items make no task, for people.
+  /// A human-readable reason why the items do not produce a valid task.
   package struct Refusal: Error, Equatable {
     package let message: String
-    /// The place, among the pools, of the item that lacks something; nil where that is not known.
+    /// The index of the pool whose item caused the error, or nil if unknown.
     package let source: Int?
   }
 
-  /// What stands for a task that the items cannot make.
+  /// The stub that is recorded instead of a task when the items do not produce a valid task.
   package let refused: TaskSpec
-  /// The task's type, which is the same for all.
+  /// The task type, which is the same for all generated tasks.
   package let type: String
   private let template: Template
   private let names: [String]
   private let isFlow: Bool
+  /// The number of secret placeholders in the template. Items must not add any.
   private let secretCount: Int
-  /// What counts where the template says nothing.
+  /// Default values for the fields that the template omits.
   private let defaults: TaskFields?
   private let labels: [String]
 
   /// - Parameters:
-  ///   - names: of the pools, in their order.
-  ///   - labels: for an item that lists a row's cells, the placeholder that the user wrote for each.
+  ///   - names: the names of the pools, in order.
+  ///   - labels: for items that are arrays of a row's cells, the placeholder that the user wrote for each cell.
   package init(
     _ value: JSONValue, taking names: [String], defaults: TaskFields? = nil, labels: [String] = []
   ) throws(TaskSpecError) {
@@ -72,7 +76,7 @@ package struct TaskTemplate: Sendable {
     } ?? false
   }
 
-  /// What no item changes must be right as it stands: told now, and not by every task.
+  /// Validates the fields that have no placeholders, so that an error is reported once instead of by every task.
   private func checkConstants(_ value: JSONValue) throws(TaskSpecError) {
     guard case .object(let members) = template else {
       _ = try TaskFields(value)
@@ -95,7 +99,7 @@ package struct TaskTemplate: Sendable {
     }
   }
 
-  /// The task that the items make, one of each pool.
+  /// Builds the task from `items`, which has one item from each pool.
   package func spec(of items: [JSONValue]) throws(Refusal) -> TaskSpec {
     let task = try task(of: items)
     do throws(TaskSpecError) {
@@ -125,7 +129,7 @@ package struct TaskTemplate: Sendable {
     case .constant(let value): writer.value(value)
     case .singlePlaceholder(let reference):
       let value = try value(of: reference, items)
-      // Rows of JSON number their customers, and a name is a text.
+      // JSON rows often have numeric IDs, but a task's `id` and `key` must be strings.
       if spot == .name, value.kind == .number { return writer.string(value.text) }
       writer.value(isFlow ? FlowText.escaped(value) : value)
     case .text(let pieces): writer.string(try text(pieces, items))
@@ -147,13 +151,13 @@ package struct TaskTemplate: Sendable {
         }
       }
     }
-    // An item may be a megabyte, and stand in many places.
+    // Checked while writing, because an item can be a megabyte and can fill many placeholders.
     guard writer.bytes.count <= 2 * TaskLimits.maxBytes else {
       throw Refusal(message: "with its items the task exceeds \(TaskLimits.maxBytes) bytes (1 MiB)", source: nil)
     }
   }
 
-  /// Where the URLs of requests stand: other members of such a name are just texts.
+  /// A location in the task's JSON. It distinguishes request URLs from other members that are merely named `url`.
   private enum Spot: Equatable {
     case task, name, arguments, url, elsewhere
     case flow(FlowPath)
@@ -234,7 +238,7 @@ package struct TaskTemplate: Sendable {
 }
 
 extension TaskTemplate {
-  /// Reads the template once, so that filling it in is all that is left for each task.
+  /// Parses the template once, so that each task only needs its placeholders filled in.
   private struct Reader {
     let names: [String]
     let isFlow: Bool
@@ -272,7 +276,7 @@ extension TaskTemplate {
       for number in pieces.indices {
         switch pieces[number] {
         case .literal(let literal):
-          // The flow's reader takes the escape away.
+          // Escape the literal again, because the flow's parser removes one level of escaping.
           guard isFlow else { continue }
           let kept = String(decoding: FlowText.escaped(Array(literal.utf8)), as: UTF8.self)
           pieces[number] = .literal(Self.replacing("\\{{$secret.", with: "{{$secret.", in: kept))

@@ -1,11 +1,13 @@
 package import Clockwork
 
-/// A queue's refused and accepted additions since the coordinator started.
+/// Tracks the requests to add tasks that a queue has refused or accepted since the coordinator started.
 package struct QueueBackpressure: Sendable {
-  /// Several times the longest `Retry-After` of a refusal.
+  /// How long a refused request is expected to be retried. This is several times the longest `Retry-After` of a
+  /// refusal.
   private static let retryWindow = Duration.seconds(60)
 
-  /// Additions that were refused for lack of space or segments.
+  /// The number of requests refused for lack of storage space, or because the queue had too many unfinished segments
+  /// (the batches that make up a queue).
   package private(set) var refusals = 0
   package private(set) var acceptedAt: Instant?
   private var refused: (request: Footprint, at: Instant)?
@@ -17,13 +19,14 @@ package struct QueueBackpressure: Sendable {
     refused = nil
   }
 
-  /// - Parameter request: as much of it as was read.
+  /// - Parameter request: the storage size of the part of the request that was read.
   package mutating func recordRefusal(of request: Footprint, at now: Instant) {
     refusals += 1
     refused = (request, now)
   }
 
-  /// The storage may have space for one task and not for a producer's whole request, which it will repeat.
+  /// The storage size that the next request is expected to need. After a recent refusal this is the size of the refused
+  /// request, because the producer will retry it, and space for a single task may not be enough.
   package func expectedRequest(at now: Instant) -> Footprint {
     let smallest = Footprint(task: [])
     guard let refused, now - refused.at < Self.retryWindow, refused.request.total > smallest.total else {

@@ -1,19 +1,26 @@
 package import Clockwork
 
-/// The segments of a queue, which are ordinary open batches. Decides what a cursor reads next, and which finished ones
-/// the queue no longer needs. Times are in milliseconds.
+/// The segments of a queue. A queue is a chain of ordinary batches (segments), of which the newest accept tasks. The
+/// chain decides which results a consumer's cursor reads next, and which finished segments are released (no longer
+/// protected from deletion).
+///
+/// A `seq` is a result's sequence number within its segment. Times are in milliseconds.
 package struct QueueChain: Sendable {
   package struct Limits: Sendable {
     package var segmentTasks = 100_000
-    /// Times within a batch are 32-bit milliseconds, and retention by age needs batches that end.
+    /// The age at which a segment is replaced. Times within a batch are 32-bit milliseconds, and age-based retention
+    /// can delete only batches that have ended.
     package var segmentAge: Int64 = 86_400_000
     package var segmentBytes: Int
     package var unfinishedSegments = 100
-    /// With `hold`.
+    /// The maximum size of unacknowledged segments. Applies only if the queue retains results until they are
+    /// acknowledged.
     package var unacknowledgedBytes: Int
-    /// How long a segment stays after it got a successor of its kind, so that a restart finds its idempotency keys.
+    /// How long a segment is retained after a newer one of its kind replaces it, so that a restarted coordinator finds
+    /// its idempotency keys.
     package var predecessorKept: Int64 = 600_000
 
+    /// - Parameter keepBytes: the journal's retention limit, in bytes.
     package init(keepBytes: Int) {
       (segmentBytes, unacknowledgedBytes) = (min(64 << 20, keepBytes / 16), keepBytes / 4)
     }
@@ -25,7 +32,7 @@ package struct QueueChain: Sendable {
     package let kind: SegmentKind
     /// The last `seq` that is durable.
     package fileprivate(set) var results = 0
-    /// Nil while it is unfinished.
+    /// Nil while the segment is unfinished.
     package fileprivate(set) var end: End?
     fileprivate var isAcknowledged = false
     fileprivate var isReleased = false
@@ -50,6 +57,7 @@ package struct QueueChain: Sendable {
     package fileprivate(set) var pinnedBytes = 0
   }
 
+  /// A range of results to read from one segment: those with a `seq` in `after + 1...through`.
   package struct Read: Sendable, Equatable {
     package let segment: UUIDv7
     package let after: Int
@@ -67,18 +75,19 @@ package struct QueueChain: Sendable {
   }
 
   package enum CursorError: Error, Equatable {
-    /// It belongs to another queue, or is ahead of this one, which has lost commits.
+    /// The cursor belongs to another queue, or is ahead of this queue because the journal has lost commits.
     case foreign
-    /// Results after it were deleted. The other cursor skips only those.
+    /// Results that the cursor had not read were deleted. `resume` is a cursor that skips only those results.
     case expired(resume: QueueCursor)
   }
 
   private static let remembersDeleted = 1_000
 
+  /// Whether the queue retains results until a consumer acknowledges them.
   package let holds: Bool
-  /// Ascending.
+  /// Sorted by number.
   package private(set) var segments: [Segment] = []
-  /// The numbers of those without an end, ascending.
+  /// The numbers of the unfinished segments, in ascending order.
   package private(set) var unfinished: [Int] = []
   package private(set) var finished = Totals()
   private let id: UUIDv7
@@ -87,10 +96,10 @@ package struct QueueChain: Sendable {
   private var newestNumbers = PerKind<Int?> { _ in nil }
   /// When the newest segment was created or restored.
   private var rotatedAt = PerKind<Int64> { _ in 0 }
-  /// The last segments that were deleted. A cursor that had read all results of one has lost nothing.
+  /// The most recently deleted segments. A cursor that had read all results of such a segment is still valid.
   private var deleted: [(number: Int, results: Int)] = []
 
-  /// - Parameter generation: random, and another one each time that the chain is restored.
+  /// - Parameter generation: a random number that changes each time the chain is restored from the journal.
   package init(id: UUIDv7, holds: Bool, limits: Limits, generation: UInt32) {
     (self.id, self.holds, self.limits, self.generation) = (id, holds, limits, Int(generation))
   }
@@ -131,7 +140,7 @@ package struct QueueChain: Sendable {
     if deleted.count > Self.remembersDeleted { deleted.removeFirst() }
   }
 
-  // MARK: Additions
+  // MARK: Adding tasks
 
   package var mayGrow: Bool { unfinished.count < limits.unfinishedSegments }
 
@@ -139,20 +148,22 @@ package struct QueueChain: Sendable {
     QueueRotation(heads, unfinishedSegments: unfinished.count, limits: limits)
   }
 
-  /// Whether additions must wait for an acknowledgement.
+  /// Whether the queue exceeds its limit on unacknowledged bytes, so that new tasks must wait for an acknowledgement.
   package func exceedsShare(unfinishedBytes: Int) -> Bool {
     holds && finished.unacknowledgedBytes + unfinishedBytes > limits.unacknowledgedBytes
   }
 
-  /// Whether no acknowledgement can end that wait.
+  /// Whether the unfinished segments alone exceed the limit on unacknowledged bytes, so that no acknowledgement can
+  /// help.
   package func isPinned(unfinishedBytes: Int) -> Bool { holds && unfinishedBytes > limits.unacknowledgedBytes }
 
   // MARK: Reading
 
-  /// Starts at the oldest result that is kept.
+  /// A cursor that starts at the oldest retained result.
   package var oldestCursor: QueueCursor { skippingDeleted(QueueCursor(queue: id, generation: generation)) }
 
-  /// Results change only between generations, so a cursor is compared with them once in each.
+  /// Checks whether a cursor still refers to the same results. A restored backup can reuse a `seq` for another result.
+  /// That can happen only between generations, so a cursor is verified once per generation.
   ///
   /// - Returns: the results to compare, and the cursor to continue with if they all match.
   package func verification(of cursor: QueueCursor) -> (marks: [Mark], verified: QueueCursor) {
@@ -166,7 +177,7 @@ package struct QueueChain: Sendable {
     return (marks, verified)
   }
 
-  /// Moves the cursor past all that holds no result for it.
+  /// Advances the cursor past the segments that have no unread results.
   ///
   /// - Returns: the results to read next; nil if there are none yet.
   package func nextRead(_ cursor: inout QueueCursor) throws(CursorError) -> Read? {
@@ -185,7 +196,7 @@ package struct QueueChain: Sendable {
     return nil
   }
 
-  /// Moves the cursor past the results of a read up to `seq`, which has that line.
+  /// Advances the cursor within `read` to the result `seq`, whose NDJSON line is `line`.
   package func advance(_ cursor: inout QueueCursor, in read: Read, through seq: Int, line: ArraySlice<UInt8>) {
     guard let index = cursor.positions.firstIndex(where: { $0.number == read.number }) else { return }
     cursor.positions[index] = .init(number: read.number, seq: seq, result: QueueCursor.fingerprint(of: line))
@@ -224,7 +235,7 @@ package struct QueueChain: Sendable {
 
   // MARK: Retention
 
-  /// Marks the segments that the cursor has read completely.
+  /// Marks the segments that the cursor has read completely as acknowledged.
   package mutating func acknowledge(_ cursor: QueueCursor) throws(CursorError) {
     try checkOrigin(of: cursor)
     for index in acknowledged(by: cursor) { update(at: index) { $0.isAcknowledged = true } }
@@ -241,7 +252,7 @@ package struct QueueChain: Sendable {
     }
   }
 
-  /// The finished segments that the queue needs for nothing but their failures, and has not released yet.
+  /// The finished, unreleased segments that the queue no longer needs, except possibly to copy their failed tasks.
   package func releasable(at now: Int64) -> [Segment] {
     let needed = SegmentKind.allCases.flatMap { kind in
       now - rotatedAt[kind] < limits.predecessorKept ? latest(2, of: kind).map(\.number) : []
@@ -251,15 +262,16 @@ package struct QueueChain: Sendable {
     }
   }
 
-  /// The newest first.
+  /// Up to `count` of the latest segments of a kind, newest first.
   package func latest(_ count: Int, of kind: SegmentKind) -> [Segment] {
     guard let newest = newestNumbers[kind] else { return [] }
     return Array(segments[...firstIndex(from: newest)].reversed().lazy.filter { $0.kind == kind }.prefix(count))
   }
 
-  /// Returns up to `count` releasable segments, each of them once.
+  /// Releases up to `count` segments and returns their IDs. Each segment is returned only once.
   ///
-  /// - Parameter isCopied: whether a segment's failures are safe without it. One that waits holds up no other.
+  /// - Parameter isCopied: whether a segment's failed tasks are durably copied to its dead letter log. A segment that
+  ///   is not copied yet does not block the others.
   package mutating func release(upTo count: Int, at now: Int64, where isCopied: (Segment) -> Bool = { _ in true })
     -> [UUIDv7]
   {
@@ -269,7 +281,7 @@ package struct QueueChain: Sendable {
     }
   }
 
-  // MARK: The table
+  // MARK: Segment lookup and totals
 
   private func firstIndex(from number: Int) -> Int {
     var (low, high) = (0, segments.count)

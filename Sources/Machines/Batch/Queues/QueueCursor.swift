@@ -1,45 +1,52 @@
 import Clockwork
 
-/// How far a consumer has read a queue. Only `QueueChain` creates and moves one.
+/// How far a consumer has read the results of a queue, which is a chain of numbered batches (segments). Only
+/// `QueueChain` creates and advances a cursor.
 ///
-/// Segments before `next` are read completely unless they have a position, and the others not at all. A consumer
-/// begins a segment only when the earlier ones have no result for it, so positions are few however far it lags.
+/// A segment before `next` has been read completely, unless it has an entry in `positions`. Segments from `next` on are
+/// unread. A consumer starts a segment only when the earlier ones have no unread results, so there are few positions no
+/// matter how far the consumer lags.
 package struct QueueCursor: Sendable, Equatable {
+  /// The progress within one partly read segment.
   struct Position: Sendable, Equatable {
+    /// The segment's number.
     let number: Int
-    /// The `seq` and the fingerprint of the last result that was read.
+    /// The sequence number of the last result that was read.
     var seq = 0
+    /// The fingerprint of the last result that was read.
     var result = 0
   }
 
-  /// Sums of these cannot overflow.
+  /// The valid segment numbers. The upper bound keeps sums from overflowing.
   static let numbers = 1...1 << 60
   private static let mostBytes = 8 << 10
 
   /// The fingerprint of the queue's ID.
   let queue: Int
-  /// The `generation` of the chain that last compared the positions with its results.
+  /// The `generation` of the `QueueChain` that last verified the positions. It changes when the coordinator restarts.
   var generation: Int
+  /// The number of the first segment that the consumer has not started.
   var next = 1
-  /// The fingerprint of the segment before `next`. A restored backup gives its number to another batch.
+  /// The fingerprint of the ID of the segment before `next`. It detects that a different batch got the same segment
+  /// number after a backup was restored.
   var previous = 0
-  /// How many segments from `next` on were already deleted when the consumer began.
+  /// The number of segments from `next` on that were already deleted when the consumer started.
   var skipped = 0
-  /// Ascending.
+  /// Sorted by segment number.
   var positions: [Position] = []
 
   init(queue: UUIDv7, generation: Int) { (self.queue, self.generation) = (Self.fingerprint(of: queue), generation) }
 
-  /// The low bits of an ID are random.
+  /// Uses the ID's low 32 bits, which are random.
   static func fingerprint(of id: UUIDv7) -> Int { Int(UInt32(truncatingIfNeeded: id.low)) }
 
-  /// A result's line begins with its task's index, and ends with its node and times.
+  /// Hashes only both ends of a result's NDJSON line, which contain the task's index, its node and its times.
   static func fingerprint(of line: ArraySlice<UInt8>) -> Int {
     Int(CRC32C.checksum(line.prefix(64) + line.suffix(256)))
   }
 
-  /// Numbers in base 36 between dots. The last is a checksum: a cursor that is cut short would acknowledge segments
-  /// whose positions it has lost.
+  /// The cursor as dot-separated base-36 numbers. The last number is a checksum, because a truncated cursor would
+  /// otherwise acknowledge the segments whose positions were cut off.
   package var text: String {
     let numbers = [queue, generation, next, previous, skipped] + positions.flatMap { [$0.number, $0.seq, $0.result] }
     let body = numbers.map { String($0, radix: 36) }.joined(separator: ".")

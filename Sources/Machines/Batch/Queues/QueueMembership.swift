@@ -1,20 +1,23 @@
 package import Clockwork
 import JSON
 
-/// Makes a batch a segment of a queue. Each segment repeats the queue's identity, which is stored nowhere else.
+/// Marks a batch as a segment of a queue. A queue is a chain of batches (segments). Each segment's manifest repeats the
+/// queue's identity, which is stored nowhere else.
 package struct QueueMembership: Sendable, Equatable {
-  /// The ID of the first segment. A queue may be dropped, and a later one have its name.
+  /// The queue's ID, which is the ID of its first segment. The name is not unique, because a deleted queue's name can
+  /// be reused.
   package let queue: UUIDv7
   package let name: String
-  /// Whether results stay until they are acknowledged.
+  /// Whether results are retained until a consumer acknowledges them.
   package let holds: Bool
   /// A digest of the options that the queue was created with, some of which may have been changed since.
   package let options: String
   /// Segments are numbered from 1.
   package var number = 1
-  /// Released coordinators skip it, and keep only the segment with the highest number open.
+  /// Older releases ignore this field, and keep only the highest-numbered segment open.
   package var kind = SegmentKind.ordinary
-  /// The number of the segment whose terms it inherits. Nil, as in released journals, means the one before it.
+  /// The number of the segment whose settings this segment inherits. Nil, as in journals of older releases, means the
+  /// previous segment.
   package var source: Int?
 
   package init(queue: UUIDv7, name: String, holds: Bool, options: String) {

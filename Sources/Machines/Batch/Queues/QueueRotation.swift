@@ -1,4 +1,6 @@
-/// Decides which open segment takes an addition, and when a queue needs a new one. Times are in milliseconds.
+/// Decides which segment receives new tasks, and when to start a new segment. A queue is a chain of batches (segments),
+/// and has at most one open segment of each `SegmentKind`: one for ordinary tasks and one for tasks with a long delay.
+/// Times are in milliseconds.
 package struct QueueRotation: Sendable {
   /// The newest segment of a kind, while it is open.
   package struct Head: Sendable {
@@ -6,7 +8,7 @@ package struct QueueRotation: Sendable {
     let results: Int
     let bytes: Int
     let age: Int64
-    /// Also while it is in doubt.
+    /// Also true while the segment waits for an operator's decision because another coordinator may have run its tasks.
     let isPaused: Bool
 
     package init(tasks: Int, results: Int, bytes: Int, age: Int64, isPaused: Bool) {
@@ -21,7 +23,7 @@ package struct QueueRotation: Sendable {
   package enum Step: Sendable, Equatable {
     case add(to: SegmentKind)
     case create(SegmentKind)
-    /// A new segment is due, but too many are unfinished.
+    /// A new segment is needed, but too many segments are unfinished.
     case refuse
   }
 
@@ -35,8 +37,8 @@ package struct QueueRotation: Sendable {
     mayGrow = unfinishedSegments < limits.unfinishedSegments
   }
 
-  /// No segment is created during a pause, which later tasks would escape. A kind that cannot get its first segment
-  /// shares that of the other one.
+  /// Decides where tasks of this kind go. No segment is created during a pause, because its tasks would escape the
+  /// pause. If a kind has no open segment and none can be created, its tasks go to the other kind's segment.
   package func step(for kind: SegmentKind) -> Step {
     if let head = heads[kind] {
       if !isFull(head) || isPaused(kind) { return .add(to: kind) }
@@ -46,9 +48,11 @@ package struct QueueRotation: Sendable {
     return mayGrow ? .create(kind) : .refuse
   }
 
-  /// The kind whose new segment does not wait for an addition, because only a closed segment can be freed.
+  /// The kind that needs a new segment right away, without waiting for more tasks. Rotating early matters because only
+  /// a closed segment can be deleted.
   ///
-  /// - Parameter isPinned: the unfinished segments alone exceed the queue's share, so no addition will fill a segment.
+  /// - Parameter isPinned: whether the unfinished segments alone exceed the queue's limit on unacknowledged bytes. The
+  ///   queue then refuses new tasks, so its open segment would never fill up.
   package func due(isPinned: Bool) -> SegmentKind? {
     SegmentKind.allCases.first { kind in
       guard let head = heads[kind] else { return kind == .ordinary && step(for: kind) == .create(kind) }

@@ -1,31 +1,36 @@
 package import JSON
 import Messages
 
-/// The part of a `BatchChange` that only a queue takes. Each segment repeats it, because nothing else of a queue is
-/// stored. Readers may see all of it.
+/// The part of a `BatchChange` (an update to a running batch's settings) that applies only to queues. A queue is a
+/// chain of batches (segments) and has no storage of its own, so each segment repeats these settings. They contain no
+/// secrets, so any client that can read the queue may see them.
 package struct QueueSettings: Sendable, Equatable {
   package static let fields = ["producers", "consumers", "defaults"]
-  /// Other fields of a task, such as `args`, may hold credentials.
+  /// The task defaults that can be changed. Other fields, such as `args`, are excluded because they may hold
+  /// credentials.
   package static let changeableDefaults = ["attempts", "timeout_s"]
   private static let mostNames = 100
   private static let nameBytes = 1...256
 
-  /// The callers who may add tasks, and who may acknowledge results, besides the owner. Nil if it was never set.
+  /// The clients, other than the owner, that may add tasks. Nil if never set.
   package private(set) var producers: [String]?
+  /// The clients, other than the owner, that may acknowledge results. Nil if never set.
   package private(set) var consumers: [String]?
-  /// By field. Null restores the value that the queue was created with.
+  /// Task defaults by field name. A JSON null restores the value that the queue was created with.
   private var defaults: [String: JSONValue] = [:]
 
   package init() {}
 
-  /// Lists replace earlier ones, and defaults change field by field.
+  /// Applies later settings. Each list is replaced as a whole, and defaults are merged field by field.
   mutating func merge(_ later: QueueSettings) {
     producers = later.producers ?? producers
     consumers = later.consumers ?? consumers
     defaults.merge(later.defaults) { $1 }
   }
 
-  /// - Parameter original: the JSON that the queue was created with.
+  /// Returns the task defaults, as JSON, with the changes applied.
+  ///
+  /// - Parameter original: the defaults that the queue was created with.
   package func defaults(over original: [UInt8]?) -> [UInt8]? {
     guard case let changed = changedDefaults, !changed.isEmpty else { return original }
     let base = original.map { JSONValue(trusted: $0[...]) } ?? .object { _ in }

@@ -1,7 +1,8 @@
-/// A queue has one open segment for each kind of addition, because one task that waits keeps its whole segment.
+/// The kind of a segment, which is one of the batches that make up a queue. Tasks with a long delay go to a separate
+/// segment, because a single waiting task prevents its whole segment from being deleted.
 package enum SegmentKind: Sendable, CaseIterable {
   case ordinary
-  /// For additions whose tasks all have a long delay.
+  /// For requests whose tasks all have a long delay.
   case delayed
 
   private static let longDelayMilliseconds: UInt32 = 600_000

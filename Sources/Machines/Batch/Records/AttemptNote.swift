@@ -1,7 +1,7 @@
 package import Clockwork
 package import JSON
 
-/// An attempt that failed, as users see it and as the journal keeps it.
+/// A failed attempt, as it is shown to users and stored in the journal.
 package struct AttemptNote: Sendable {
   package let attempt: Int
   package let node: String
@@ -9,17 +9,18 @@ package struct AttemptNote: Sendable {
   package let endedAt: Timestamp
   /// The error object.
   package let error: JSONValue
-  /// The shard whose answer told of it; nil for one that was lost, and where the first release wrote it.
+  /// The shard whose response reported the failure. Nil if the attempt was lost, or if the first release wrote the
+  /// record.
   let shard: UUIDv7?
 
-  /// - Parameter timestamp: what the calendar says of a moment.
+  /// - Parameter timestamp: converts a monotonic instant to wall-clock time.
   package init(_ failed: FailedAttempt, toldBy shard: UUIDv7?, _ timestamp: (Instant) -> Timestamp) {
     (attempt, node, self.shard) = (failed.attempt, failed.node, shard)
     (startedAt, endedAt) = (timestamp(failed.startedAt), timestamp(failed.endedAt))
     error = Self.withoutBody(JSONValue(trusted: failed.error))
   }
 
-  /// Notes stay in memory, and only the last attempt's response body is of interest.
+  /// Removes the HTTP response body from an error. Notes stay in memory, and only the last attempt's body is useful.
   private static func withoutBody(_ error: JSONValue) -> JSONValue {
     guard error["http"]?["body"] != nil else { return error.detached }
     return .object { copy in
@@ -30,7 +31,7 @@ package struct AttemptNote: Sendable {
     }
   }
 
-  /// Nil for what no coordinator wrote.
+  /// Decodes a note. Returns nil if the bytes are not a valid note.
   package init?(_ bytes: [UInt8]) {
     guard let json = try? JSONValue.parse(bytes), let attempt = json["attempt"]?.int,
       let node = json["node"]?.string, let started = json["started_ms"]?.int, let ended = json["ended_ms"]?.int,

@@ -2,9 +2,13 @@ package import Clockwork
 package import JSON
 package import Messages
 
-/// Who a batch is, as its log keeps it.
+/// The identity and settings of a batch, as stored in its task log. The manifest is written again after each group of
+/// added tasks.
+///
+/// An open batch accepts more tasks after its submission. A pool is a named collection of input values (items) from
+/// which the coordinator builds tasks.
 package struct BatchManifest: Sendable, Equatable {
-  /// Tells two submissions under one idempotency key apart.
+  /// A hash and the length of a request body. It distinguishes different requests that use the same idempotency key.
   package struct Digest: Sendable, Equatable {
     package var first: UInt64
     package var second: UInt64
@@ -22,40 +26,43 @@ package struct BatchManifest: Sendable, Equatable {
   package var hasIDs: Bool
   package var idempotencyKey: String?
   package var digest: Digest?
-  /// The story that its submission belongs to.
+  /// The W3C trace context of the submission.
   package var trace: TraceParent?
-  /// Whose token it came with; nil where none was asked for.
+  /// The authenticated client that submitted the batch. Nil if authentication was not required.
   package var owner: String?
-  /// The batch whose failed tasks these are, once more.
+  /// Set if this batch retries the failed tasks of an earlier batch.
   package var retry: Retry?
-  /// Empty for a retry that a released coordinator made, or that has too many runs.
+  /// Maps the earlier batch's tasks to their retries. Empty if an older release created the retry, or if the mapping
+  /// was too large.
   package var retryLinks: [RetryLink] = []
-  /// Called when the batch has ended.
+  /// The webhook that is called when the batch has ended.
   package var callbackURL: String?
-  /// Those that came with it. Their values are stored elsewhere.
+  /// The names of the secrets that were submitted with the batch. Their values are stored elsewhere.
   package var secretNames: [String] = []
   /// Whether more tasks may come after the first ones, until the batch is closed.
   package var isOpen = false
-  /// An open batch's task fields where a task says nothing: JSON.
+  /// For an open batch, the default values of task fields, as JSON.
   package var defaults: [UInt8]?
-  /// The pools from which the coordinator makes an open batch's tasks, and the task that it makes; nil for others.
+  /// The task template and the pools whose items fill it in. Nil unless the batch builds its tasks from pools.
   package var joining: Joining?
-  /// The pool that gets the values of its tasks that are ok.
+  /// The pool that receives the result values of successful tasks.
   package var resultsTo: NamedPool?
-  /// Nil unless it is a segment of a queue.
+  /// Nil unless the batch is a segment of a queue (a queue is a chain of open batches).
   package var queue: QueueMembership?
-  /// The call that brought the tasks before this record, where it had a key: a second one adds nothing.
+  /// The idempotency key of the request that added the tasks preceding this record, if the request had one. Repeating
+  /// that request adds nothing.
   package var addition: Addition?
-  /// When the tasks before this record came, where that was later than the batch.
+  /// When the tasks preceding this record were added, if that was after the batch's creation.
   package var addedAt: Timestamp?
 
   package struct Retry: Sendable, Equatable {
+    /// The batch whose tasks are retried.
     package var of: UUIDv7
-    /// How they had ended, with which codes and at which hosts; none for any.
+    /// The statuses, error codes and hosts that selected the tasks to retry. An empty list matches any value.
     package var statuses: [String]
     package var codes: [String]
     package var hosts: [String]
-    /// How many results the old batch had then: what failed later was not among them.
+    /// The number of results that the earlier batch had at the time of the retry. Later failures are not included.
     package var results: Int
 
     package init(of batch: UUIDv7, statuses: [String], codes: [String], hosts: [String] = [], results: Int) {
@@ -63,7 +70,7 @@ package struct BatchManifest: Sendable, Equatable {
     }
   }
 
-  /// A pool may be deleted, and another one have its name: the id tells them apart.
+  /// A pool's name and ID. The ID is needed because a deleted pool's name can be reused.
   package struct NamedPool: Sendable, Equatable {
     package var name: String
     package var pool: UUIDv7
@@ -78,15 +85,16 @@ package struct BatchManifest: Sendable, Equatable {
     package init(template: [UInt8], sources: [NamedPool]) { (self.template, self.sources) = (template, sources) }
   }
 
-  /// All pools that it names.
+  /// The IDs of all pools that the batch reads from or writes to.
   package var pools: [UUIDv7] { ((joining?.sources ?? []) + (resultsTo.map { [$0] } ?? [])).map(\.pool) }
 
+  /// Identifies a request that added tasks to a batch or items to a pool, so that a repeated request is detected.
   package struct Addition: Sendable, Equatable {
     package var key: String
-    /// The client that sent the key; nil if it was not authenticated, or a released coordinator stored the key.
+    /// The client that sent the key. Nil if the client was not authenticated, or if an older release stored the key.
     package var owner: String?
     package var digest: Digest
-    /// Nil for the items of a pool, and where a released coordinator took the tasks.
+    /// The indexes that the added tasks received. Nil for pool items, and if an older release accepted the tasks.
     package var receipt: TaskReceipt?
 
     package init(key: String, owner: String? = nil, digest: Digest) {
@@ -102,7 +110,7 @@ package struct BatchManifest: Sendable, Equatable {
     (self.idempotencyKey, self.digest, self.callbackURL) = (idempotencyKey, digest, callbackURL)
   }
 
-  /// Nil for what no coordinator wrote.
+  /// Decodes a manifest. Returns nil if the JSON is not a valid manifest.
   package init?(_ json: JSONValue) {
     guard let id = json["id"]?.string.flatMap({ UUIDv7($0) }), let created = json["created_ms"]?.int else { return nil }
     self.id = id
@@ -179,7 +187,7 @@ extension BatchManifest.Digest {
     self.init(first: first, second: second, count: count)
   }
 
-  /// As text: JSON's readers may have no whole numbers of 64 bits.
+  /// Writes the hashes as strings, because some JSON parsers cannot represent 64-bit integers.
   fileprivate func write(into array: inout JSONWriter) {
     array.string(String(first))
     array.string(String(second))
@@ -188,7 +196,7 @@ extension BatchManifest.Digest {
 }
 
 extension BatchManifest.Retry {
-  /// As members of an object: in the journal and in the batch's document alike.
+  /// Writes the fields as members of the current object. The journal and the API's batch document use the same format.
   package func write(into writer: inout JSONWriter) {
     writer.member("retry_of", of.text)
     writer.member("retry_status", statuses)
@@ -214,7 +222,7 @@ extension BatchManifest.NamedPool {
 }
 
 extension BatchManifest.Addition {
-  /// As a pool's log keeps it.
+  /// The JSON encoding that a pool's log stores.
   package var bytes: [UInt8] {
     var writer = JSONWriter()
     writer.object {
@@ -225,7 +233,7 @@ extension BatchManifest.Addition {
     return writer.bytes
   }
 
-  /// Nil for a call that had no key.
+  /// Decodes `bytes`. Returns nil for a request that had no idempotency key.
   init?(_ bytes: ArraySlice<UInt8>) {
     guard !bytes.isEmpty, let json = try? JSONValue.parse(bytes), let key = json["added_key"]?.string,
       let digest = json["added_digest"].flatMap({ BatchManifest.Digest($0) })
@@ -235,8 +243,8 @@ extension BatchManifest.Addition {
 }
 
 extension BatchManifest {
-  /// How long after the batch's acceptance a moment is, both in milliseconds since 1970: 139 years at most, whatever
-  /// the journal says, so that no sum overflows.
+  /// The milliseconds from the batch's creation to `moment`, which is in milliseconds since 1970. The result is clamped
+  /// to about 139 years, so that an invalid time in the journal cannot cause an overflow.
   func age(at moment: Int64) -> Int64 {
     let (age, overflow) = moment.subtractingReportingOverflow(createdAt.milliseconds)
     return overflow ? 0 : min(max(0, age), 1 << 42)

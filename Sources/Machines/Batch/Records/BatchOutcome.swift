@@ -2,30 +2,34 @@ package import Clockwork
 package import JSON
 package import Messages
 
-/// How a batch ended, in one record: a coordinator that starts need not read the logs of what has ended.
+/// The final summary of a batch. It is stored as one record, so that a starting coordinator does not have to read the
+/// logs of finished batches.
 package struct BatchOutcome: Sendable, Equatable {
   package var progress: BatchProgress
   package var finishedAt: Timestamp
-  /// How long coordinators had worked with the journal by then, in milliseconds: 0 where the first release wrote it.
+  /// The coordinators' cumulative running time on this journal when the batch ended, in milliseconds. It is 0 if the
+  /// first release wrote the record.
   package var workedAt: Int64
-  /// The last result's.
+  /// The sequence number of the last result.
   package var resultCount: Int
-  /// Results by node.
+  /// The number of results from each node.
   package var nodeCounts: [String: Int]
-  /// In microseconds.
+  /// Task durations, in microseconds.
   package var durations: Histogram
-  /// What of the batch's logs could not be read, once; nil for all well.
+  /// A description of any corruption that was found in the batch's logs. Nil if there was none.
   package var damage: String?
-  /// Nil where an earlier coordinator kept none.
+  /// Nil if an earlier release wrote the record.
   package var errors: ErrorGroups?
   /// Empty if an earlier release wrote the record.
   package var warnings = WarningCounts()
   /// Empty if an earlier release wrote the record.
   package var responses = ResponseCounts()
-  /// The terms that its submitter had changed: its failures run again on them.
+  /// The settings that the client changed after submission. They also apply when the failed tasks are retried.
   package var change: BatchChange
+  /// The `Retry-After` pauses and rate limit intervals that may outlast the batch.
   package var pauses: KeptPauses
-  /// Nil for a batch that has neither grown by its results nor has a `GrowthHistory`.
+  /// The counts of child tasks that results added or skipped. Nil if there were none, and the batch inherited none from
+  /// a batch that it retries (see `GrowthHistory`).
   package internal(set) var growth: BatchGrowth?
 
   package init(
@@ -40,7 +44,7 @@ package struct BatchOutcome: Sendable, Equatable {
 
   private static let ends: [TaskState] = [.ok, .error, .cancelled, .unknown]
 
-  /// Nil for what no coordinator wrote.
+  /// Decodes an outcome. Returns nil if the JSON is not a valid outcome.
   package init?(_ json: JSONValue) {
     guard let finished = json["finished_ms"]?.int, let resultCount = json["results"]?.int else { return nil }
     var progress = BatchProgress()

@@ -1,13 +1,14 @@
 package import Clockwork
 import Messages
 
-/// What a coordinator that is started again makes of a batch, once the nodes have said what they hold of it.
+/// Takeover: after a restart or failover, the coordinator reconciles a batch that it recovered from the journal with
+/// the shards that the nodes still hold. A task that is not repeatable must never run twice.
 extension BatchRecovery {
   /// - Parameters:
-  ///   - kept: shards of the batch that nodes keep, also those that are done.
-  ///   - hasAnswered: whether a node has said what it holds.
-  ///   - history: the id of the `ShardHistory` that a node has now, if known.
-  /// - Returns: what the scheduler is to know, and results that are certain without it.
+  ///   - kept: the batch's shards that nodes still hold, including finished shards.
+  ///   - hasAnswered: whether the named node has reported which shards it holds.
+  ///   - history: returns the ID of the named node's current `ShardHistory` (its record of accepted shards), if known.
+  /// - Returns: the task table for the scheduler, and the results of the tasks that end without being scheduled.
   package func takeOver(
     _ batch: UUIDv7, kept: [AdoptedShard], history: (String) -> UInt64? = { _ in nil }, hasAnswered: (String) -> Bool
   ) -> (table: TaskTable, ends: [TaskEnd]) {
@@ -19,8 +20,8 @@ extension BatchRecovery {
       ($0.key, manifest?.age(at: $0.value.until) ?? 0, .milliseconds($0.value.interval))
     }
     var ends = endsOfLostTasks(batch, &table) + endsOfRefusedTasks(batch, &table)
-    // A task may be in several: in the latest one is what became of it. The log knows which one that is of tasks that
-    // may not run twice; an earlier one would tell that they did not act, while they do.
+    // A task may appear in several shards, and only the latest shard has its current state. For a non-repeatable task,
+    // the journal names that shard. An earlier shard could report that the task never ran, while it is in fact running.
     table.adopted = kept.sorted { $0.wireID > $1.wireID }.compactMap { shard in
       var shard = shard
       shard.indexes.removeAll { [id = shard.wireID] in
@@ -32,7 +33,9 @@ extension BatchRecovery {
     return (table, ends)
   }
 
-  /// Nobody knows of a repeatable task without a result whether it was sent: what it took from pools does not go back.
+  /// In a batch that builds its tasks from pools of input items, marks each unfinished task that may have been sent, so
+  /// that its items are not returned to their pools. This includes every repeatable task, because the journal does not
+  /// record when those are sent.
   private func markThoseThatMayHaveActed(in table: inout TaskTable) {
     guard manifest?.joining != nil else { return }
     for index in seqs.indices where seqs[index] == 0 && (table.mayRepeat(index) || sent[UInt32(index)] != nil) {
@@ -40,10 +43,10 @@ extension BatchRecovery {
     }
   }
 
-  /// What their submitter is told of tasks whose record is damaged.
+  /// The error message for a task whose journal record is corrupt.
   package static let lostTaskMessage = "the journal has lost this task: its record is corrupt; submit it again"
 
-  /// Tasks whose record is damaged end here.
+  /// Fails the unfinished tasks whose journal record is corrupt.
   private func endsOfLostTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
     return lostTasks.filter { seqs[$0] == 0 }.map { index in
       table.restore(index, as: .error, attempts: 0)
@@ -52,7 +55,7 @@ extension BatchRecovery {
     }
   }
 
-  /// The results of these were not durable with them.
+  /// Fails the tasks that were recorded as invalid, but whose error results were not yet durable.
   private func endsOfRefusedTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
     let why =
       manifest?.joining == nil
@@ -64,8 +67,9 @@ extension BatchRecovery {
     }
   }
 
-  /// Tasks that may not run twice and went to a node: it holds them, it may hold them, or nobody knows what they did.
-  /// A shard that its node does not list is requested all the same if the node may prove that it never arrived.
+  /// Resolves the non-repeatable tasks that were sent, but are in no shard that a node has listed. Such a task ends as
+  /// `unknown`, with two exceptions: its node has not reported yet, or the node may be able to prove that the shard
+  /// never arrived. In those cases the shard is adopted, so that the coordinator requests it from the node.
   private func settleSent(
     _ batch: UUIDv7, _ table: inout TaskTable, listed: Set<UUIDv7>, _ history: (String) -> UInt64?,
     _ hasAnswered: (String) -> Bool

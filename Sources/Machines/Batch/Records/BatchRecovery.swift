@@ -2,47 +2,55 @@ package import Clockwork
 import JSON
 package import Messages
 
-/// Reads a batch back from its logs: first the log of tasks, then that of results.
+/// Rebuilds a batch from the journal: first from its task log, then from its result log.
 ///
-/// What was never promised (tasks without their `accepted`) is left out; what is damaged costs its own record and no
-/// other. Reads no JSON of tasks and results but that of failures, so that ten million take seconds.
+/// Tasks that no `accepted` record follows were never acknowledged to the client, and are dropped. Corruption loses
+/// only the affected records. Of the tasks and results, only failures are parsed as JSON, so ten million tasks take
+/// seconds.
+///
+/// An open batch accepts more tasks after its submission. A pool is a collection of input values (items) from which
+/// tasks are built. A result's `seq` is its sequence number, counting from 1.
 package struct BatchRecovery: Sendable {
-  /// An attempt that is under way on a node, as far as the log knows, and may have acted.
+  /// An attempt that, according to the log, is in progress on a node and may have had side effects.
   package struct Sent: Hashable, Sendable {
     package let shard: UUIDv7
     package let node: String
-    /// The `ShardHistory` that can prove that the shard never arrived. Nil also if the log may lack a later intent.
+    /// The ID of the node's `ShardHistory` (its record of accepted shards), which can prove that the shard never
+    /// arrived. Nil if the node has none, or if the task may have been sent again without a record in this log.
     package internal(set) var history: UInt64?
   }
 
+  /// A failed attempt of the task at `index`. `detail` is an encoded `AttemptNote`.
   package struct Note: Sendable {
     package let index: Int
     package let detail: [UInt8]
   }
 
-  /// Nil where no submission was accepted.
+  /// Nil if no submission was accepted.
   package private(set) var manifest: BatchManifest?
   package private(set) var table = TaskTable()
   /// Tasks whose record is lost.
   package private(set) var lostTasks: [Int] = []
-  /// The end of what was promised in the log of tasks: what is behind it is to be cut off before more is written.
+  /// The offset at which the acknowledged records of the task log end. The log must be truncated here before more is
+  /// written.
   package private(set) var promisedEnd = 0
-  /// An open batch takes no more.
+  /// Whether an open batch has been closed to new tasks.
   package private(set) var isClosed = false
-  /// The keys of the calls that brought an open batch more tasks, the oldest first.
+  /// The idempotency keys of the requests that added tasks to an open batch, oldest first.
   package private(set) var additions: [BatchManifest.Addition] = []
-  /// The greatest number of a lane.
+  /// The highest lane number in the log. A lane is a group of tasks with the same scheduling properties.
   package private(set) var lanesWritten: UInt32 = 0
+  /// Sparse indexes from record numbers to offsets in the two logs.
   package private(set) var taskPlaces = SparsePlaces()
   package private(set) var resultPlaces = SparsePlaces()
-  /// By index: the `seq` of its result, 0 for none.
+  /// For each task index, the `seq` of the task's result, or 0 if it has none.
   package private(set) var seqs: [UInt32] = []
   package private(set) var expectedResults = ExpectedResults()
   /// The greatest `seq`.
   package private(set) var resultCount = 0
   package private(set) var nodeNames: [UInt16: String] = [:]
-  /// The first number of a node that nothing in the log has, whether the name behind it was lost or not: a second node
-  /// under a number would get the results of the first one.
+  /// The lowest node number above all those in the log, including numbers whose name record is lost. Reusing a number
+  /// would attribute the first node's results to a second node.
   package private(set) var nextNode: UInt16 = 0
   package private(set) var nodeCounts: [String: Int] = [:]
   package private(set) var durations = Histogram()
@@ -50,52 +58,55 @@ package struct BatchRecovery: Sendable {
   package private(set) var warnings = WarningCounts()
   package private(set) var responses = ResponseCounts()
   package private(set) var retried = 0
-  /// Attempts that failed and were not their task's last, the first of them.
+  /// The first `noteLimit` failed attempts that were followed by a retry.
   package private(set) var notes: [Note] = []
-  /// By index, tasks without a result that are not repeatable and may have begun.
+  /// The unfinished, non-repeatable tasks that may have started, by index.
   package private(set) var sent: [UInt32: Sent] = [:]
-  /// By index, of tasks without a result that have failed before.
+  /// For each unfinished task that has failed before, the shards whose failure reports are already in the log.
   private(set) var heard: [UInt32: HeardShards] = [:]
-  /// By index, tasks whose target wants to be left alone, and until when: milliseconds since 1970.
+  /// For each task whose target requested a pause with `Retry-After`, the end of the pause in milliseconds since 1970.
   package private(set) var pauses: [UInt32: Int64] = [:]
-  /// The latest start under each slow rate: the end of its interval, and its length in milliseconds.
+  /// For each rate limit key with a long interval between starts, the end and the length of its latest interval, in
+  /// milliseconds.
   private(set) var paces: [TaskKey: (until: Int64, interval: UInt32)] = [:]
   package private(set) var keyPauses = KeptPauses()
-  /// Lives of nodes that ended under tasks, the latest last.
+  /// Node failures that interrupted tasks, oldest first.
   package private(set) var losses: [JournalRecord.LossRecord] = []
   package private(set) var isCancelled = false
   package private(set) var isPaused = false
-  /// Why a coordinator has paused it.
+  /// The reason for the pause, if a coordinator paused the batch itself.
   package private(set) var stopReason: String?
   package private(set) var change = BatchChange()
-  /// What its tasks took from pools: as many items a task as it has pools, by index.
+  /// The pool items that the tasks took, in task order. Each task has one entry per pool.
   package private(set) var taken: [ItemUse] = []
-  /// By index, what became of the items of tasks that have a result, where they were not used.
+  /// The outcome of each finished task's items, by task index. The outcome `used` is omitted.
   package private(set) var itemsEnds: [UInt32: ItemsEnd] = [:]
-  /// Tasks that may have been promised behind the last promise that is whole: what is damaged there may have been one.
+  /// An upper bound on the tasks after the last intact `accepted` record that may have been acknowledged. It is nonzero
+  /// only if that part of the log is corrupt, because the corrupt bytes may have held another `accepted` record.
   package private(set) var unpromisedTasks = 0
-  /// Tasks that could not be made of their items, or that a result added and are invalid.
+  /// Invalid tasks, which were built from unsuitable pool items or added by a result.
   package private(set) var refusedTasks: [Int] = []
+  /// Recovers the state of the child tasks that results add.
   private(set) var growth = GrowthRecovery()
-  /// What was lost, for people; empty for nothing.
+  /// Human-readable descriptions of lost data. Empty if nothing was lost.
   package private(set) var damage: [String] = []
 
   private var promisedTotal = 0
   private let noteLimit: Int
-  /// Failures that are told apart; the others are counted.
+  /// The maximum number of failures that are parsed and grouped. Further failures are only counted.
   private static let errorsRead = 100_000
   private var lanes: [UInt32: TaskTraits] = [:]
-  /// Results of damaged logs that cannot be.
+  /// The number of records that were ignored because they are invalid or inconsistent with earlier records.
   private var strays = 0
   private var hasMetUnknownTask = false
 
-  /// - Parameter noteLimit: of failed attempts that are remembered.
+  /// - Parameter noteLimit: the maximum number of failed attempts to keep in `notes`.
   init(noteLimit: Int) { self.noteLimit = noteLimit }
 
   /// Whether a record was ignored, because it is corrupt or is about a task that had not been accepted yet.
   var hasSkippedRecords: Bool { strays > 0 || hasMetUnknownTask }
 
-  // MARK: The log of tasks
+  // MARK: The task log
 
   mutating func takeTask(_ payload: ArraySlice<UInt8>, at offset: Int) {
     switch JournalRecord(payload) {
@@ -134,7 +145,7 @@ package struct BatchRecovery: Sendable {
     if task.forbidsHedging { table.forbidHedging(table.count - 1) }
   }
 
-  /// Tasks whose record of what they took is lost stand in between.
+  /// Appends the items of the tasks from `first` on. Earlier tasks whose `taken` record is lost get placeholders.
   private mutating func take(_ items: [ItemUse], _ width: Int, from first: Int) {
     guard width > 0, taken.count <= first * width else {
       strays += 1
@@ -144,7 +155,7 @@ package struct BatchRecovery: Sendable {
     taken += items
   }
 
-  /// Tasks that should be there and are not take their places all the same.
+  /// Appends placeholders for tasks whose records are missing, so that later tasks keep their indexes.
   private mutating func fill(upTo count: Int) {
     while table.count < count {
       lostTasks.append(table.count)
@@ -169,7 +180,7 @@ package struct BatchRecovery: Sendable {
     (self.manifest, promisedTotal, promisedEnd) = (manifest, total, end)
   }
 
-  /// The tasks of a call that was broken off, before anybody was told that it was taken.
+  /// Drops the tasks of a request that was interrupted before it was acknowledged.
   private mutating func dropUnpromised() {
     guard promisedTotal < table.count else { return }
     table.shorten(to: promisedTotal)
@@ -179,7 +190,7 @@ package struct BatchRecovery: Sendable {
     taskPlaces.cut(at: promisedEnd)
   }
 
-  /// - Parameter scanner: what read the log, at its end.
+  /// - Parameter scanner: the scanner that read the task log, after it has finished.
   mutating func endTasks(_ scanner: RecordScanner) {
     note(scanner, in: "tasks.log")
     if scanner.damageEnd > promisedEnd {
@@ -196,7 +207,7 @@ package struct BatchRecovery: Sendable {
     taken += repeatElement(.none, count: count - taken.count)
   }
 
-  // MARK: The log of results
+  // MARK: The result log
 
   mutating func takeResult(_ payload: ArraySlice<UInt8>, at offset: Int) {
     switch JournalRecord(payload) {
@@ -222,7 +233,7 @@ package struct BatchRecovery: Sendable {
       }
       change.merge(later)
       if later.doubt != nil { distrustIntents() }
-      // The record of the pause follows, and may be lost.
+      // A pending operator decision implies a pause. The pause has its own record after this one, which may be lost.
       if later.doubt?.decision == .pending { isPaused = true }
     case .lost(let loss)?: losses.append(loss)
     case .growth(let json)?: if !growth.take(revocation: json, after: resultCount) { strays += 1 }
@@ -256,7 +267,7 @@ package struct BatchRecovery: Sendable {
     if notes.count < noteLimit { notes.append(Note(index: index, detail: detail)) }
   }
 
-  /// The first result of a task counts.
+  /// Applies a result. Only the first result of each task counts.
   private mutating func add(_ result: JournalRecord.ResultRecord, at offset: Int, bytes: Int) {
     let index = Int(result.index)
     guard isAccepted(index), seqs[index] == 0, Int(result.seq) > resultCount else {
@@ -289,7 +300,7 @@ package struct BatchRecovery: Sendable {
 
   private mutating func noteNode(_ number: UInt16) { nextNode = max(nextNode, number == .max ? .max : number + 1) }
 
-  /// Where the record with the name is lost, the result's own line has it.
+  /// The node's name. If the record with the name is lost, the name is read from the result's JSON line.
   private mutating func name(ofNode number: UInt16, in result: JournalRecord.ResultRecord) -> String {
     if let name = nodeNames[number] { return name }
     guard let name = (try? JSONValue.parse(result.line))?["node"]?.string else { return "?" }
@@ -304,7 +315,8 @@ package struct BatchRecovery: Sendable {
     if strays > 0 || !scanner.damage.isEmpty { distrustIntents() }
   }
 
-  /// The tasks may have been sent again since, by another coordinator or under a record that is lost.
+  /// Removes the history IDs from `sent`, so that no node can prove that a task never arrived. The tasks may have been
+  /// sent again, either by another coordinator or with a record that is lost.
   private mutating func distrustIntents() {
     sent = sent.mapValues { Sent(shard: $0.shard, node: $0.node) }
   }

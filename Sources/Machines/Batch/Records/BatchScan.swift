@@ -1,12 +1,12 @@
-/// Reads a batch's two logs into a `BatchRecovery`, piece by piece. A standby feeds it while the logs grow, so that a
-/// takeover has only their last records left to read.
+/// Reads a batch's task log and result log into a `BatchRecovery`, chunk by chunk. A standby coordinator feeds the scan
+/// while the logs grow, so that a failover only has to read the last records.
 ///
-/// Results may be read before the end of the tasks, but only after the tasks that they are about: see `isExact`.
+/// The two logs may be read interleaved, as long as each result is read after its task. See `isExact`.
 package struct BatchScan: Sendable {
-  /// One log as it was read.
+  /// The progress of reading one log.
   package struct Log: Sendable {
     package fileprivate(set) var scanner = RecordScanner()
-    /// How much of it was read.
+    /// The number of bytes read so far.
     package fileprivate(set) var bytes = 0
   }
 
@@ -14,10 +14,11 @@ package struct BatchScan: Sendable {
   package private(set) var tasks = Log()
   package private(set) var results = Log()
 
-  /// - Parameter noteLimit: of failed attempts that are remembered.
+  /// - Parameter noteLimit: the maximum number of failed attempts to keep.
   package init(noteLimit: Int) { recovery = BatchRecovery(noteLimit: noteLimit) }
 
-  /// Whether the order in which the two logs were read has made no difference. If not, read them again in turn.
+  /// Whether interleaving the two logs cannot have affected the outcome. If false, scan again, reading the whole task
+  /// log before the result log.
   package var isExact: Bool {
     !recovery.hasSkippedRecords && tasks.scanner.damagedBytes == 0 && results.scanner.damagedBytes == 0
   }
@@ -38,7 +39,8 @@ package struct BatchScan: Sendable {
     }
   }
 
-  /// - Returns: where to cut the log. Tasks that were never acknowledged must not precede the next submission's.
+  /// - Returns: the offset at which to truncate the task log. Tasks that were never acknowledged must be removed, or
+  ///   they would be committed together with the next submission.
   package mutating func endTasks() -> Int {
     let end = tasks.scanner.finish {
       recovery.takeTask($1, at: $0)
@@ -48,7 +50,7 @@ package struct BatchScan: Sendable {
     return min(end, recovery.promisedEnd)
   }
 
-  /// - Returns: where to cut the log, which is before its torn tail.
+  /// - Returns: the offset at which to truncate the result log, to remove a partly written last record.
   package mutating func endResults() -> Int {
     let end = results.scanner.finish {
       recovery.takeResult($1, at: $0)

@@ -1,6 +1,7 @@
-/// 128 bits of a body as it streams by: tells two submissions under one key apart. Not against an attacker, who could
-/// only hide his own mistake.
+/// A streaming 128-bit hash of a request body. It distinguishes different requests that use the same idempotency key.
+/// The hash is not cryptographic, because a client that forges a collision only hides its own mistake.
 package struct BodyDigest: Equatable {
+  /// The digest of the bytes so far, in the form that the journal stores.
   package private(set) var kept = BatchManifest.Digest(
     first: 0xcbf2_9ce4_8422_2325, second: 0x9ae1_6a3b_2f90_404f, count: 0)
 

@@ -1,8 +1,8 @@
 import Checksum
 
-/// The checksum of each record: CRC-32C (Castagnoli), reflected, as in RFC 3720, section 12.1.
+/// The checksum of each journal record: CRC-32C (Castagnoli), reflected, as in RFC 3720, section 12.1.
 package enum CRC32C {
-  /// - Parameter before: the checksum of what stands in front.
+  /// - Parameter before: the checksum of the preceding bytes, to continue an incremental computation.
   package static func checksum(_ bytes: UnsafeRawBufferPointer, before: UInt32 = 0) -> UInt32 {
     guard let start = bytes.baseAddress else { return before }
     return checksum_crc32c(before, start, bytes.count)

@@ -1,6 +1,7 @@
 import JSON
 
-/// The log `ended`: who the batch is and how it ended, and in a record of its own what became of its callback.
+/// Encodes and decodes the main record of a batch's `ended` log, which holds the batch's manifest and outcome. The
+/// result of the batch's webhook call is a separate record in that log.
 package enum EndedBatch {
   package static func record(_ manifest: BatchManifest, _ outcome: BatchOutcome) -> [UInt8] {
     var writer = JSONWriter()

@@ -1,14 +1,16 @@
 import Clockwork
 
-/// The shards whose word about a task is in the journal, though the task has no result yet. Their nodes may keep them
-/// still, and would tell of the same failure again: it would cost the task a second attempt.
+/// For one unfinished task, the shards whose failure reports are already in the journal. Nodes may still hold these
+/// shards and report the same failure to a restarted coordinator, which must not count it as a second attempt. Shard
+/// IDs increase over time.
 struct HeardShards: Sendable {
-  /// The latest one that told of a failure.
+  /// The latest shard that reported a failure.
   private var latest: UUIDv7?
-  /// Up to this one all are of attempts that are over.
+  /// All shards up to and including this one belong to attempts that have ended.
   private var over: UUIDv7?
 
-  /// - Parameter endsAttempt: false where the attempt may go on in an earlier shard, for this was its copy.
+  /// - Parameter endsAttempt: false if the shard ran a hedged (duplicate) copy of the task, so that the attempt may
+  ///   still be running in an earlier shard.
   mutating func add(_ shard: UUIDv7, endsAttempt: Bool) {
     latest = max(shard, latest ?? shard)
     if endsAttempt { over = latest }

@@ -1,4 +1,4 @@
-/// The records of a pool's log.
+/// Encodes the records in the logs of a pool (a collection of input values, called items, from which tasks are built).
 extension JournalRecord {
   func writeOfPool(into writer: inout RecordWriter) {
     switch self {

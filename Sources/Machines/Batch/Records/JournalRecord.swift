@@ -1,10 +1,12 @@
 package import Clockwork
 package import Messages
 
-/// What a batch's logs are made of.
+/// A record in one of the journal's logs, and its binary encoding.
 ///
-/// The log of tasks holds lanes, tasks, and behind those of one call of a submitter `accepted`: what has no such end
-/// was never promised to anybody. The log of results holds the rest.
+/// Each batch has a task log (`accepted` to `code`), a result log (`node` to `paced`) and an `ended` log (`ended` to
+/// `gone`). The tasks of each request are followed by an `accepted` record. Tasks without one were never acknowledged
+/// to the client. The remaining records belong to the logs of a pool, which is a collection of input values (items)
+/// from which tasks are built.
 package enum JournalRecord: Sendable {
   enum Kind: UInt8 {
     case accepted = 1, lane, task, closed, taken, keys, context, growth, code
@@ -13,71 +15,77 @@ package enum JournalRecord: Sendable {
     case pool = 48, item, itemsAccepted, poolClosed, itemsSettled
   }
 
-  /// All tasks below the total are the batch's; the manifest says whose they are.
+  /// Commits all tasks with an index below `total`. `manifest` is the `BatchManifest` as JSON.
   case accepted(total: Int, manifest: ArraySlice<UInt8>)
-  /// What the tasks have in common that name its number.
+  /// Defines a lane: the scheduling properties shared by all tasks that refer to `number`.
   case lane(number: UInt32, TaskTraits)
   case task(TaskRecord)
-  /// An open batch takes no more.
+  /// The batch accepts no more tasks.
   case closed
-  /// What the tasks from the first one on took from pools: so many items each, in the order of the batch's pools.
+  /// The pool items taken by the tasks from index `first` on. Each task has `width` items, in the order of the batch's
+  /// pools.
   case taken(first: UInt32, width: Int, items: [ItemUse])
-  /// Keys that the batch's `Frontier` has in addition to those of its tasks.
+  /// Deduplication keys that count as seen, in addition to the `once` keys of the batch's tasks.
   case keys([OnceKey])
-  /// The batch's new `BatchContext`, as JSON.
+  /// The batch's new context, a JSON value that all later tasks receive.
   case context(ArraySlice<UInt8>)
-  /// The batch's new `BatchGrowth`, as JSON. In the result log, one that `GrowthRecovery` has revoked.
+  /// The batch's new counts of child tasks (`BatchGrowth`), as JSON. In the result log, this record instead revokes
+  /// counts that refer to lost results.
   case growth(ArraySlice<UInt8>)
-  /// Code that the batch's tasks may name.
+  /// Uploaded code that the batch's tasks can refer to.
   case code(ShippedCode)
-  /// A node's name, which results then give by its number.
+  /// Assigns a number to a node's name. Results refer to the node by that number.
   case node(number: UInt16, name: String)
   case result(ResultRecord)
-  /// An attempt that was not its task's last. `attempts` is how many of the task's count now.
+  /// A failed attempt that did not end its task. `attempts` is the number of attempts counted against the task so far.
   case attempt(index: Int, attempts: UInt16, detail: ArraySlice<UInt8>)
-  /// These tasks may act from here on, for they are not repeatable and go to a node. The id of that node's
-  /// `ShardHistory` is appended if it has one, and older releases ignore it.
+  /// These non-repeatable tasks are about to be sent to a node, and may have side effects from this point on. `history`
+  /// is the ID of the node's `ShardHistory` (its record of accepted shards), if it has one. Older releases ignore
+  /// `history`.
   case sent(shard: UUIDv7, node: String, indexes: [UInt32], history: UInt64? = nil)
-  /// These surely did not.
+  /// These tasks were recorded as `sent`, but certainly did not run.
   case returned(indexes: [UInt32])
   /// The submitter cancelled the batch.
   case cancelled
-  /// The batch was paused or resumed. Only the coordinator's own pause has a reason, which releases to 0.6.0 skip.
+  /// The batch was paused (true) or resumed (false). Only a pause by the coordinator itself has a reason. Releases up
+  /// to 0.6.0 ignore the reason.
   case suspended(Bool, reason: String? = nil)
-  /// The submitter gave the batch new terms: a `BatchChange` as JSON.
+  /// The submitter changed the batch's settings. The payload is a `BatchChange` as JSON.
   case changed(ArraySlice<UInt8>)
   case lost(LossRecord)
-  /// The task's target wants to be left alone until then: milliseconds since 1970.
+  /// The task's target requested a pause with `Retry-After`. `until` is in milliseconds since 1970.
   case paused(index: UInt32, until: Int64)
-  /// The task's slow rate allows the next start then. It is written as `paused` with the interval in milliseconds
-  /// appended, so older releases read it as a pause.
+  /// The task's rate limit has a long interval, and allows the next start at `until`. This record is encoded as
+  /// `paused` followed by the interval in milliseconds, so older releases read it as a pause.
   case paced(index: UInt32, until: Int64, interval: UInt32)
-  /// The batch has ended: its figures, as JSON.
+  /// The batch has ended. The payload is its manifest and final statistics, as JSON.
   case ended(ArraySlice<UInt8>)
-  /// What became of the call to its callback URL, as JSON.
+  /// The result of calling the batch's callback URL, as JSON.
   case called(ArraySlice<UInt8>)
-  /// Of the batch only the record of its end is left, for its idempotency key.
+  /// The batch was deleted. Only its `ended` log remains, to preserve its idempotency key.
   case gone
-  /// Whose log it is, as JSON; a later one counts.
+  /// The pool's manifest, as JSON. A later record replaces an earlier one.
   case pool(ArraySlice<UInt8>)
   case item(number: UInt32, bytes: ArraySlice<UInt8>)
-  /// All items below the total are the pool's; an `ItemOrigin` says where the last ones are from.
+  /// Commits all items with a number below `total`. `origin` is the encoded `ItemOrigin` of the newly added items.
   case itemsAccepted(total: Int, origin: ArraySlice<UInt8>)
-  /// A pool gets no more.
+  /// The pool accepts no more items.
   case poolClosed
-  /// What became of uses of items.
+  /// The outcomes of finished uses of items.
   case itemsSettled([ItemSettlement])
 
-  /// A life of a node that ended while these tasks, which are repeatable, were there.
+  /// A node failure that interrupted repeatable tasks. The scheduler uses these records to find tasks that crash nodes.
   package struct LossRecord: Equatable, Sendable {
     package var node: String
+    /// Identifies the node process that failed.
     package var life: UInt64
     /// Milliseconds since 1970.
     package var at: Int64
-    /// How many suspects were on trial there together; 0 for no trial.
+    /// The number of tasks suspected of crashing nodes that were being tested together on the node, or 0 if none were.
     package var trialSize: UInt32
     package var indexes: [UInt32]
-    /// The seconds for which the node survived their start. Older records lack it, which counts as 0.
+    /// For how many seconds the node survived after the tasks started. Older records lack this field, which then counts
+    /// as 0.
     package var survived: UInt32
 
     package init(node: String, life: UInt64, at: Int64, trialSize: UInt32, indexes: [UInt32], survived: UInt32 = 0) {
@@ -86,7 +94,7 @@ package enum JournalRecord: Sendable {
     }
   }
 
-  /// Nil for a payload that is no record of this format.
+  /// Decodes a record. Returns nil if the payload is truncated or is not a valid record.
   package init?(_ payload: ArraySlice<UInt8>) {
     var reader = RecordReader(payload)
     guard let kind = Kind(rawValue: reader.uint8()) else { return nil }

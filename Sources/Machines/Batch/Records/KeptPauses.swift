@@ -2,39 +2,41 @@ package import Clockwork
 import JSON
 package import Messages
 
-/// The `Retry-After` pauses and slow rates of a batch's keys. They are stored with the batch's end, because the next
-/// batch may have the same keys.
+/// The times until which a batch's rate limit keys (hosts or custom strings) must wait. A pause comes from a
+/// `Retry-After` header. A pace is the interval between two starts under a very low rate limit. Both are stored when
+/// the batch ends, because the next batch may use the same keys.
 package struct KeptPauses: Sendable, Equatable {
   private struct End: Sendable, Equatable {
+    /// The end of the wait, in milliseconds since 1970.
     let milliseconds: Int64
-    /// Of a slow rate; zero for a pause.
+    /// The interval of a pace, in milliseconds, or zero for a pause.
     let interval: Int64
   }
 
   private var pauses: [TaskKey: End] = [:]
   private var paces: [TaskKey: End] = [:]
 
-  /// At least so many of each kind are kept: those that end last.
+  /// The number of pauses, and of paces, that survive trimming. The entries that end last are retained.
   private static let keys = 1_000
-  /// Older releases skip a member whose name is not a hexadecimal key.
+  /// The JSON member that holds the paces. Older releases skip it, because its name is not a hexadecimal key.
   private static let pacesName = "paces"
 
   package init() {}
 
   package var isEmpty: Bool { pauses.isEmpty && paces.isEmpty }
 
-  /// - Parameter interval: of a slow rate; nil for a `Retry-After`.
+  /// - Parameter interval: the interval of a pace, or nil for a `Retry-After` pause.
   package mutating func add(_ key: TaskKey, until: Timestamp, interval: Duration? = nil) {
     let end = End(milliseconds: until.milliseconds, interval: Int64(interval?.inMilliseconds ?? 0))
     if interval == nil { Self.add(end, of: key, to: &pauses) } else { Self.add(end, of: key, to: &paces) }
   }
 
-  /// What is left of each `Retry-After`.
+  /// The remaining time of each `Retry-After` pause.
   package func left(at now: Timestamp) -> [(key: TaskKey, left: Duration)] {
     Self.left(of: pauses, at: now).map { ($0.key, $0.left) }
   }
 
-  /// What is left of each slow rate's interval.
+  /// The remaining time of each pace.
   package func pacesLeft(at now: Timestamp) -> [(key: TaskKey, left: Duration, interval: Duration)] {
     Self.left(of: paces, at: now)
   }

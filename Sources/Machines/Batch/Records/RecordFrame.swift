@@ -1,30 +1,30 @@
-/// How a record stands in a log: a marker, the checksum of all that follows, the payload's length, the payload. Whole
-/// numbers are little-endian.
+/// The framing of a record in a journal log: a marker, the checksum of the rest of the record, the payload's length,
+/// and the payload. Integers are little-endian.
 ///
 ///     0       4        8        12
 ///     "Ign1"  crc32c   length   payload …
 ///
-/// The marker lets a scan find its way again behind damage; the checksum covers the length, so that a flipped bit there
-/// is noticed as well.
+/// The marker lets a reader resynchronize after corruption. The checksum covers the length, so that a corrupt length is
+/// also detected.
 package enum RecordFrame {
   static let marker: UInt32 = 0x316e_6749
   package static let headBytes = 12
 
   enum Reading: Equatable {
-    /// The payload's place in the bytes.
+    /// A valid record, with the range of its payload in the buffer.
     case record(Range<Int>)
-    /// It may be whole once more bytes have come.
+    /// The buffer ends within the record, so more bytes are needed.
     case incomplete
     case damaged
   }
 
-  /// The checksum of a record's first bytes, behind its own place.
+  /// The running checksum of a partly received record. It covers `bytes` bytes, starting after the checksum field.
   struct Sum {
     var bytes = 0
     var crc: UInt32 = 0
   }
 
-  /// Sums up what there is of a record that is incomplete.
+  /// Extends the running checksum over the available bytes of an incomplete record.
   static func sum(_ bytes: UnsafeRawBufferPointer, at place: Int, _ before: Sum) -> Sum {
     let start = place + 8 + before.bytes
     guard start < bytes.count else { return before }
@@ -32,7 +32,7 @@ package enum RecordFrame {
     return Sum(bytes: before.bytes + bytes.count - start, crc: crc)
   }
 
-  /// - Parameter summed: what of the record was summed up before.
+  /// - Parameter summed: the running checksum from earlier calls, when the record was still incomplete.
   static func read(_ bytes: UnsafeRawBufferPointer, at place: Int, summed: Sum = Sum()) -> Reading {
     let room = bytes.count - place
     guard room >= headBytes else {
@@ -51,7 +51,7 @@ package enum RecordFrame {
     return crc == word(4) ? .record(place + headBytes..<end) : .damaged
   }
 
-  /// Where the payload is if the record is intact; nil if it is incomplete or its head is not valid.
+  /// The range of the payload, without verifying the checksum. Nil if the record is incomplete or has no marker.
   @inline(__always)
   static func unverifiedPayload(_ bytes: UnsafeRawBufferPointer, at place: Int) -> Range<Int>? {
     let start = place + headBytes
@@ -61,8 +61,8 @@ package enum RecordFrame {
     return end <= bytes.count ? start..<end : nil
   }
 
-  /// Whether all that is left would be one whole record if its length said so: then the length is damaged, and nothing
-  /// is missing.
+  /// Whether the remaining bytes would form exactly one valid record if the length field matched them. If so, the
+  /// length is corrupt, and the record is not a partial write.
   static func isWholeButForLength(_ bytes: UnsafeRawBufferPointer, at place: Int) -> Bool {
     let length = bytes.count - place - headBytes
     guard length > 0, length <= RecordLimits.payloadBytes else { return false }
@@ -72,18 +72,19 @@ package enum RecordFrame {
   }
 }
 
-/// The bounds of the journal's records, in one place.
+/// Size limits for writing, indexing and reading journal records.
 package enum RecordLimits {
-  /// A result's value and additions may be as large as a node lets through.
+  /// The maximum payload size. It must fit the largest result, including its child tasks, that a node can return.
   package static let payloadBytes = 272 << 20
-  /// How many bytes of a log one remembered place stands for.
+  /// The distance between two entries of a log's sparse index, in bytes.
   package static let placeBytes = 8 << 10
-  /// The same at the beginning of a log, up to so many bytes.
+  /// The distance between two index entries within the first `denselyIndexedBytes` of a log.
   static let densePlaceBytes = 2 << 10
   static let denselyIndexedBytes = 64 << 20
-  /// A search merges adjacent spans into a read of so many bytes at most, and reads so many in one step.
+  /// The maximum size of a read that `RecordSearch` forms by merging adjacent ranges.
   static let mergedBytes = 256 << 10
+  /// The maximum number of bytes that `RecordSearch` reads in one step.
   package static let stepBytes = 1 << 20
-  /// Damaged places that are described one by one.
+  /// The maximum number of corrupt ranges that are reported individually.
   package static let damageTold = 20
 }

@@ -1,41 +1,44 @@
-/// Cuts a log into its records, piece by piece as it is read, and finds its way again behind damage.
+/// Splits a journal log into records as chunks of it are read, and resynchronizes after corruption.
 ///
-/// What is no record is damage, also at the end: only the beginning of a record, all of which may be right but which is
-/// shorter than it says, is the torn tail of a write that never ended.
+/// Any bytes that are not a valid record count as corruption, even at the end of the log. The only exception is a torn
+/// tail: a last record that starts correctly but is shorter than its length field, because its write was interrupted.
 package struct RecordScanner {
   package struct Damage: Equatable, Sendable {
     package let offset: Int
     package let bytes: Int
   }
 
+  /// The first `RecordLimits.damageTold` corrupt ranges.
   package private(set) var damage: [Damage] = []
-  /// Bytes that lie in damaged places, also those that are not told one by one.
+  /// The total size of all corrupt ranges, including those that are not listed individually.
   package private(set) var damagedBytes = 0
-  /// Where the last damage ends; 0 for none.
+  /// The offset at which the last corrupt range ends, or 0 if there is none.
   package private(set) var damageEnd = 0
   private var bytes: [UInt8] = []
-  /// Where in `bytes` it goes on: what lies before it is let go of when more comes, not copied away at once.
+  /// The index in `bytes` at which scanning resumes. Earlier bytes are discarded only when the next chunk arrives,
+  /// which avoids a copy.
   private var next = 0
-  /// The offset in the log of that place.
+  /// The log offset that corresponds to `next`.
   private var offset: Int
   private var hole: Hole?
-  /// Of the record that comes next: one of 60 MiB is summed up as it comes, not in one go at its end.
+  /// The running checksum of the next record, so that a very large record is checksummed incrementally instead of all
+  /// at once.
   private var summed = RecordFrame.Sum()
 
-  /// No records, and the end of that is not found yet.
+  /// A range without valid records whose end has not been found yet.
   private struct Hole {
     let start: Int
-    /// With nothing behind it, it is what came of a write that was broken off.
+    /// Whether the range is a torn tail, provided that no valid record follows it.
     let mayBeTorn: Bool
   }
 
-  /// - Parameter offset: of the first record that comes.
+  /// - Parameter offset: the log offset of the first record to be scanned.
   package init(from offset: Int = 0) { self.offset = offset }
 
-  /// Takes the next piece. `record` is called with each whole record's offset and payload, which is valid in the call
-  /// alone; it says whether it wants more.
+  /// Scans the next chunk. Calls `record` with the offset and payload of each complete record. The payload is valid
+  /// only during that call. `record` returns whether to continue.
   ///
-  /// - Returns: false when `record` wanted no more.
+  /// - Returns: false if `record` stopped the scan.
   package mutating func take(_ piece: [UInt8], _ record: (Int, ArraySlice<UInt8>) -> Bool) -> Bool {
     if next == bytes.count {
       bytes = piece
@@ -47,9 +50,10 @@ package struct RecordScanner {
     return scan(isLast: false, record)
   }
 
-  /// There is no more: looks for records also in what seemed to be the beginning of one.
+  /// Ends the scan at the end of the log. Also searches for valid records within a last record that appeared
+  /// incomplete.
   ///
-  /// - Returns: where the last record or damage ends: what follows is a torn tail.
+  /// - Returns: the offset at which the last record or corrupt range ends. Any bytes after it are a torn tail.
   package mutating func finish(_ record: (Int, ArraySlice<UInt8>) -> Bool) -> Int {
     _ = scan(isLast: true, record)
     if let hole, hole.mayBeTorn { return hole.start }

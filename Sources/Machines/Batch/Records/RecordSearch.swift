@@ -1,10 +1,12 @@
 import Clockwork
 
-/// Finds records of a log by their numbers. It names the ranges to read, and is given their bytes.
+/// Finds records in a journal log by number. The search does no I/O: the caller reads `nextRanges` and passes the bytes
+/// to `search`, and repeats this step until no ranges are left. A span is the byte range that, according to the log's
+/// sparse index, contains a wanted record.
 ///
-/// A node's tasks are scattered over the log, so most records in a range are not wanted. They are skipped by their
-/// length, and only the wanted ones are verified. If that misses a record, the range is scanned instead, because a
-/// corrupt length hides the records after it.
+/// The tasks for one node are scattered across the log, so most records in a range are not wanted. The fast path
+/// (`skim`) skips them by their length, and verifies only the wanted records. If it misses a record, every record in
+/// the range is verified instead (`scan`), because a corrupt length hides the records after it.
 package struct RecordSearch: Sendable {
   /// The records whose payload has a number after its kind. The numbers ascend through the log.
   package enum Kind: Sendable {
@@ -36,22 +38,22 @@ package struct RecordSearch: Sendable {
   private var nextWanted = 0
   private var scanner = RecordScanner()
   private var foundBytes = 0
-  /// Ascending. A record that is corrupt or does not exist is left out.
+  /// The records found so far, in ascending order. A record that is corrupt or does not exist is omitted.
   package private(set) var found: [JournalRecord] = []
   /// Where the record after the last found one begins.
   package private(set) var end: SparsePlaces.Place?
 
   /// - Parameters:
-  ///   - wanted: ascending.
-  ///   - byteLimit: the search ends once it has found more.
-  ///   - spans: where each wanted record is, from `SparsePlaces`.
+  ///   - wanted: the record numbers, in ascending order.
+  ///   - byteLimit: the search ends once the found payloads exceed this size.
+  ///   - spans: the span of each wanted record, from `SparsePlaces`.
   package init(_ kind: Kind, _ wanted: [Int], in spans: [Range<Int>], byteLimit: Int = .max) {
     (self.kind, self.wanted, self.byteLimit) = (kind.byte, wanted, byteLimit)
     reads = Self.plan(spans)
     found.reserveCapacity(wanted.count)
   }
 
-  /// About how many bytes the search holds at most: what it may find, and one step.
+  /// An estimate of the search's peak memory use: the records that it may find, plus the bytes of one step.
   package var byteCount: Int {
     let total = reads.reduce(0) { $0 + $1.range.count }
     return total - RecordLimits.stepBytes > byteLimit ? byteLimit + RecordLimits.stepBytes : total
@@ -87,7 +89,7 @@ package struct RecordSearch: Sendable {
 
   // MARK: Steps
 
-  /// The ranges of the next step, which are `RecordLimits.stepBytes` at most; empty once the search has ended.
+  /// The ranges to read next, which total at most `RecordLimits.stepBytes`. Empty once the search has ended.
   package var nextRanges: [Range<Int>] {
     guard foundBytes <= byteLimit else { return [] }
     var (ranges, bytes) = ([Range<Int>](), 0)
@@ -99,9 +101,10 @@ package struct RecordSearch: Sendable {
     return ranges
   }
 
-  /// Searches the ranges that `nextRanges` has named.
+  /// Searches the first `count` ranges of `nextRanges`.
   ///
-  /// - Parameter bytes: of the range with this offset, fewer only where the log ends; nil if they cannot be read.
+  /// - Parameter bytes: returns the contents of the range at the given index, or nil if the read failed. The contents
+  ///   may be shorter than the range only at the end of the log.
   /// - Returns: false if a range could not be read.
   package mutating func search(ranges count: Int, bytes: (Int) -> [UInt8]?) -> Bool {
     let first = nextRead
@@ -118,13 +121,14 @@ package struct RecordSearch: Sendable {
 
   // MARK: Skimming
 
-  /// - Returns: false if a wanted record was not found intact. Nothing has changed then.
+  /// - Returns: false if a wanted record was not found intact. In that case the search's state is unchanged.
   private mutating func skim(_ bytes: [UInt8], of read: Read) -> Bool {
     guard let (payloads, next) = bytes.withUnsafeBytes({ locate(in: $0, upTo: read.wantedEnd) }),
       let last = payloads.last
     else { return false }
     let (countBefore, payloadBytes) = (found.count, payloads.reduce(0) { $0 + $1.count })
-    // A record keeps its buffer alive, so a few records of a long range get a buffer of their own.
+    // A record retains its buffer, so if the records fill less than half of the range, they are copied to a smaller
+    // buffer.
     let isSparse = payloadBytes * 2 < bytes.count
     var buffer = isSparse ? [] : bytes
     if isSparse {
@@ -164,7 +168,7 @@ package struct RecordSearch: Sendable {
     return (payloads, next)
   }
 
-  /// Nil for a record of another kind.
+  /// The record's number, or nil for a record of another kind.
   @inline(__always)
   private func number(_ payload: UnsafeRawBufferPointer) -> Int? {
     guard payload.count >= 5, payload[0] == kind else { return nil }

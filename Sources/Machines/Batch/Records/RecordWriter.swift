@@ -1,10 +1,10 @@
-/// Writes records one behind the other.
+/// Appends framed journal records to a byte buffer. `RecordFrame` describes the format.
 package struct RecordWriter {
   package var bytes: [UInt8] = []
 
   package init() {}
 
-  /// Writes a record: `body` its payload behind the kind.
+  /// Writes one record. `body` writes the part of the payload that follows the kind byte.
   mutating func record(_ kind: JournalRecord.Kind, _ body: (inout RecordWriter) -> Void) {
     let start = bytes.count
     bytes.append(addingCapacity: RecordFrame.headBytes + 1) {
@@ -28,7 +28,7 @@ package struct RecordWriter {
 
   mutating func raw(_ value: ArraySlice<UInt8>) { bytes.append(contentsOf: value) }
 
-  /// With its length in front, cut at 64 KiB.
+  /// Writes a string with a 16-bit length prefix, truncated to 65,535 bytes.
   mutating func text(_ value: String) {
     let utf8 = Array(value.utf8.prefix(0xffff))
     uint16(UInt16(utf8.count))
@@ -42,7 +42,7 @@ package struct RecordWriter {
   }
 }
 
-/// Consecutive little-endian integers of at most 32 bytes. Appending all of them costs as much as appending one.
+/// Collects up to 32 bytes of little-endian integers, so that they can be appended to an array in a single operation.
 struct PackedIntegers {
   private var storage = SIMD32<UInt8>()
   private var count = 0
@@ -60,10 +60,11 @@ struct PackedIntegers {
   }
 }
 
-/// Reads a payload from front to back; nil, from then on, where it is too short.
+/// Reads the fields of a record's payload in order. A read past the end sets `isShort`. That read and all later reads
+/// return zero or an empty value.
 struct RecordReader {
   private let payload: ArraySlice<UInt8>
-  /// Behind what was read, from the first byte.
+  /// The number of bytes read so far.
   private var place = 0
   private(set) var isShort = false
 
@@ -87,7 +88,7 @@ struct RecordReader {
     return Number(littleEndian: payload.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: start, as: Number.self) })
   }
 
-  /// - Returns: where these bytes begin; nil where they are not all there.
+  /// - Returns: the offset of the skipped bytes, or nil if the payload is too short.
   private mutating func step(over count: Int) -> Int? {
     isShort = isShort || count > payload.count - place
     guard !isShort else { return nil }

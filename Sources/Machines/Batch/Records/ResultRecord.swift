@@ -1,18 +1,22 @@
 extension JournalRecord {
+  /// The journal record of a task's final result.
   package struct ResultRecord: Sendable {
+    /// The result's sequence number in its batch, counting from 1.
     package var seq: UInt32
+    /// The task's index in its batch.
     package var index: UInt32
     package var status: TaskState
-    /// The number of the node that gave it; nil for none.
+    /// The number that the log assigned to the node that produced the result. Nil if no node did.
     package var node: UInt16?
     package var attempts: UInt16
     package var durationMicroseconds: UInt64
-    /// What becomes of the items that the task took from pools: one record with its result, so that both are certain
-    /// together.
+    /// What happens to the pool items (input values) that the task was built from. It is part of this record so that it
+    /// is committed atomically with the result.
     package var itemsEnd: ItemsEnd
-    /// The `TaskAdditions` that were new to the batch, as JSON; empty for none. Likewise one record with the result.
+    /// The child tasks and other `TaskAdditions` that the result adds to its batch, as JSON, or empty if there are
+    /// none. They are also committed atomically with the result.
     package var additions: ArraySlice<UInt8>
-    /// Its line of NDJSON, line break included.
+    /// The result as a line of NDJSON, including the line break.
     package var line: ArraySlice<UInt8>
 
     package init(
@@ -27,7 +31,8 @@ extension JournalRecord {
 }
 
 extension JournalRecord.ResultRecord {
-  /// A bit of the status byte.
+  /// The flag in the status byte that marks a record with additions. The low five bits hold the `TaskState`, and the
+  /// top two bits hold the `ItemsEnd`.
   private static let hasAdditions: UInt8 = 0x20
 
   init?(_ reader: inout RecordReader) {
@@ -41,7 +46,7 @@ extension JournalRecord.ResultRecord {
       durationMicroseconds: duration, itemsEnd: items, additions: additions, line: reader.rest)
   }
 
-  /// - Parameter rest: appends to the line in place, which saves a copy of a long value.
+  /// - Parameter rest: appends the remainder of the line directly to the output, which avoids copying a long value.
   package func write(into writer: inout RecordWriter, rest: (inout [UInt8]) -> Void = { _ in }) {
     writer.record(.result) {
       var fields = PackedIntegers()

@@ -1,9 +1,10 @@
 package import Clockwork
 package import JSON
 
-/// Which tasks of a batch retry which tasks of an earlier one.
+/// Maps tasks of an earlier batch (the source) to the tasks that retry them in a new batch (the target). The mapping is
+/// run-length encoded.
 package struct RetryLink: Sendable, Equatable {
-  /// Consecutive tasks, by their first indexes in the two batches.
+  /// `count` consecutive tasks, which start at index `source` in the earlier batch and at `target` in the new batch.
   fileprivate struct Run: Sendable, Equatable {
     let source: Int32
     let target: Int32
@@ -12,16 +13,17 @@ package struct RetryLink: Sendable, Equatable {
     var sourceEnd: Int { Int(source) + Int(count) }
   }
 
-  /// Keeps its JSON within the size limit of a submission's line.
+  /// The maximum number of runs in one link. It keeps the link's JSON within the size limit for one line of a
+  /// submission.
   fileprivate static let mostRuns = 20_000
-  /// Over all links of a batch, which its manifest has.
+  /// The maximum number of runs in all links of a batch, which are stored in the batch's manifest.
   package static let mostRunsPerBatch = 100_000
   package static let mostLinksPerBatch = 1_024
-  /// The links of two batches to one source are compared in pairs.
+  /// The maximum number of a batch's links to one source. It bounds the cost of comparing two batches' links pairwise.
   package static let mostLinksPerSource = mostRunsPerBatch / mostRuns
 
   package let source: UUIDv7
-  /// Disjoint, and in the order of their sources.
+  /// Disjoint, and sorted by source index.
   private let runs: [Run]
 
   fileprivate init(source: UUIDv7, runs: [Run]) {
@@ -52,15 +54,15 @@ package struct RetryLink: Sendable, Equatable {
   }
 
   package var runCount: Int { runs.count }
-  /// How many tasks the retrying batch must have.
+  /// The minimum number of tasks that the retrying batch must have.
   package var targetEnd: Int { runs.reduce(0) { max($0, Int($1.target) + Int($1.count)) } }
 
-  /// The index of the task that retries this one.
+  /// The index of the task that retries the source task at `index`, or nil if that task is not retried.
   package func target(of index: Int) -> Int? {
     firstRun(endingAfter: index).flatMap { $0.source <= index ? Int($0.target) + index - Int($0.source) : nil }
   }
 
-  /// The inverse of `target(of:)`, for the keys of a dictionary.
+  /// Converts a dictionary keyed by target index into one keyed by source index.
   package func rekeyedBySource<Value>(_ targets: [Int: Value]) -> [Int: Value] {
     var sources: [Int: Value] = [:]
     for run in runs {
@@ -100,7 +102,9 @@ extension RetryLink {
 
     package var links: [RetryLink] { full + open.sorted { $0.key < $1.key }.map { RetryLink(source: $0, runs: $1) } }
 
-    /// - Returns: false if the batch has no capacity for it.
+    /// Records that the task at `target` retries the task at `index` of `source`.
+    ///
+    /// - Returns: false if the batch has reached its limit on runs or links.
     package mutating func add(_ index: Int, of source: UUIDv7, as target: Int) -> Bool {
       if let last = open[source]?.last, last.sourceEnd == index, Int(last.target + last.count) == target {
         open[source]?.removeLast()

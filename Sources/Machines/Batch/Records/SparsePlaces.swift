@@ -1,7 +1,8 @@
-/// Where numbered records are in a log: one offset for about 8 KiB, from which a reader counts on. The first 64 MiB
-/// have one for about 2 KiB, because a scattered record costs a read from one offset to the next.
+/// A sparse index from record numbers to offsets in a journal log. It has one entry for about every 8 KiB, and a reader
+/// scans forward from the nearest entry. The first 64 MiB have one entry for about every 2 KiB, because reading a
+/// single record costs a read from one entry to the next.
 ///
-/// Twelve bytes each: five megabytes for ten million records of 300 bytes.
+/// An entry takes 12 bytes, which amounts to 5 MB for ten million records of 300 bytes.
 package struct SparsePlaces: Sendable {
   package struct Place: Equatable, Sendable {
     package let number: Int
@@ -15,7 +16,7 @@ package struct SparsePlaces: Sendable {
 
   package init() {}
 
-  /// Takes note of a record, the numbers ascending.
+  /// Adds an entry for the record, unless it is too close to the previous entry. Record numbers must ascend.
   package mutating func note(_ number: Int, at offset: Int) {
     let spacing = offset < RecordLimits.denselyIndexedBytes ? RecordLimits.densePlaceBytes : RecordLimits.placeBytes
     if let last = offsets.last, offset - Int(last) < spacing { return }
@@ -23,14 +24,14 @@ package struct SparsePlaces: Sendable {
     offsets.append(UInt64(offset))
   }
 
-  /// The last place at or before a record; the log's beginning when there is none.
+  /// The last entry at or before the record, or the start of the log if there is none.
   package func before(_ number: Int) -> Place {
     let next = partition(number)
     guard next > 0 else { return Place(number: 0, offset: 0) }
     return Place(number: Int(numbers[next - 1]), offset: Int(offsets[next - 1]))
   }
 
-  /// About where a record begins, by interpolation.
+  /// Estimates the offset of a record by interpolation.
   ///
   /// - Parameter end: the number of records, and the length of the log.
   package func estimatedOffset(of number: Int, end: Place) -> Int {
@@ -40,13 +41,13 @@ package struct SparsePlaces: Sendable {
     return start.offset + (stop.offset - start.offset) * (number - start.number) / (stop.number - start.number)
   }
 
-  /// For each of these records, ascending, where it is to be looked for; up to `end` where the log's end comes first.
+  /// For each wanted record, the byte range that contains it. `wanted` must ascend, and `end` is the length of the log.
   ///
-  /// - Parameter known: a place that a reader has found, which may be nearer.
+  /// - Parameter known: a record position from an earlier read, which may be closer than the nearest entry.
   package func spans(of wanted: [Int], from known: Place?, to end: Int) -> [Range<Int>] {
     var next = 0
     return wanted.map { number in
-      // Neighbours lie between the same two places.
+      // Nearby records often lie between the same two entries, which saves a binary search.
       if next == 0 || next < numbers.count && Int(numbers[next]) <= number { next = partition(number) }
       var start = next == 0 ? 0 : Int(offsets[next - 1])
       if let known, known.number <= number { start = max(start, known.offset) }
@@ -54,7 +55,7 @@ package struct SparsePlaces: Sendable {
     }
   }
 
-  /// Forgets what lies at or behind an offset.
+  /// Removes the entries at or after `offset`.
   package mutating func cut(at offset: Int) {
     while let last = offsets.last, Int(last) >= offset {
       offsets.removeLast()
@@ -62,7 +63,7 @@ package struct SparsePlaces: Sendable {
     }
   }
 
-  /// How many places have a number that is not greater.
+  /// The number of entries whose record number is at most `number`.
   private func partition(_ number: Int) -> Int {
     var (low, high) = (0, numbers.count)
     while low < high {

@@ -1,10 +1,11 @@
 package import JSON
 
-/// Where the tasks of one request went. Results may add tasks in between, so a client cannot count that itself.
+/// Reports which indexes the tasks of one request received in their batch. A client cannot compute them itself, because
+/// results may add child tasks between its requests.
 package struct TaskReceipt: Sendable, Equatable {
-  /// The index of the first task that was taken. The others follow it.
+  /// The index of the first accepted task. The other tasks have consecutive indexes.
   package let first: Int
-  /// How many were dropped for their `once` key.
+  /// The number of tasks that were dropped because their deduplication key (`once`) was already in the batch.
   package let duplicates: Int
 
   package init(first: Int, duplicates: Int) { (self.first, self.duplicates) = (first, duplicates) }
@@ -14,7 +15,7 @@ package struct TaskReceipt: Sendable, Equatable {
     self.init(first: first, duplicates: json["duplicates"]?.int ?? 0)
   }
 
-  /// As members of an object, in the journal and in the response alike.
+  /// Writes the fields as members of the current object. The journal and the HTTP response use the same format.
   package func write(into object: inout JSONWriter) {
     object.member("first_index", first)
     if duplicates > 0 { object.member("duplicates", duplicates) }

@@ -1,21 +1,27 @@
 package import Messages
 
 extension JournalRecord {
+  /// The journal record of one task in a batch's task log.
   package struct TaskRecord: Sendable {
     package var index: UInt32
+    /// The number of the `lane` record that holds the task's scheduling properties, which many tasks can share.
     package var lane: UInt32
+    /// The maximum number of attempts.
     package var attempts: UInt16
     package var isRepeatable: Bool
-    /// Its type says whether it is, where a node has it.
+    /// Whether the task's type, as the nodes define it, decides if the task is repeatable.
     package var followsType: Bool
-    /// It could not be made of its items, or a result added an invalid task. It is never sent.
+    /// Whether the task is invalid, and so is never sent. Such a task was built from a template or added by a result.
     package var isRefused: Bool
-    /// Its bytes have members that no node heeds.
+    /// Whether `bytes` has JSON members that only the coordinator uses, and that are removed before sending.
     package var concernsCoordinator: Bool
+    /// Whether the scheduler must not send a duplicate of the task to another node when the task is slow.
     package var forbidsHedging: Bool
+    /// The task's deduplication key.
     package var once: OnceKey?
-    /// A JSON string; empty for none.
+    /// The ID that the client gave the task, as a JSON string. Empty if there is none.
     package var id: ArraySlice<UInt8>
+    /// The task as JSON.
     package var bytes: ArraySlice<UInt8>
 
     package init(

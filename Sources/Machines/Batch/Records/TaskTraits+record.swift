@@ -1,9 +1,10 @@
 import Clockwork
 import Messages
 
-/// What tasks have in common, as a batch's log keeps it. Format 1 had the type, priority, key and limit; what came
-/// later stands behind them, each where its flag says so. The start time has no flag: it is
-/// there if the record continues.
+/// The journal encoding of `TaskTraits`, the scheduling properties that a group of tasks shares.
+///
+/// The original format had only the type, priority, key and limit. Newer fields follow those, and each is present only
+/// if its flag is set. The start time has no flag, and is present if the record has bytes left.
 extension TaskTraits {
   private struct Flags: OptionSet {
     let rawValue: UInt8
@@ -11,11 +12,13 @@ extension TaskTraits {
     static let key = Flags(rawValue: 1)
     static let rate = Flags(rawValue: 2)
     static let concurrency = Flags(rawValue: 4)
-    /// A 32-bit hash of host and port, which is only read.
+    /// A 32-bit hash of host and port. This field is read from old journals, but never written.
     static let hostNumber = Flags(rawValue: 8)
+    /// The delay and the deadline.
     static let times = Flags(rawValue: 16)
     static let tags = Flags(rawValue: 32)
     static let host = Flags(rawValue: 64)
+    /// The limit is adaptive (`TaskLimit.isAuto`), and the record has its outage timeout.
     static let auto = Flags(rawValue: 128)
   }
 
@@ -63,8 +66,8 @@ extension TaskTraits {
     if let startAt { writer.uint64(UInt64(bitPattern: startAt.milliseconds)) }
   }
 
-  /// The scheduler's arithmetic needs a rate that the API accepts. One that is not even positive becomes the slowest,
-  /// which cannot overload a host.
+  /// Clamps a rate to the range that the API accepts, which the scheduler's arithmetic relies on. A rate that is zero,
+  /// negative or NaN becomes the lowest rate, which cannot overload a host.
   private static func validRate(_ rate: Double) -> Double {
     rate >= TaskLimit.rateRange.lowerBound ? min(rate, TaskLimit.rateRange.upperBound) : TaskLimit.rateRange.lowerBound
   }

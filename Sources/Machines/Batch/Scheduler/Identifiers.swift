@@ -1,4 +1,7 @@
-/// A shard inside the scheduler. Its node knows it by another id.
+/// Identifies a shard within the scheduler. Nodes know the shard by a different ID.
+///
+/// Each `SlotID` in this file is an index into a table (`slot`) plus a `generation`, which keeps a stale ID from
+/// matching a later occupant of the slot.
 package struct ShardID: SlotID {
   package let slot: UInt32
   package let generation: UInt32
@@ -18,18 +21,19 @@ struct NodeID: SlotID {
   let generation: UInt32
 }
 
-/// A task type together with the tags that a batch requires.
+/// Identifies a task type together with the node tags that a batch requires.
 struct TypeID: SlotID {
   let slot: UInt32
   let generation: UInt32
 }
 
+/// Identifies a key: a host or custom string by which tasks are rate limited and routed.
 struct KeyID: SlotID {
   let slot: UInt32
   let generation: UInt32
 }
 
-/// A lane within its batch.
+/// Identifies a lane within its batch. A lane is a FIFO queue of tasks that are scheduled alike.
 struct LaneID: Hashable, Sendable {
   private let number: UInt32
 
@@ -38,7 +42,7 @@ struct LaneID: Hashable, Sendable {
   var offset: Int { Int(number) }
 }
 
-/// A lane of any batch.
+/// Identifies a lane across all batches.
 struct LaneRef: Hashable, Sendable {
   let batch: BatchID
   let lane: LaneID

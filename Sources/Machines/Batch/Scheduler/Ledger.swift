@@ -1,10 +1,19 @@
 import Clockwork
 import Messages
 
-/// The scheduler's tables, and the moves of a task that have to update several of them together. It makes no decisions.
+/// The scheduler's tables, and the task state transitions that must update several tables together. The ledger makes no
+/// scheduling decisions.
 ///
-/// Swift copies all 1.7 KB of an `inout` ledger to call a non-mutating method, so those that run for each task are
-/// inlined.
+/// - A **lane** is a FIFO queue of one batch's tasks that are scheduled alike.
+/// - A **key** is a host or custom string by which tasks are rate limited and routed.
+/// - A node's **gate** enforces those limits on the node. Nodes of older releases have none.
+/// - A node's **credit** is the number of additional tasks that it can be sent.
+/// - A **copy** is a hedged duplicate of a slow task, sent to a second node.
+/// - A **loss** is a node failure while the task was on that node. After repeated losses the task is a **suspect**.
+/// - A **store** is a destination for downloads.
+///
+/// Swift copies all 1.7 KB of an `inout` ledger to call a non-mutating method, so the methods that run for each task
+/// are inlined.
 struct Ledger: Sendable {
   var batches = BatchTable()
   var nodes: NodeTable
@@ -13,6 +22,7 @@ struct Ledger: Sendable {
   var outliers: OutlierDetector
   var suspensions = SuspensionTable()
   var failedStores = FailedStores()
+  /// Work that is deferred until the end of the current input.
   var agenda = Agenda()
   var timers = Timers<SchedulerTimer>()
   /// The time and the effects of the current input.
@@ -53,7 +63,7 @@ struct Ledger: Sendable {
     !failedStores.isEmpty(at: now) && failedStores.contains(anyOf: nodes[type].stores, on: node, at: now)
   }
 
-  /// The narrowest suspension of the node that covers such tasks.
+  /// The narrowest suspension that keeps tasks of this type, target and batch off the node, if there is one.
   @inline(__always) func suspension(of node: NodeID, for type: TypeID, _ target: TaskTarget, in batch: BatchID)
     -> SuspensionScope?
   {
@@ -77,7 +87,7 @@ struct Ledger: Sendable {
     failedStores.remove(node)
   }
 
-  /// The node does not get this type again until its next report.
+  /// Stops sending this task type to the node until the node's next status report.
   mutating func withdraw(_ type: TypeID, from node: NodeID) {
     guard nodes.node(node, runs: type) else { return }
     nodes.withdraw(type, from: node)
@@ -107,14 +117,15 @@ struct Ledger: Sendable {
     }
   }
 
-  /// For a lane that is in no queue.
+  /// Schedules a lane for routing, or marks it idle if it is empty. The lane must not be in a run queue or wait queue.
   mutating func reroute(_ ref: LaneRef) {
     let isEmpty = batches[ref.batch].lanes[ref.lane.offset].count == 0
     batches[ref.batch].setState(isEmpty ? .idle : .pending, of: ref.lane)
     if !isEmpty { agenda.route(ref) }
   }
 
-  /// Only a batch's first lanes are counted by key; with a million hosts the counts would outweigh the batch.
+  /// Adjusts the number of queued tasks of the lane's key. Only a batch's first lanes are counted, because with a
+  /// million hosts the counters would use more memory than the batch.
   mutating func countQueued(_ tasks: Int, in ref: LaneRef) {
     let lane = batches[ref.batch].lanes[ref.lane.offset]
     guard tasks != 0, ref.lane.offset < SchedulerLimits.lanesCounted, let subject = lane.target.subject else { return }
@@ -125,7 +136,7 @@ struct Ledger: Sendable {
 
   // MARK: Sending
 
-  /// Follow it with `assign` calls and `commit`.
+  /// Creates an empty shard. The caller fills it with `assign`, and then calls `commit`.
   mutating func openShard(of batch: BatchID, on node: NodeID) -> ShardID {
     let (hasGate, process) = (nodes[node].report.enforcesLimits, nodes[node].process)
     return shards.insert(ShardState(batch: batch, node: node, hasGate: hasGate, process: process, at: now))
@@ -161,7 +172,9 @@ struct Ledger: Sendable {
     enter(Transition(from: nil, to: .started), profile(of: lane(of: Int(entry.index), in: batch)), shard, last: entry)
   }
 
-  /// Nil for a task that has a result, or that another shard has.
+  /// Records that a task is in a shard that an earlier coordinator sent.
+  ///
+  /// - Returns: nil if the task already has a result, or is in another shard.
   mutating func assign(adopted index: Int, to shard: ShardID) -> Shard.Entry? {
     let batch = shards[shard].batch
     guard batches[batch].tasks.indices.contains(index) else { return nil }
@@ -189,7 +202,7 @@ struct Ledger: Sendable {
     return Shard(id: shard, node: nodes[node].name, batch: batches[shards[shard].batch].id, entries: entries)
   }
 
-  /// A task that needs only a slot of its node is not followed to its start.
+  /// A task that needs only a free slot on its node counts as started immediately. Other tasks wait for a start report.
   private func initialStage(_ profile: LaneProfile, on node: NodeID) -> Stage {
     profile.target != .none || nodes[profile.type].isFlow || nodes[node].isWorker(nodes[profile.type].name)
       ? .sent : .started
@@ -226,9 +239,10 @@ struct Ledger: Sendable {
     if stage == .started { shards[shard].started(index, at: now) }
   }
 
-  /// Takes an outstanding task off its node. The caller then ends it, queues it, or drops this copy.
+  /// Removes an outstanding task from its node's accounting. The caller then ends the task, queues it, or drops this
+  /// copy.
   ///
-  /// - Parameter milliseconds: the duration of its attempt, if that shows how long such tasks take.
+  /// - Parameter milliseconds: the duration of the attempt, if it is representative of such tasks.
   mutating func release(_ index: Int, from shard: ShardID, milliseconds: Double? = nil, isFailure: Bool = false) {
     let (batch, node) = (shards[shard].batch, shards[shard].node)
     let task = batches[batch].tasks[index]
@@ -250,7 +264,7 @@ struct Ledger: Sendable {
     agenda.cancel(index, in: shard)
   }
 
-  /// Returns the rate that a task was charged, if its node's gate never let it start.
+  /// Refunds the rate limit charge of a task that its node's gate never started.
   mutating func refund(_ index: Int, of shard: ShardID) {
     let profile = profile(of: lane(of: index, in: shards[shard].batch))
     guard shards[shard].hasGate, let limit = profile.limit, let key = profile.target.subject.flatMap(keys.id(of:))
@@ -277,7 +291,7 @@ struct Ledger: Sendable {
     effects.append(.attemptFailed(failed))
   }
 
-  /// Like `reportFailure`, and counts it in the batch's `retried`.
+  /// Like `reportFailure`, but also increments the batch's `retried` count.
   mutating func reportRetry(
     _ index: Int, of shard: ShardID, attempt: Int? = nil, _ end: AttemptResult?, _ error: ArraySlice<UInt8>
   ) {
@@ -296,7 +310,7 @@ struct Ledger: Sendable {
     effects.append(.taskEnded(result(index, of: shard, status, detail, end)))
   }
 
-  /// - Parameter uncounted: attempts that the task has made, but that its slot does not count.
+  /// - Parameter uncounted: attempts that the task has made, but that `TaskSlot.attempts` does not include.
   @inline(__always) func result(
     _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptResult?,
     uncounted: Int = 0
@@ -315,7 +329,8 @@ struct Ledger: Sendable {
       additions: status == .ok ? end?.additions : nil, worker: end?.worker, warnings: end?.warnings)
   }
 
-  /// Gives the tasks that were denied access their results, unless they have ended otherwise since.
+  /// Emits the withheld error results of tasks that were denied access, except for tasks that have ended in the
+  /// meantime.
   mutating func finishDenied(in batch: BatchID) {
     for result in batches[batch].denials.takeWithheld() where batches[batch].tasks[result.index].state == .backoff {
       batches[batch].move(result.index, to: .error)
@@ -323,7 +338,7 @@ struct Ledger: Sendable {
     }
   }
 
-  /// Cancels a task that no node has.
+  /// Cancels a task that is not on any node.
   mutating func cancelWaiting(_ index: Int, in batch: BatchID, _ detail: TaskEnd.Detail) {
     let (task, arrival) = (batches[batch].tasks[index], batches[batch].arrivals[index])
     batches[batch].move(index, to: .cancelled)
@@ -349,7 +364,7 @@ struct Ledger: Sendable {
 
   // MARK: Wakeups
 
-  /// Something other than the node's credit has changed.
+  /// Makes dispatch reconsider the node after a change to something other than its credit.
   mutating func recheck(_ node: NodeID) {
     nodes[node].linger.recheck()
     agenda.touch(node)
@@ -358,7 +373,7 @@ struct Ledger: Sendable {
   mutating func backOff(_ node: NodeID, atLeast least: Duration = .zero) {
     nodes[node].backOff(atLeast: least, at: now)
     timers.add(nodes[node].backoffUntil, .node(node))
-    // Other nodes may now relieve it.
+    // Other nodes may now take over this node's queued tasks.
     agenda.touchAllNodes()
   }
 
@@ -366,7 +381,9 @@ struct Ledger: Sendable {
     if keys[key].setAlarm(due, at: now) { timers.add(due, .key(key)) }
   }
 
-  /// - Parameter earliest: lets the loop run between two slices of tasks that are due.
+  /// Sets the timer for the batch's next delay, retry or deadline.
+  ///
+  /// - Parameter earliest: postpones the timer, so that the event loop can run between two slices of due tasks.
   mutating func arm(_ kind: BatchSchedule.Kind, of batch: BatchID, notBefore earliest: Instant = .zero) {
     let origin = batches[batch].addedAt
     guard let due = batches[batch].schedule[kind].arm(origin: origin, notBefore: earliest) else { return }
@@ -384,7 +401,7 @@ struct Ledger: Sendable {
     return !wasPaused
   }
 
-  /// A slow rate that an earlier coordinator charged.
+  /// Restores a long rate limit interval that an earlier coordinator started, and that lasts until `end`.
   mutating func restorePace(of key: TaskKey, until end: Instant, _ interval: Duration) {
     guard end > now else { return }
     let id = keys.open(key)

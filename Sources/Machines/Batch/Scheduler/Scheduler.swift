@@ -3,17 +3,21 @@ import Messages
 
 /// Decides which task of which batch runs on which node and when, and gives every task exactly one result.
 ///
-/// A machine: inputs in, effects out. It composes parts that share only the `Ledger`:
-/// - `ShardPlanner` sends shards by node credit and by fair turns between batches. Its `Router` gives each host and key
-///   a home, and parks lanes that their `Admission` holds back.
-/// - `StartTracker` applies the nodes' start reports, and `Recaller` asks for held tasks back.
-/// - `Settlement` turns the ends of attempts and shards into results and retries.
-/// - `Hedger` duplicates stragglers, and `Quarantine` finds tasks that take nodes down.
-/// - `OutlierDetector` ejects nodes that cannot reach hosts, `Suspender` suspends those that fail one kind of task, and
-///   `Prober` tests both. `NodePreference` keeps tasks off those, and off nodes whose store has failed.
+/// The scheduler is a pure state machine. A key is a host or custom string by which tasks are rate limited and routed.
+/// A lane is a FIFO queue of one batch's tasks that are scheduled alike. The components share only the `Ledger`, which
+/// holds the scheduler's tables:
+/// - `ShardPlanner` sends shards as nodes have capacity, and alternates fairly between batches. Its `Router` assigns
+///   each key a preferred node, and parks the lanes that `Admission` does not allow to send yet.
+/// - `StartTracker` applies the nodes' reports of which tasks have started. `Recaller` takes back tasks that are held
+///   (still waiting to start) on a node.
+/// - `Settlement` turns finished attempts and shards into results and retries.
+/// - `Hedger` duplicates slow tasks (stragglers), and `Quarantine` finds tasks that crash nodes.
+/// - `OutlierDetector` ejects nodes that cannot reach hosts, `Suspender` suspends nodes that fail one kind of task, and
+///   `Prober` tests whether such nodes have recovered. `NodePreference` steers tasks away from these nodes, and from
+///   nodes whose download store has failed.
 ///
-/// Limits are enforced by the nodes' gates. The scheduler only bounds how many tasks wait there, and paces tasks itself
-/// for nodes of older releases.
+/// The nodes enforce rate and concurrency limits. The scheduler only bounds how many tasks wait on a node for a limit,
+/// and paces tasks itself for nodes of older releases.
 package struct Scheduler: Sendable {
   private(set) var ledger: Ledger
   private var planner = ShardPlanner()
@@ -23,17 +27,18 @@ package struct Scheduler: Sendable {
   private var suspender: Suspender
   private var hedger = Hedger()
   private var quarantine = Quarantine()
-  /// Results have no free space, so nothing new is sent.
+  /// Whether there is no space left to store results. While true, no new shards are sent.
   private var isFull = false
+  /// Whether `Recaller` should look for held tasks to move.
   private var isReviewDue = false
 
-  /// The flags are false only to show that a simulation's checker notices.
+  /// Only simulations pass false for the flags, to verify that their invariant checks detect the missing behavior.
   package init(seed: UInt64, ejectsNodes: Bool = true, suspendsNodes: Bool = true) {
     suspender = Suspender(suspendsNodes: suspendsNodes)
     (ledger, settlement) = (Ledger(seed: seed, ejectsNodes: ejectsNodes), Settlement(seed: seed))
   }
 
-  /// Copies of stragglers that were ever sent.
+  /// The total number of duplicates that were sent for slow tasks.
   package var hedgedTotal: Int { hedger.total }
 
   /// Effects are appended in the order in which they must be performed.
@@ -65,7 +70,7 @@ package struct Scheduler: Sendable {
     assert(Audit.smallBatchesHold(ledger), "the scheduler's counts do not match its tasks")
   }
 
-  /// When the batch's oldest task arrived that waits for its first attempt and never had a delay.
+  /// The arrival time of the batch's oldest task that is waiting for its first attempt and never had a delay.
   mutating func oldestWaiting(in id: UUIDv7) -> Instant? {
     ledger.batches.id(of: id).flatMap { ledger.batches[$0].oldestWaiting() }
   }
@@ -143,7 +148,7 @@ package struct Scheduler: Sendable {
 
   private mutating func handleEvents() {
     let events = ledger.agenda.drainEvents()
-    // First, so that no other event meets the queues of a batch that is gone.
+    // Handle retired batches first, so that no other event sees their queues.
     for case .retired(let batch) in events {
       planner.handle(.retired(batch), &ledger)
       settlement.forget(batch)
@@ -187,13 +192,14 @@ package struct Scheduler: Sendable {
     ledger.endIfDone(batch)
   }
 
-  /// Tasks that have started continue.
+  /// Pauses or resumes a batch. Tasks that have already started keep running.
   private mutating func setPaused(_ isPaused: Bool, _ batch: BatchID) {
     guard ledger.batches[batch].isPaused != isPaused else { return }
     ledger.batches[batch].setPaused(isPaused)
     if isPaused { recaller.batchPaused(batch, &ledger) } else { resume(batch) }
   }
 
+  /// Continues to end, as `unknown`, the non-repeatable tasks that another coordinator may have sent.
   private mutating func abandon(_ batch: BatchID, isTimer: Bool = false) {
     guard Abandonment.advance(batch, isTimer: isTimer, &ledger) else { return }
     resume(batch)
@@ -224,7 +230,7 @@ package struct Scheduler: Sendable {
     recaller.scheduleReview(&ledger)
   }
 
-  /// A restart is the usual end of a repair.
+  /// Gives a restarted node another chance, because a restart usually means that its problem was fixed.
   private mutating func restarted(_ node: NodeID) {
     ledger.outliers.restarted(node, at: ledger.now)
     suspender.forget(node, &ledger)
@@ -280,7 +286,7 @@ package struct Scheduler: Sendable {
       setPaused(true, batch)
       ledger.effects.append(.stopped(ledger.batches[batch].id, reason: reason))
     }
-    // A node does not acknowledge a shard that ends first.
+    // A node sends no acknowledgement for a shard that finishes before the acknowledgement is due.
     if ledger.shards[shard].remaining == 0, ends.last?.isComplete == true { starts.apply([], to: shard, &ledger) }
     if ledger.nodes[node].hasWorkers { recaller.scheduleReview(&ledger) }
     hedger.watch(batch, &ledger)

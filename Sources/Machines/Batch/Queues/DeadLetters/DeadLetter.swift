@@ -1,16 +1,18 @@
 package import JSON
 
-/// A task of a queue that ended as `error` or `unknown`, with its result: one item of a dead letter log.
+/// A queue's task that ended as `error` or `unknown`, together with its result. A queue is a chain of batches
+/// (segments), and each segment's failed tasks are copied as items into a dead letter log.
 package struct DeadLetter: Sendable {
-  /// Nil if it was invalid, or its record in the segment was corrupt.
+  /// Nil if the task was invalid, or if its record in the segment was corrupt.
   package let task: JSONValue?
   package let result: JSONValue
   package let status: TaskState
-  /// The result's number, and the task's index, in their segment.
+  /// The result's sequence number in its segment.
   package let seq: Int
+  /// The task's index in its segment.
   package let index: Int
 
-  /// - Parameter item: from `item(task:result:)`.
+  /// - Parameter item: bytes that `item(task:result:)` produced.
   package init(_ item: ArraySlice<UInt8>) {
     let json = JSONValue(trusted: item)
     task = json["task"]
@@ -27,8 +29,9 @@ package struct DeadLetter: Sendable {
     }.bytes
   }
 
-  /// It has waited for its `delay_s` once. The queue's defaults are in it already, and would bring a delay back.
-  /// A task that a result has added may have a `once` key, which would make it a duplicate of itself.
+  /// The task to resubmit. `delay_s` is removed, because the task has already waited. The queue's defaults are not
+  /// applied, because the task already includes them and they could restore the delay. The deduplication key `once` is
+  /// removed, because the retry would otherwise be dropped as a duplicate of the original.
   package var taskToRetry: TaskSpec? {
     task.flatMap { try? TaskSpec($0.setting("delay_s", to: nil).setting("once", to: nil)) }
   }
@@ -39,6 +42,6 @@ extension TaskState {
 }
 
 extension TaskCounts {
-  /// The tasks that become dead letters in a queue.
+  /// The number of tasks that become dead letters in a queue.
   package var failures: Int { error + unknown }
 }

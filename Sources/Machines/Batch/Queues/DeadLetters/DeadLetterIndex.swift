@@ -1,16 +1,17 @@
-/// How far the copy of one segment's failures has come, and what became of each. It takes a byte for each item.
+/// The in-memory index of one dead letter log, which holds copies (items) of the failed tasks of one segment (one of
+/// the batches that make up a queue). It tracks how far copying has progressed, and each item's state in one byte.
 package struct DeadLetterIndex: Sendable {
   package enum State: UInt8, Sendable {
     case pending
-    /// Its queue has added it again.
+    /// The task was added to its queue again.
     case retried
-    /// It was discarded, or a batch has retried it. The segment's own retry is not affected by either.
+    /// The item was discarded, or a separate batch retried it. Neither affects a retry of the segment itself.
     case dismissed
   }
 
-  /// The last `seq` of the segment that was looked at.
+  /// The sequence number of the last result of the segment that was examined.
   package private(set) var through = 0
-  /// The worked time of the latest copy, in milliseconds.
+  /// When items were last copied, in milliseconds of the coordinators' cumulative running time.
   package private(set) var copiedAt: Int64 = 0
   package private(set) var pending = 0
   package private(set) var retried = 0
@@ -27,17 +28,17 @@ package struct DeadLetterIndex: Sendable {
 
   /// How many of a segment's failures are not copied yet.
   ///
-  /// - Parameter results: how many results the segment has, with these failures among them.
+  /// - Parameter results: the segment's total number of results, including the failures.
   package func uncopied(of failures: Int, among results: Int) -> Int {
     through >= results ? 0 : max(0, failures - states.count)
   }
 
-  /// Up to `count` items in that state, ascending.
+  /// Up to `count` items that are in `state`, in ascending order.
   package func items(_ state: State, from first: Int, upTo count: Int) -> [Int] {
     Array(states.indices.dropFirst(first).lazy.filter { states[$0] == state }.prefix(count))
   }
 
-  /// More items are durable.
+  /// Records that `count` more items are durable, and that the results up to `seq` have been examined.
   package mutating func append(_ count: Int, through seq: Int, at time: Int64) {
     states += repeatElement(.pending, count: count)
     pending += count
@@ -45,10 +46,10 @@ package struct DeadLetterIndex: Sendable {
     skip(through: seq)
   }
 
-  /// The results up to `seq` have no further failure.
+  /// Records that the results up to `seq` contain no more failures to copy.
   package mutating func skip(through seq: Int) { through = max(through, seq) }
 
-  /// Only the first settlement of an item counts, so it may be repeated after a crash.
+  /// Moves pending items to a final state. Other items are left unchanged, so the call is safe to repeat after a crash.
   ///
   /// - Returns: the records to write.
   package mutating func settle(_ items: [Int], as state: State) -> [ItemSettlement] {

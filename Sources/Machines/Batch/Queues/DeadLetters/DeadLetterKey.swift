@@ -1,22 +1,24 @@
 package import Clockwork
 
-/// The idempotency key of an addition that retries dead letters. It names them, so one commit adds the tasks and
-/// records which they were. It has line breaks, which no client can send.
+/// The idempotency key with which dead letters (copies of a queue's failed tasks) are added to their queue again. The
+/// key lists the dead letters, so a single commit both adds the tasks and records which ones were retried. The key
+/// contains line breaks, so it cannot collide with a client's key.
 package struct DeadLetterKey: Sendable, Equatable {
   package static let mostItems = 1_000
   private static let firstLine = "dead letters"
 
-  /// Identifies the log.
+  /// The segment (one of the batches that make up the queue) whose dead letter log holds the items.
   package let segment: UUIDv7
+  /// The indexes of the dead letters in that log.
   package let items: [Int]
 
-  /// - Parameter items: ascending, and `mostItems` at most.
+  /// - Parameter items: at most `mostItems` indexes, in ascending order.
   package init(segment: UUIDv7, items: [Int]) {
     self.segment = segment
     self.items = items
   }
 
-  /// Nil for the key of a client.
+  /// Parses a key. Returns nil for any other key, such as a client's.
   package init?(_ text: String) {
     guard text.hasPrefix(Self.firstLine) else { return nil }
     let lines = text.split(separator: "\n")
@@ -32,7 +34,7 @@ package struct DeadLetterKey: Sendable, Equatable {
     self.init(segment: segment, items: items)
   }
 
-  /// Its last line is like `0-44,47`.
+  /// The key as three lines. The last line lists the items as ranges, such as `0-44,47`.
   package var text: String {
     var runs: [ClosedRange<Int>] = []
     for item in items {
@@ -46,7 +48,8 @@ package struct DeadLetterKey: Sendable, Equatable {
     return "\(Self.firstLine)\n\(segment.text)\n\(words.joined(separator: ","))"
   }
 
-  /// No request is ever compared with it, so its digest is empty.
+  /// The key in the form that the journal stores. The body digest is empty, because no request is ever compared with
+  /// it.
   package var addition: BatchManifest.Addition {
     BatchManifest.Addition(key: text, digest: BatchManifest.Digest(first: 0, second: 0, count: 0))
   }

@@ -1,6 +1,8 @@
 package import Clockwork
 
-/// The name of the pool that holds one segment's dead letters. It has spaces, so no client can name that pool.
+/// The name of a dead letter log, which holds the failed tasks of one segment (one of the batches that make up a
+/// queue). The log is stored as a pool, the journal's named collection of items. The name contains spaces, which pool
+/// names from clients cannot.
 package struct DeadLetterLogName: Sendable, Equatable {
   private static let prefix = "dead letters "
 

@@ -1,6 +1,9 @@
 package import Clockwork
 
-/// Bounds the dead letter logs that have outlived their segments. Times are worked time, in milliseconds.
+/// Limits the age, size and number of dead letter logs whose segments have been deleted. A segment is one of the
+/// batches that make up a queue, and its dead letter log holds copies of its failed tasks.
+///
+/// Times are the coordinators' cumulative running time, in milliseconds.
 package struct DeadLetterRetention: Sendable {
   package enum Cause: Sendable { case age, size }
 
@@ -10,15 +13,17 @@ package struct DeadLetterRetention: Sendable {
     let copiedAt: Int64
   }
 
+  /// The logs of one queue.
   private struct Share: Sendable {
-    /// The oldest first; never empty.
+    /// Oldest first, and never empty.
     var logs: [Entry] = []
     var bytes = 0
   }
 
   package static let mostLogs = 10_000
 
-  /// Queues that are retrying or discarding. They lose nothing meanwhile, and no other queue does so in their stead.
+  /// Queues that are currently retrying or discarding dead letters. None of their logs is dropped, and no other queue's
+  /// log is dropped instead.
   package var spared: Set<UUIDv7> = []
   private let byteLimit: Int
   private let ageLimit: Int64
@@ -27,12 +32,13 @@ package struct DeadLetterRetention: Sendable {
   private var count = 0
   private var bytes = 0
 
+  /// - Parameter keepBytes: the journal's retention limit, of which dead letters may use one eighth.
   package init(keepBytes: Int, age: Int64) {
     byteLimit = keepBytes / 8
     ageLimit = age
   }
 
-  /// - Precondition: it does not have the log.
+  /// - Precondition: the log has not been inserted already.
   package mutating func insert(_ log: DeadLetterLogName, bytes: Int, copiedAt: Int64) {
     var share = shares.removeValue(forKey: log.queue) ?? Share()
     let previous = share.logs.lastIndex { ($0.copiedAt, $0.segment) < (copiedAt, log.segment) }
@@ -53,7 +59,8 @@ package struct DeadLetterRetention: Sendable {
     count -= 1
   }
 
-  /// The used part of the nearer limit, and the queue that loses a log when it is reached. Nil without logs.
+  /// The used fraction of the size limit or the count limit, whichever is higher, and the queue that would lose a log
+  /// at that limit. Nil if there are no logs.
   package var usage: (share: Double, queue: UUIDv7)? {
     let share = max(Double(bytes) / Double(max(1, byteLimit)), Double(count) / Double(Self.mostLogs))
     return largest.map { (share, $0.key) }
@@ -63,8 +70,8 @@ package struct DeadLetterRetention: Sendable {
     shares.max { ($0.value.bytes, $0.key) < ($1.value.bytes, $1.key) }
   }
 
-  /// The log to drop next; the answer stays the same until it is removed. Beyond the limits, the queue with the most
-  /// bytes loses its oldest, so that a flood of failures in one queue leaves the few of another alone.
+  /// The next log to drop. The caller must then `remove` it. When a limit is exceeded, the queue with the most bytes
+  /// loses its oldest log, so that a flood of failures in one queue does not evict the few failures of another.
   package func nextDrop(at now: Int64) -> (log: DeadLetterLogName, cause: Cause)? {
     let oldest = shares.lazy.filter { !spared.contains($0.key) }.min {
       ($0.value.logs[0].copiedAt, $0.key) < ($1.value.logs[0].copiedAt, $1.key)
