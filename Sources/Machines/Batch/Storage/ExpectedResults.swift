@@ -1,10 +1,11 @@
-/// The estimated size of the results that a batch has yet to write.
+/// Estimates the journal space needed for the results that a batch has yet to write.
 ///
-/// The first estimate comes from the sizes of the tasks. Once there are enough results, their mean replaces it, up to a
-/// ceiling: a few large results must not make the coordinator refuse every producer.
+/// The initial estimate is based on the sizes of the tasks. Once there are enough results, their mean size is used
+/// instead. The estimate is capped at a ceiling, so that a few large results do not make the coordinator refuse all
+/// submissions.
 package struct ExpectedResults: Sendable {
-  /// The ceiling of one task's result. Tasks finish in any order, so each keeps its own, in one byte: a floating-point
-  /// number with four bits of mantissa, which is off by 3% at most.
+  /// The ceiling for one task's result. Tasks finish in any order, so a ceiling is stored for each task. It is encoded
+  /// in one byte, as a floating-point number with a four-bit mantissa and an error of at most 3%.
   struct Size: Sendable {
     static let zero = Size(code: 0)
 
@@ -22,13 +23,16 @@ package struct ExpectedResults: Sendable {
     var bytes: Int { code == 0 ? 0 : Int(code & 15 | 16) << (Int(code >> 4) + 4) }
   }
 
+  /// The ceiling for a result is the size of its task plus this many bytes.
   private static let ceilingOverhead = 512
+  /// The number of results needed before their mean size is used.
   private static let resultsForMean = 100
 
-  /// By task index; zero for a task that has its result.
+  /// Indexed by task. Zero for a task that already has a result.
   private var sizes: [Size] = []
-  /// The number and the sum of the `sizes` that are not zero.
+  /// The number of nonzero `sizes`.
   private var unfinishedCount = 0
+  /// The sum of `sizes`, in bytes.
   private var ceiling = 0
   private var resultCount = 0
   private var resultBytes = 0
@@ -41,18 +45,19 @@ package struct ExpectedResults: Sendable {
     guard resultCount >= Self.resultsForMean else {
       return ceiling - unfinishedCount * (Self.ceilingOverhead - Footprint.resultOverhead)
     }
-    // The results of small tasks are no evidence that those of larger tasks will be as small.
+    // Small tasks with small results do not imply that larger tasks will have equally small results. So add the amount
+    // by which the unfinished tasks are larger than the average finished task.
     let growth = max(0, ceiling - unfinishedCount * (finishedCeiling / resultCount))
     return min(ceiling, unfinishedCount * (resultBytes / resultCount) + growth)
   }
 
-  /// Adds the tasks of a chunk, or subtracts its results.
+  /// Updates the estimate for a chunk of journal records. Task records increase it, and result records reduce it.
   package mutating func update(with chunk: LogChunk) {
     for size in chunk.expectedResults { append(size) }
     if !chunk.indexes.isEmpty { finish(chunk.indexes, recordBytes: chunk.bytes.count) }
   }
 
-  /// Forgets all but so many tasks.
+  /// Keeps only the first `count` tasks.
   package mutating func truncate(to count: Int) {
     while sizes.count > count { subtract(sizes.removeLast()) }
   }
@@ -63,7 +68,7 @@ package struct ExpectedResults: Sendable {
     ceiling += size.bytes
   }
 
-  /// - Parameter recordBytes: of all these tasks' results.
+  /// - Parameter recordBytes: the total size of these tasks' result records.
   mutating func finish(_ indexes: some Collection<UInt32>, recordBytes: Int) {
     for index in indexes {
       let size = exchange(&sizes[Int(index)], with: .zero)

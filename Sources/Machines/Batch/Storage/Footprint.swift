@@ -1,8 +1,9 @@
-/// The bytes that batches and pools hold in the journal, and an estimate of those that they will still write.
+/// The journal space, in bytes, that batches and pools use (`stored`) and are expected to need later (`reserved`). A
+/// pool is a named collection of items, which are inputs that later become tasks.
 package struct Footprint: AdditiveArithmetic, Sendable {
-  /// A result is assumed to be so much larger than its task.
+  /// A result is assumed to be this many bytes larger than its task.
   static let resultOverhead = 256
-  /// About the framing of a task or an item in its log.
+  /// The approximate size of the record framing around a task or an item in the journal.
   private static let recordOverhead = 32
 
   package static let zero = Footprint()
@@ -22,7 +23,7 @@ package struct Footprint: AdditiveArithmetic, Sendable {
     reserved = Self.reserved(forItems: 1, recordBytes: stored)
   }
 
-  /// An item becomes a task of about its size, and that has a result.
+  /// Each item later produces a task of about the same size, and that task produces a result.
   package static func reserved(forItems count: Int, recordBytes: Int) -> Int {
     2 * recordBytes + count * resultOverhead
   }

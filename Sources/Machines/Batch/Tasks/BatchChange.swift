@@ -1,20 +1,23 @@
 package import JSON
 package import Messages
 
-/// New terms for a batch that runs: they hold for its tasks that have not been sent, and for those that come.
+/// New settings for a running batch. They apply to tasks that have not been sent yet, and to tasks that are added
+/// later.
 package struct BatchChange: Sendable, Equatable {
-  /// The scheduler keeps the errors of that many tasks in memory.
+  /// The valid values of `stopAfter`. It is bounded because the scheduler keeps that many tasks' errors in memory.
   package static let stopAfterRange = 0...10_000
 
-  /// Of all its tasks, whatever they say.
+  /// Overrides the priority of all the batch's tasks.
   package var priority: Int8?
-  /// By key, in place of what its tasks say; one without a bound lets them go as they come.
+  /// Rate and concurrency limits by key (a host or a custom string), which override the tasks' own limits. An empty
+  /// `TaskLimit` removes the key's limit.
   package var limits: [String: TaskLimit] = [:]
-  /// The batch pauses after so many consecutive responses that deny access; 0 never does.
+  /// The batch pauses after this many consecutive responses that deny access. 0 disables the pause.
   package var stopAfter: Int?
-  /// Only the journal has it. Released coordinators skip it there, as they do any member that they do not know.
+  /// Set if another coordinator may already have run some of the batch's tasks. This appears only in the journal, where
+  /// older releases ignore it like any unknown JSON member.
   package var doubt: BatchDoubt?
-  /// Released coordinators skip these members too.
+  /// Settings that apply only if the batch belongs to a queue. Older releases ignore these JSON members too.
   package var queue = QueueSettings()
 
   package init(priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
@@ -23,7 +26,7 @@ package struct BatchChange: Sendable, Equatable {
 
   package var isEmpty: Bool { self == BatchChange() }
 
-  /// What came later counts.
+  /// Applies a later change on top of this one. The later values win.
   package mutating func merge(_ later: BatchChange) {
     priority = later.priority ?? priority
     stopAfter = later.stopAfter ?? stopAfter
@@ -34,7 +37,8 @@ package struct BatchChange: Sendable, Equatable {
 
   // MARK: As JSON
 
-  /// `{"priority":5,"limits":{"shop.example":{"rate_per_s":20},"slow.example":null}}`; null ends a limit.
+  /// Parses JSON such as `{"priority":5,"limits":{"shop.example":{"rate_per_s":20},"slow.example":null}}`. A null limit
+  /// removes the key's limit.
   package init(_ value: JSONValue) throws(TaskSpecError) {
     try value.forEachMember { key, value throws(TaskSpecError) in
       switch key {

@@ -1,31 +1,35 @@
 import JSON
 
-/// Another coordinator may have run tasks of this batch that the journal lists as unsent.
+/// Records that another coordinator may already have run tasks of a batch that this coordinator's journal lists as
+/// unsent. Sending those tasks could therefore run them twice.
 package struct BatchDoubt: Sendable, Equatable {
   package enum Cause: String, Sendable {
-    /// The data comes from a backup.
+    /// The journal was restored from a backup.
     case restored
-    /// A node has seen newer data with the same identity.
+    /// A node has seen a newer copy of the journal, from a coordinator with the same identity.
     case stale
     /// Another coordinator with the same identity was running.
     case twin
   }
 
-  /// What becomes of the unfinished non-repeatable tasks.
+  /// What happens to the unfinished tasks that are not safe to repeat.
   package enum Decision: String, Sendable {
     /// The batch is paused until an operator decides.
     case pending
-    /// They end `unknown`.
+    /// The tasks end with the status `unknown`.
     case abandon
+    /// The tasks are sent anyway, at the risk of running twice.
     case resend
   }
 
   package let cause: Cause
-  /// Tasks from this index on were added later, so no other coordinator has them.
+  /// The end (exclusive) of the affected task indexes. Later tasks were added afterward, so no other coordinator has
+  /// them.
   package let bound: Int
   package var decision = Decision.pending
 
-  /// - Parameter growsByItself: from pools or results. The other coordinator may then have run later tasks, too.
+  /// - Parameter growsByItself: whether the batch gains tasks without a client, from a pool (a stored collection of
+  ///   task inputs) or from its own results. If so, the other coordinator may have run later tasks too.
   package init(_ cause: Cause, tasks: Int, growsByItself: Bool) {
     (self.cause, bound) = (cause, growsByItself ? Int(UInt32.max) : tasks)
   }

@@ -2,11 +2,11 @@ package import Clockwork
 package import JSON
 import Messages
 
-/// What failed where, without the words: of all batches together it is counted by this.
+/// The code, host and HTTP status of an error, without its message. Errors are counted across all batches by this key.
 package struct ErrorSource: Hashable, Sendable {
   package let code: String
   package let host: String?
-  /// What the server answered, where one did.
+  /// The status of the server's response, if there was one.
   package let httpStatus: Int?
 
   package init(code: String, host: String? = nil, httpStatus: Int? = nil) {
@@ -22,8 +22,8 @@ package struct ErrorSource: Hashable, Sendable {
     httpStatus = error["http"]?["status"]?.int
   }
 
-  /// The HTTP client begins its messages with the `host:port` that failed, which after a redirect is not in the task's
-  /// URL. A proxy that cannot be reached is at fault itself.
+  /// Extracts the endpoint that failed from an error message, as a URL. The HTTP client begins its messages with that
+  /// `host:port`, which after a redirect differs from the task's URL. If a proxy was unreachable, returns the proxy.
   private static func peer(in message: String) -> String? {
     let words = message.split(separator: " ", maxSplits: 6)
     let isProxy =
@@ -36,23 +36,24 @@ package struct ErrorSource: Hashable, Sendable {
   package var withoutHost: ErrorSource { ErrorSource(code: code, httpStatus: httpStatus) }
 }
 
-/// A batch's failures in groups, counted as they come, so that listing them reads no results.
+/// Groups and counts a batch's failures as they arrive, so that they can be listed without reading the results.
 ///
-/// A group has one code, host, HTTP status and message, ignoring the numbers, names and URLs in it. Once a cause
-/// occurs at more than three hosts, its groups merge into one.
+/// The failures in a group have the same code, host, HTTP status and message, ignoring numbers, host names and URLs in
+/// the message. Once the same error occurs on more than three hosts, its groups merge into one.
 package struct ErrorGroups: Sendable, Equatable {
   package struct Group: Sendable, Equatable {
     package let code: String
     /// Nil if the errors name no host, or if `spread` is set.
     package fileprivate(set) var host: String?
+    /// Set if the group spans many hosts.
     package fileprivate(set) var spread: HostSpread?
     package let httpStatus: Int?
-    /// That of the first example.
+    /// The message of the group's first failure.
     package let message: String
     package fileprivate(set) var count: Int
     package fileprivate(set) var firstAt: Timestamp
     package fileprivate(set) var lastAt: Timestamp
-    /// The first few that reported it.
+    /// The first few nodes that reported the error.
     package fileprivate(set) var nodes: [String]
     /// Indexes of the first few tasks.
     package fileprivate(set) var examples: [Int]
@@ -67,7 +68,7 @@ package struct ErrorGroups: Sendable, Equatable {
       if let host = other.host { spread?.add(host, times: other.count) }
     }
 
-    /// The members that say what failed where, and how often.
+    /// Writes the JSON members that describe the error, its hosts and its count.
     package func writeCause(into object: inout JSONWriter) {
       object.member("count", count)
       object.member("code", code)
@@ -77,12 +78,14 @@ package struct ErrorGroups: Sendable, Equatable {
     }
   }
 
+  /// The identity of a group. `pattern` is the message with its variable parts replaced by placeholders.
   private struct Kind: Hashable {
     let source: ErrorSource
     let pattern: [UInt8]
     var spansHosts = false
 
-    /// Each site words its error pages differently, so across hosts the status alone is the cause.
+    /// The identity of the merged group for all hosts. It ignores the message of an HTTP error, because each site words
+    /// its error pages differently.
     var acrossHosts: Kind {
       Kind(source: source.withoutHost, pattern: source.httpStatus == nil ? pattern : [], spansHosts: true)
     }
@@ -92,15 +95,16 @@ package struct ErrorGroups: Sendable, Equatable {
   private static let mostSeparateHosts = 3
   private static let mostExamples = 3
   private static let mostNodes = 10
-  /// So much of a message is kept and compared.
+  /// Messages are truncated to this many bytes before they are stored and compared.
   private static let messageBytes = 300
 
   package private(set) var groups: [Group] = []
-  /// Failures in none of the groups.
+  /// The number of failures that are not in any group.
   package private(set) var others = 0
   package private(set) var count = 0
-  /// Parallel to `groups`, until sealed. A new group replaces the lightest and inherits its weight (Space-Saving), so
-  /// that a frequent failure gets a group however late it begins.
+  /// Parallel to `groups` until `seal()` is called. When the list is full, a new group replaces the one with the lowest
+  /// weight and inherits that weight (the Space-Saving algorithm). A frequent failure thus gets a group even if it
+  /// begins late.
   private var slots: [(kind: Kind, inherited: Int)] = []
   private var indexes: [Kind: Int] = [:]
 
@@ -126,17 +130,17 @@ package struct ErrorGroups: Sendable, Equatable {
     return source
   }
 
-  /// No more failures come: frees what only counting needs.
+  /// Frees the state that is needed only for counting. Call this once no more failures will be added.
   package mutating func seal() {
     (slots, indexes) = ([], [:])
     for index in groups.indices { groups[index].spread?.seal() }
   }
 
-  /// Adds a result's line, if it has an error.
+  /// Adds the error of a result line, if the line has one.
   ///
   /// - Parameters:
-  ///   - created: when its batch was.
-  ///   - example: stands for the task instead of its index, where results come from several batches.
+  ///   - created: when the result's batch was created.
+  ///   - example: the number to record instead of the task's index, if the results come from several batches.
   package mutating func add(result line: JSONValue, of created: Timestamp, as example: Int? = nil) {
     guard let error = line["error"], let index = line["index"]?.int else { return }
     let start = TaskResult.startOffset(arrival: line["arrival_ms"], queued: line["queued_ms"])
@@ -145,7 +149,7 @@ package struct ErrorGroups: Sendable, Equatable {
     add(error, of: example ?? index, on: line["node"]?.string, at: time)
   }
 
-  /// One that nobody looks at any more.
+  /// Counts a failure without examining or grouping it.
   package mutating func addOther() {
     others += 1
     count += 1
@@ -168,7 +172,8 @@ package struct ErrorGroups: Sendable, Equatable {
     }
   }
 
-  /// Merges the groups of a cause if this kind brings one host too many, and returns the merged group's index.
+  /// If `kind` takes an error over the limit of separate hosts, merges that error's groups and returns the index of the
+  /// merged group. Otherwise returns nil.
   private mutating func mergeHosts(for kind: Kind) -> Int? {
     guard let host = kind.source.host else { return nil }
     let cause = kind.acrossHosts
@@ -198,7 +203,8 @@ package struct ErrorGroups: Sendable, Equatable {
     return String(message[message.index(start, offsetBy: -scheme.count)...].prefix { $0 != " " && $0 != ")" })
   }
 
-  /// A word with a digit becomes `#`, and a run of URLs, host names and addresses becomes `/`.
+  /// Normalizes a message for comparison. A word that contains a digit becomes `#`, and a run of URLs, host names and
+  /// addresses becomes `/`.
   private static func pattern(_ message: String, host: String?) -> [UInt8] {
     var pattern: [UInt8] = []
     for word in message.utf8.split(separator: 0x20) {
@@ -229,7 +235,7 @@ package struct ErrorGroups: Sendable, Equatable {
   }
 }
 
-// MARK: As the journal keeps them
+// MARK: Journal encoding
 
 extension ErrorGroups {
   package init(_ json: JSONValue, others: Int) {

@@ -1,11 +1,13 @@
 package import Clockwork
 package import JSON
 
-/// A batch's recent failed attempts whose tasks are retried. No result shows them yet.
+/// The errors of a batch's recent failed attempts whose tasks will be retried. These errors do not appear in any result
+/// yet.
 package struct FailingAttempts: Sendable {
   private static let window: Duration = .seconds(60)
 
-  /// Two overlapping windows, half a window apart. The older one is reported, so the counts never drop to zero.
+  /// Two overlapping time windows that start half a window apart. The older one is reported, so that the counts do not
+  /// drop to zero when the windows rotate.
   private var older = ErrorGroups()
   private var newer = ErrorGroups()
   private var newerSince = Instant.zero
@@ -24,9 +26,10 @@ package struct FailingAttempts: Sendable {
     return older.add(error, of: index, on: node, at: time)
   }
 
-  /// Nil if no attempt has failed for a minute.
+  /// Returns the recent errors, or nil if no attempt has failed in the last minute.
   ///
-  /// - Parameter isBackingOff: tasks still wait because of them, so they are reported however old they are.
+  /// - Parameter isBackingOff: whether tasks are still in backoff after these failures. If so, the errors are returned
+  ///   regardless of their age.
   package func groups(at now: Instant, isBackingOff: Bool) -> ErrorGroups? {
     lastAt.flatMap { isBackingOff || now - $0 < Self.window ? older : nil }
   }

@@ -3,16 +3,16 @@ package import Messages
 
 /// The host and port of a task's first request.
 package struct HostAddress: Hashable, Sendable {
-  /// The host's one identity: the key that `"@host"` and a changed limit give it.
+  /// The hash of the host name. The same key is used for `"key":"@host"` and for limits that are changed by host name.
   package let key: TaskKey
-  /// Nodes limit their connections for each port separately.
+  /// Nodes limit their connections to a host separately for each port.
   package let port: UInt16
 
   package init(key: TaskKey, port: UInt16) { (self.key, self.port) = (key, port) }
 
-  /// Nil if the URL's host is not known yet.
+  /// Returns nil if the URL's host is not known yet.
   init?(url: JSONValue) {
-    // Decoding the string would cost more than everything else that is read from a task.
+    // Try the raw bytes first, because decoding the string would cost more than reading all the task's other fields.
     guard url.kind == .string,
       let address = Self.parse(url.bytes.dropFirst().dropLast()) ?? url.string.flatMap(Self.decode)
     else { return nil }
@@ -23,7 +23,8 @@ package struct HostAddress: Hashable, Sendable {
     URLDestination(url).map { HostAddress(key: TaskKey($0.name.utf8), port: $0.port) }
   }
 
-  /// Reads the text of a JSON string. Nil unless the host is ASCII and no escape interrupts the authority.
+  /// Parses the raw contents of a JSON string. Returns nil if the host is not ASCII, or if the URL's authority contains
+  /// a JSON escape.
   private static func parse(_ url: ArraySlice<UInt8>) -> HostAddress? {
     guard let destination = URLDestination(url), url[destination.endIndex...].first != UInt8(ascii: "\\"),
       destination.host.allSatisfy({ $0 < 0x80 })
@@ -33,7 +34,8 @@ package struct HostAddress: Hashable, Sendable {
   }
 }
 
-/// The key that a task declares, and the host that it requests. Under `"key":"@host"` they are the same.
+/// The key that a task declares, and the host that it sends requests to. Tasks with the same key share a rate limit and
+/// a preferred node. With `"key":"@host"`, the key and the host are the same.
 package struct TaskTarget: Equatable, Sendable {
   package static let none = TaskTarget(key: nil, host: nil)
 
@@ -46,6 +48,6 @@ package struct TaskTarget: Equatable, Sendable {
   package var key: TaskKey? { keyHash == 0 ? nil : TaskKey(hash: keyHash) }
   package var host: TaskKey? { hostHash == 0 ? nil : TaskKey(hash: hostHash) }
   var hasCustomKey: Bool { keyHash != 0 && keyHash != hostHash }
-  /// What the task is limited, routed and listed by.
+  /// The key by which the task is rate-limited, routed and listed: its declared key, or else its host.
   package var subject: TaskKey? { key ?? host }
 }

@@ -1,20 +1,22 @@
 package import JSON
 
-/// The hosts of an error group that spans many: how many there are, and the most frequent ones.
+/// Summarizes the hosts of a group of similar errors: how many distinct hosts there are, and which are the most
+/// frequent.
 package struct HostSpread: Sendable, Equatable {
-  /// Distinct hosts are counted up to this.
+  /// Counting of distinct hosts stops at this number.
   package static let mostCounted = 1_000
   private static let mostTracked = 16
   private static let mostNamed = 3
 
   package private(set) var count = 0
   private var seen: Set<Int> = []
-  /// The Space-Saving algorithm: a new host replaces the lightest and inherits its weight, so a frequent one stays.
+  /// Approximate error counts of the most frequent hosts (the Space-Saving algorithm). When the list is full, a new
+  /// host replaces the entry with the lowest weight and inherits that weight, so frequent hosts stay in the list.
   private var tracked: [(host: String, weight: Int)] = []
 
   init() {}
 
-  /// Nil for a group that does not span hosts.
+  /// Decodes the summary from an error group's JSON. Returns nil if the group does not span multiple hosts.
   init?(ofGroup json: JSONValue) {
     guard let hosts = json["hosts"]?.int else { return nil }
     count = hosts
@@ -34,7 +36,7 @@ package struct HostSpread: Sendable, Equatable {
     }
   }
 
-  /// Frees what only counting needs.
+  /// Frees the state that is needed only for counting. Call this once no more hosts will be added.
   mutating func seal() { (seen, tracked) = ([], top.map { ($0, 0) }) }
 
   package func write(into group: inout JSONWriter) {

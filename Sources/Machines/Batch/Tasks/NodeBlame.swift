@@ -1,17 +1,19 @@
-/// Finds the error groups of a batch for which one node is a likelier cause than the hosts. It only warns.
+/// Finds the groups of similar errors in a batch that were more likely caused by one node than by the remote hosts. The
+/// outcome is used only for warnings.
 ///
-/// It needs nothing but the counts that the journal keeps, so it also works for batches of earlier releases.
+/// This needs only counts that the journal stores, so it also works for batches from earlier releases.
 package struct NodeBlame: Sendable {
   private let ok: Int
-  /// By node: its results, less those that are known to have failed.
+  /// An upper bound on each node's successes: its results, minus those known to be failures.
   private var mostSuccesses: [String: Int]
   private let ejected: [String]
   private let suspended: [String: [String]]
 
   /// - Parameters:
-  ///   - errors: of the batch's results.
-  ///   - ok: the tasks that have succeeded, on any node.
-  ///   - suspended: by node, the codes of the failures for which it is suspended and has a `problem`.
+  ///   - errors: the errors in the batch's results.
+  ///   - ok: the number of tasks that have succeeded, on any node.
+  ///   - ejected: the nodes that the scheduler avoids because they cannot reach hosts.
+  ///   - suspended: by node, the error codes of the tasks that the node is proven to fail and therefore no longer gets.
   package init(
     _ errors: ErrorGroups, ok: Int, resultsByNode: [String: Int], ejected: [String], suspended: [String: [String]]
   ) {
@@ -22,8 +24,9 @@ package struct NodeBlame: Sendable {
     for group in errors.groups where group.nodes.count == 1 { mostSuccesses[group.nodes[0], default: 0] -= group.count }
   }
 
-  /// The group's only node, if other nodes have succeeded. A host's tasks share a node anyway, so the group must also
-  /// span several hosts, unless that node is ejected or suspended for failures such as these.
+  /// Returns the node that probably caused the group's errors, if any. All the errors must come from that node, and
+  /// other nodes must have had successes. A host's tasks normally run on one node anyway, so the group must also span
+  /// several hosts, unless the node is already ejected or suspended for such errors.
   package func suspect(of group: ErrorGroups.Group) -> String? {
     guard group.nodes.count == 1, let node = group.nodes.first, ok > max(0, mostSuccesses[node] ?? 0) else {
       return nil

@@ -3,21 +3,23 @@ import Flow
 package import JSON
 package import Messages
 
-/// A task without its credentials, and the redactor that masks them in its results.
+/// A task's JSON with its credentials masked, and a redactor that masks the same credentials in the task's results.
 package struct RedactedTask: Sendable {
-  /// An unknown header's shorter value is masked in the task, but is too likely a setting to be masked in results.
+  /// The value of an unknown header is always masked in the task. It is masked in results only if it has at least this
+  /// many bytes, because a shorter value is more likely a setting than a secret.
   private static let shortestUnnamedKey = 12
 
   package private(set) var document = JSONValue.null
   package private(set) var redactor = Redactor()
-  /// The values that a flow assigns to each variable.
+  /// The values that a flow (a task with several steps) assigns to each of its variables.
   private var definitions: [String: [JSONValue]] = [:]
-  /// Variables that end up in a credential, and those of them whose definitions are not yet followed.
+  /// The flow variables that are used in a credential.
   private var secretVariables: Set<String> = []
+  /// The secret variables whose definitions have not been scanned yet.
   private var unresolved: [String] = []
 
   package init(_ task: JSONValue) {
-    // The first pass finds the credentials; the second masks them also where they occur earlier in the task.
+    // The first pass finds the credentials. The second pass also masks copies that appear earlier in the task.
     _ = redact(task)
     while let variable = unresolved.popLast() {
       for value in definitions[variable] ?? [] { _ = mask(value) }
@@ -31,7 +33,7 @@ package struct RedactedTask: Sendable {
       switch (name, type) {
       case ("args", _) where FetchKind(type: type) != nil: request(value)
       case ("args", ShippedCode.taskType): call(value)
-      // Its arguments are its result, and are sent nowhere.
+      // An `echo` task only returns its arguments as its result, and sends them nowhere.
       case ("args", "echo"): value
       case ("args", _), ("id", _), ("once", _): data(value)
       default: value
@@ -39,7 +41,7 @@ package struct RedactedTask: Sendable {
     }
   }
 
-  /// A Python call. Its `parameters` name its positional arguments.
+  /// Redacts a Python call. Its `parameters` member lists the names of the positional arguments.
   private mutating func call(_ call: JSONValue) -> JSONValue {
     var names = (call["parameters"]?.elements?.compactMap(\.string) ?? [])[...]
     return Self.withoutPickles(call).mapChildren { name, value in
@@ -52,7 +54,7 @@ package struct RedactedTask: Sendable {
     }
   }
 
-  /// Nothing can tell what credentials a pickle holds.
+  /// Masks all pickled values, because they cannot be inspected for credentials.
   private static func withoutPickles(_ value: JSONValue) -> JSONValue {
     value["$python"]?.string == "pickle" ? .string(Redactor.mask) : value.mapChildren { withoutPickles($1) }
   }
@@ -67,7 +69,7 @@ package struct RedactedTask: Sendable {
         // The first element of `[user, password]` is not a secret.
         _ = mask(value.mapChildren { $1.elements?.last ?? $1 })
         return .null
-      // A task with a misspelt argument fails, but is stored and shown like any other.
+      // Accept the misspelling `header` too, because such a task fails but is still stored and shown.
       case "headers", "header": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
       case "proxy": return value.string.map { .string(proxy($0)) } ?? data(value)
       case "files" where value.kind == .array: return value.mapChildren { part($1) }
@@ -77,7 +79,7 @@ package struct RedactedTask: Sendable {
     }
   }
 
-  /// A multipart field has its name in a member, next to its content.
+  /// Redacts a multipart field. Its `name` member decides whether its content is a credential.
   private mutating func part(_ part: JSONValue) -> JSONValue {
     guard let field = part["name"]?.string else { return data(part) }
     return part.mapChildren { member($0 == "text" || $0 == "base64" ? field : $0, $1) }
@@ -95,7 +97,8 @@ package struct RedactedTask: Sendable {
     }
   }
 
-  /// Proxy lists write `user:password@host:port` without escaping, or `host:port:user:password`.
+  /// Masks the credentials in a proxy address. Proxy lists use either an unescaped `user:password@host:port` or
+  /// `host:port:user:password`.
   private mutating func proxy(_ written: String) -> String {
     let bytes = Array(written.utf8)
     let start = bytes.firstRange(of: Array("://".utf8))?.upperBound ?? 0
@@ -132,6 +135,7 @@ package struct RedactedTask: Sendable {
 
   private mutating func mask(_ value: JSONValue) -> JSONValue { Redactor.masked(value) { learn($0) } }
 
+  /// Registers a credential with the redactor, and marks the flow variables in it as secret.
   private mutating func learn(_ credential: String) {
     redactor.addKnownValue(credential)
     for variable in FlowMember.variables(in: credential) where secretVariables.insert(variable).inserted {

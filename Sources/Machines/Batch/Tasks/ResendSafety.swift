@@ -1,8 +1,10 @@
 package import JSON
 
-/// Decides from a failed task's result whether running the task again could repeat an effect.
+/// Decides from a failed task's result whether running the task again could repeat a side effect.
 package enum ResendSafety {
-  /// - Parameter isRepeatable: nil if only the nodes know. Their errors then say it, if the task is not.
+  /// - Parameter isRepeatable: whether the task is safe to run twice, or nil if only the nodes know. The error of a
+  ///   non-repeatable task has a `may_have_executed` member, so in the nil case an error without it implies a
+  ///   repeatable task.
   package static func isSafe(_ result: JSONValue, isRepeatable: Bool?) -> Bool {
     if isRepeatable == true { return true }
     if result["status"]?.isString("cancelled") == true { return result["attempts"]?.int == 0 }
@@ -11,7 +13,8 @@ package enum ResendSafety {
     return isRepeatable == nil && error["code"]?.isString("rejected") != true
   }
 
-  /// What a retry with `?resendable=true` takes. It runs tasks unchanged, so an invalid one would only fail again.
+  /// Whether a retry with `?resendable=true` includes this task. Tasks with invalid arguments are excluded, because the
+  /// retry runs them unchanged and they would fail again.
   package static func isResendable(_ result: JSONValue) -> Bool {
     isSafe(result, isRepeatable: nil) && result["error"]?["code"]?.isString("bad_arguments") != true
   }

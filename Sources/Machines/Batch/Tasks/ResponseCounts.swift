@@ -1,11 +1,13 @@
 package import JSON
 
-/// A batch's results by the HTTP status of their response, whether the task ended `ok` or failed.
+/// Counts a batch's results by the HTTP status of their response, for both successful and failed tasks.
 ///
-/// Only the start of a value is read, where an `http` task writes the status, so the size of a body costs nothing.
+/// An `http` task writes the status at the start of its result value. Only that prefix is read, so the cost does not
+/// depend on the size of the body.
 package struct ResponseCounts: Equatable, Sendable {
   private static let statusKey = Array(#"{"status":"#.utf8)
   private static let urlKey = Array(#","url":"#.utf8)
+  /// The prefixes of the result values that `setup` counts.
   private static let setupStarts = ["robots", "sitemap", "moved", "skipped", "probe"].map {
     Array(#"{"crawl":"\#($0)""#.utf8)
   }
@@ -14,12 +16,12 @@ package struct ResponseCounts: Equatable, Sendable {
   private static let validStatuses = 100...999
 
   private var byStatus: [Int: Int] = [:]
-  /// A crawl's successful tasks that read robots.txt or a sitemap, or requested nothing.
+  /// The number of a crawl's successful tasks that fetched robots.txt or a sitemap, or made no request.
   private var setup = 0
 
   package init() {}
 
-  /// - Parameter document: an object that `write` has added to.
+  /// - Parameter document: a JSON object with the members that `write(into:)` produces.
   package init(in document: JSONValue) {
     document["http_statuses"]?.forEachMember { status, count in
       if let status = Int(status.string), Self.validStatuses ~= status { byStatus[status] = count.int }
@@ -61,7 +63,7 @@ package struct ResponseCounts: Equatable, Sendable {
     if let status, Self.validStatuses ~= status { byStatus[status, default: 0] += 1 }
   }
 
-  /// Adds the members `http_statuses` and `setup_results`, each unless it counts nothing.
+  /// Writes the members `http_statuses` and `setup_results`, omitting each if it is empty or zero.
   package func write(into document: inout JSONWriter) {
     if setup > 0 { document.member("setup_results", setup) }
     guard !byStatus.isEmpty else { return }

@@ -2,26 +2,30 @@ import Fetch
 package import JSON
 import Messages
 
-/// Changes how retried tasks run, and nothing of what they do. A null removes a setting.
+/// Changes to apply to tasks when they are retried. An amendment affects how the tasks run (timeouts, proxy,
+/// credentials), but not what they do. A JSON null removes a setting.
 package struct TaskAmendment: Sendable {
   private static let mostMembers = 64
   /// The arguments of `http` that `args` may set.
   package static let argumentNames = FetchArgument.allCases.filter { $0.role == .remedy }.map(\.text) + [totalName]
+  /// The argument name that refers to the nested member `total` of the `next` argument.
   package static let totalName = "next.total"
 
-  /// An object. It is not part of `json`, because a released coordinator refuses an unknown member there.
+  /// A JSON object of arguments to set. It is kept out of `json`, because older coordinators reject unknown members
+  /// there.
   package private(set) var args: JSONValue?
   package var timeout: JSONValue?
   package var attempts: JSONValue?
   package var proxy: JSONValue?
   /// Members to replace in the batch's context.
   package var context: JSONValue?
-  /// By `NAME:HASH`. The old value's hash spares a task that has its own credential for another service.
+  /// Replacement credentials, keyed by `NAME:HASH`, where the hash is that of the old value. A task that has a
+  /// different credential, such as one for another service, is thus left unchanged.
   private var credentials: [String: JSONValue] = [:]
 
   package init() {}
 
-  /// Nil if it is invalid. The values are validated with the amended tasks.
+  /// Returns nil if the structure is invalid. The values are validated later, as part of the amended tasks.
   package init?(json: JSONValue, args: JSONValue? = nil) {
     if let args {
       guard args.bytes.count <= TaskLimits.maxBytes, let members = args.members,
@@ -56,7 +60,7 @@ package struct TaskAmendment: Sendable {
     }
   }
 
-  /// - Parameter name: `auth`, `client_cert`, or `headers.` and a name in lower case.
+  /// - Parameter name: `auth`, `client_cert`, or `headers.` followed by a lowercase header name.
   package mutating func replaceCredential(_ name: String, hash: UInt64, with value: JSONValue) {
     credentials[Self.key(name, hash)] = value
   }

@@ -1,7 +1,7 @@
 import JSON
 package import Messages
 
-/// A submission's defaults under a task: what the task names wins, field by field; inside `args`, member by member.
+/// Merges a submission's defaults into a task. The task's own fields win. `args` is merged member by member.
 enum TaskDefaults {
   static func args(_ own: JSONValue?, over defaults: JSONValue?) -> JSONValue? {
     guard let own else { return defaults }
@@ -9,12 +9,12 @@ enum TaskDefaults {
     return merge(own, over: defaults, nullIsAbsent: false) ?? own
   }
 
-  /// The bytes of defaults that lie over others.
+  /// Merges two sets of defaults and returns the JSON. Values in `fields` win.
   static func bytes(of fields: TaskFields, over others: TaskFields) -> ArraySlice<UInt8> {
     bytes(of: fields, args: args(fields.args, over: others.args), over: others)
   }
 
-  /// The task's bytes with what the defaults add to them.
+  /// Returns the task's JSON with the defaults merged in. `args` is the task's already merged arguments.
   static func bytes(of fields: TaskFields, args: JSONValue?, over defaults: TaskFields) -> ArraySlice<UInt8> {
     guard let merged = merge(fields.source, over: defaults.source, nullIsAbsent: true)
     else { return onOneLine(fields.source) }
@@ -27,12 +27,15 @@ enum TaskDefaults {
     }.bytes
   }
 
-  /// A task travels as a line of NDJSON.
+  /// Returns the JSON without line breaks, because each task is sent as one line of NDJSON.
   static func onOneLine(_ value: JSONValue) -> ArraySlice<UInt8> {
     value.isOneLine ? value.bytes : JSONValue.writing { $0.value(value) }.bytes
   }
 
-  /// Nil where the defaults add nothing. In a task, null says nothing, except as an argument.
+  /// Returns nil if the defaults add nothing.
+  ///
+  /// - Parameter nullIsAbsent: whether a null member other than `args` counts as missing. Pass true for a task's
+  ///   fields, and false for its arguments, where null is a real value.
   private static func merge(_ own: JSONValue, over defaults: JSONValue, nullIsAbsent: Bool) -> JSONValue? {
     func isAbsent(_ key: JSONKey, _ value: JSONValue) -> Bool { nullIsAbsent && value.isNull && !(key == "args") }
     var present: [String] = []
@@ -55,7 +58,7 @@ enum TaskDefaults {
 }
 
 extension TaskFields {
-  /// These fields, and those of `others` where these say nothing.
+  /// Returns these fields, with any missing ones taken from `others`.
   package func over(_ others: TaskFields?) throws(TaskSpecError) -> TaskFields {
     guard let others else { return self }
     return try TaskFields(JSONValue(trusted: TaskDefaults.bytes(of: self, over: others)))

@@ -2,12 +2,16 @@ package import Clockwork
 package import JSON
 package import Messages
 
-/// A task's result as its submitter reads it: a line of NDJSON.
+/// Encodes a task's result in the form that clients read: one line of NDJSON.
 package enum TaskResult {
-  /// Appends the line, its line break included. `seq` counts a batch's results from 1; `id` is a JSON string, and
-  /// `meta` any JSON.
+  /// Appends the result line, including its line break.
   ///
-  /// - Parameter created: when the batch was.
+  /// - Parameters:
+  ///   - end: the task's final outcome.
+  ///   - seq: the position of the result among the batch's results, starting at 1.
+  ///   - id: an encoded JSON string.
+  ///   - meta: any encoded JSON value.
+  ///   - created: when the batch was created.
   package static func write(
     _ end: TaskEnd, seq: Int, id: ArraySlice<UInt8>?, meta: ArraySlice<UInt8>? = nil, created: Timestamp,
     into bytes: inout [UInt8]
@@ -34,12 +38,13 @@ package enum TaskResult {
     bytes = writer.bytes
   }
 
-  /// From the batch's creation to the start of the last attempt, in milliseconds.
+  /// The time from the batch's creation to the start of the task's last attempt, in milliseconds.
   package static func startOffset(of end: TaskEnd) -> Double {
     Double(end.arrivalMilliseconds) + rounded(end.queuedMilliseconds)
   }
 
-  /// The same from a result's line. Older releases wrote no `arrival_ms`, and included it in `queued_ms`.
+  /// Computes the start offset from the members of a result line. Older releases omit `arrival_ms` and include that
+  /// time in `queued_ms`.
   package static func startOffset(arrival: JSONValue?, queued: JSONValue?) -> Double? {
     queued?.double.map { $0 + (arrival?.double ?? 0) }
   }
@@ -49,7 +54,7 @@ package enum TaskResult {
     Timestamp(milliseconds: created.milliseconds + Int64(min(startOffset(of: end), 1e15)))
   }
 
-  /// The error object of one that failed, and when it did.
+  /// Returns the task's error object and the time of the failure, or nil if the task has no error.
   package static func failure(of end: TaskEnd, created: Timestamp) -> (error: JSONValue, at: Timestamp)? {
     let bytes: ArraySlice<UInt8>
     switch end.detail {
@@ -62,7 +67,7 @@ package enum TaskResult {
     return (JSONValue(trusted: bytes), at)
   }
 
-  /// The object of an error that the coordinator itself found.
+  /// Writes the JSON object for an error that the coordinator itself detected.
   package static func writeError(_ code: ErrorCode, _ message: String, into writer: inout JSONWriter) {
     writer.object {
       $0.member("code", code.rawValue)
@@ -77,7 +82,7 @@ package enum TaskResult {
     return writer.bytes[...]
   }
 
-  /// To microseconds: a clock tells no more.
+  /// Rounds milliseconds to whole microseconds, because the clocks are no more precise than that.
   package static func rounded(_ milliseconds: Double) -> Double {
     milliseconds.isFinite ? (max(0, milliseconds) * 1_000).rounded() / 1_000 : 0
   }

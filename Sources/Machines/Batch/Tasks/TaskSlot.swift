@@ -1,13 +1,16 @@
-/// One task in the scheduler: 12 bytes.
+/// The scheduler's state for one task, packed into 12 bytes.
 struct TaskSlot: Sendable {
+  /// The value of `link` that means "no task".
   static let none = UInt32.max
 
+  /// The task's lane: the queue that it shares with the batch's other tasks that are scheduled alike.
   let lane: LaneID
-  /// While queued the next task of its lane; while running its stage and its shard's slot; in backoff the end of it.
+  /// The meaning depends on the state. For a queued task, this is the index of the next task in its lane. For a running
+  /// task, it holds `stage` and `shardSlot`. In backoff, it holds `waitsUntil`.
   var link = TaskSlot.none
-  /// From the lowest bit: attempts (10), attempts allowed (10), state (3), repeatable (1), hedged (1), with losses
-  /// (1), may have acted (1), copied (1), as repeatable as its type (1), backed off (1), past its deadline (1),
-  /// never hedged (1).
+  /// From the lowest bit: `attempts` (10 bits), `attemptsAllowed` (10 bits), `state` (3 bits), and one bit each for
+  /// `isRepeatable`, `isHedged`, `hasLosses`, `mayHaveActed`, `wasCopied`, `followsType`, `hasFailed`, `isOverdue` and
+  /// `forbidsHedging`.
   private var packed: UInt32
 
   init(lane: LaneID, attemptsAllowed: UInt16, isRepeatable: Bool, followsType: Bool = false) {
@@ -28,7 +31,7 @@ struct TaskSlot: Sendable {
   private static let overdueBit: UInt32 = 1 << 30
   private static let noHedgingBit: UInt32 = 1 << 31
 
-  /// In backoff, the end of it: milliseconds after its batch's acceptance, 49 days at most.
+  /// When the backoff ends, in milliseconds after the batch was accepted (at most 49 days). Valid only in backoff.
   var waitsUntil: Int64 {
     get { Int64(link) }
     set { link = UInt32(min(max(0, newValue), Int64(Self.none) - 1)) }
@@ -38,27 +41,27 @@ struct TaskSlot: Sendable {
 
   private static let stageShift: UInt32 = 29
 
-  /// While running.
+  /// The slot of the task's shard in the shard table. Valid only while the task is running.
   var shardSlot: UInt32 { link & (1 << Self.stageShift - 1) }
 
-  /// While running.
+  /// How far the task has progressed on its node. Valid only while the task is running.
   var stage: Stage {
     get { Stage(code: link >> Self.stageShift) }
     set { link = newValue.code << Self.stageShift | shardSlot }
   }
 
-  /// Whether its node has reported that it has not started.
+  /// Whether the task's node has reported that the task is still waiting to start.
   var isHeld: Bool { state == .running && stage.holdReason != nil }
 
-  /// Whether an attempt is known to have started, or may have in a shard that was lost.
+  /// Whether an attempt is known to have started, or may have started in a shard that was lost.
   var hasStarted: Bool { attempts > 0 || hasFailed || mayHaveActed || state == .running && stage == .started }
 
-  /// Here or on a node, and not during a delay.
+  /// Whether the task is waiting for its first attempt, in the coordinator or on a node. False during a start delay.
   var awaitsFirstAttempt: Bool { (state == .queued || state == .running) && !hasStarted }
 
   mutating func assign(to shard: ShardID, _ stage: Stage) { link = stage.code << Self.stageShift | shard.slot }
 
-  /// The same task in an open batch that was accepted so much earlier.
+  /// Returns a copy of this new task for appending to an existing batch that was accepted `milliseconds` earlier.
   func moved(to lane: LaneID, later milliseconds: Int64) -> TaskSlot {
     var slot = TaskSlot(
       lane: lane, attemptsAllowed: attemptsAllowed, isRepeatable: isRepeatable, followsType: followsType)
@@ -72,7 +75,7 @@ struct TaskSlot: Sendable {
     set { packed = newValue ? packed | flag : packed & ~flag }
   }
 
-  /// Attempts that count; more than can be written down stay at the most that can.
+  /// The number of attempts that count against the task's limit. Saturates at 1,023.
   var attempts: UInt16 {
     get { UInt16(packed & Self.attemptsMask) }
     set { packed = packed & ~Self.attemptsMask | min(UInt32(newValue), Self.attemptsMask) }
@@ -81,56 +84,58 @@ struct TaskSlot: Sendable {
   var attemptsAllowed: UInt16 { UInt16(packed >> 10 & Self.attemptsMask) }
 
   var state: TaskState {
-    // The setter alone writes these bits, and all eight patterns but one are states.
+    // Only the setter writes these bits, so they always hold a valid state.
     get { TaskState(rawValue: UInt8(packed >> 20 & 7)) ?? .queued }
     set { packed = packed & ~(7 << 20) | UInt32(newValue.rawValue) << 20 }
   }
 
+  /// Whether the task is safe to run more than once.
   var isRepeatable: Bool { self[Self.repeatableBit] }
 
-  /// Whether its type says if it is repeatable.
+  /// Whether `isRepeatable` is taken from the task's type, because the submitter did not specify it.
   var followsType: Bool { self[Self.typeBit] }
 
-  /// Has no effect on a task whose submitter said whether it is repeatable.
+  /// Sets `isRepeatable` from the task's type. Has no effect unless `followsType` is true.
   mutating func follow(typeIsRepeatable: Bool) { if followsType { self[Self.repeatableBit] = typeIsRepeatable } }
 
-  /// Whether it has backed off after a failure, which need not have counted as an attempt.
+  /// Whether the task has backed off after a failure, even one that did not count as an attempt.
   var hasFailed: Bool {
     get { self[Self.failedBit] }
     set { self[Self.failedBit] = newValue }
   }
 
-  /// Whether a second copy of it runs.
+  /// Whether a second copy of the task is running (a hedged request).
   var isHedged: Bool {
     get { self[Self.hedgedBit] }
     set { self[Self.hedgedBit] = newValue }
   }
 
-  /// Whether its present attempt has had a second copy.
+  /// Whether a second copy has been started during the current attempt.
   var wasCopied: Bool {
     get { self[Self.copiedBit] }
     set { self[Self.copiedBit] = newValue }
   }
 
-  /// Its arguments say so, or an attempt has timed out and the next one may, too.
+  /// Whether a second copy must not be started. This is set if the task's arguments forbid it, or if an attempt has
+  /// timed out, since the next one may time out too.
   var forbidsHedging: Bool {
     get { self[Self.noHedgingBit] }
     set { self[Self.noHedgingBit] = newValue }
   }
 
-  /// Whether its deadline or its cancellation has come while a node had it: it does not go out again.
+  /// Whether the task expired or was cancelled while it was on a node. Such a task is not sent again.
   var isOverdue: Bool {
     get { self[Self.overdueBit] }
     set { self[Self.overdueBit] = newValue }
   }
 
-  /// Whether a node went down under it.
+  /// Whether a node has gone down while it had the task.
   var hasLosses: Bool {
     get { self[Self.lossesBit] }
     set { self[Self.lossesBit] = newValue }
   }
 
-  /// Whether an attempt of it that has ended may have taken effect.
+  /// Whether a finished attempt of the task may have had side effects.
   var mayHaveActed: Bool {
     get { self[Self.actedBit] }
     set { self[Self.actedBit] = newValue }

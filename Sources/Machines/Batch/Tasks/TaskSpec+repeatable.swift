@@ -2,8 +2,10 @@ import Fetch
 package import JSON
 
 extension TaskSpec {
-  /// May a task of this type run again when nobody knows whether it took effect? The methods are those that RFC 9110,
-  /// section 9.2.2, calls idempotent. Of a type that the cluster's users made the nodes know it: nil.
+  /// Whether a task of this type is safe to run again when it is unknown whether an earlier attempt took effect. HTTP
+  /// requests are repeatable if their method is idempotent according to RFC 9110, section 9.2.2.
+  ///
+  /// - Returns: nil for a user-defined task type, because only the nodes know whether such a type is repeatable.
   package static func isRepeatable(type: String, args: JSONValue?) -> Bool? {
     switch type {
     case "echo", "sleep", "fail": true

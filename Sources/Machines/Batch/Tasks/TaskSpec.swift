@@ -3,33 +3,37 @@ import Fetch
 package import JSON
 package import Messages
 
-/// A submitted task: its bytes, which travel to the node as they are, and the few fields that a coordinator needs.
+/// A submitted task: its JSON bytes, which are forwarded to a node, and the few parsed fields that the coordinator
+/// needs.
 package struct TaskSpec: Sendable {
   private static let hostKey = "@host"
 
-  /// One JSON object: the submitter's own bytes where the defaults added nothing to them.
+  /// The task as one JSON object. These are the submitter's original bytes if the defaults added nothing.
   package private(set) var bytes: ArraySlice<UInt8>
   package let type: String
-  /// The submitter's name for it, a JSON string.
+  /// The ID that the submitter gave the task, as a JSON string.
   package private(set) var id: JSONValue?
-  /// Whether its result repeats an `id` or a `meta`.
+  /// Whether the task has an `id` or `meta` field, which its result must echo.
   package let hasEcho: Bool
-  /// Whether a second copy must never run at the same time, even if it is repeatable.
+  /// Whether two copies of the task must never run at the same time, even if the task is repeatable.
   package let forbidsHedging: Bool
+  /// The `key` field as submitted, with `@host` unresolved. Tasks with the same key share a rate limit.
   private let writtenKey: String?
   package let limit: TaskLimit?
-  /// A batch takes only the first task with this key.
+  /// A deduplication key. A batch accepts only the first task that has this key.
   package let once: OnceKey?
   package let attempts: Int
+  /// Whether the task is safe to run more than once.
   package let isRepeatable: Bool
-  /// Its submitter has not said whether it is, and its type is one that nodes know alone.
+  /// Whether repeatability depends on the task's type, because the submitter did not specify it and only nodes know the
+  /// type.
   package let followsType: Bool
   package let priority: Int
   package private(set) var traits: TaskTraits
-  /// Whether `bytes` have members that `forNodes` leaves out.
+  /// Whether `bytes` contains coordinator-only members, which `forNodes` removes.
   package let concernsCoordinator: Bool
 
-  /// Reads and checks one task; what `defaults` holds counts where the task says nothing.
+  /// Parses and validates one task. Fields that the task omits are taken from `defaults`.
   package init(parsing bytes: ArraySlice<UInt8>, defaults: TaskFields? = nil) throws(TaskSpecError) {
     guard bytes.count <= TaskLimits.maxBytes else { throw Self.tooLarge(bytes.count) }
     try self.init(TaskFields(parsing: bytes), defaults: defaults)
@@ -40,7 +44,7 @@ package struct TaskSpec: Sendable {
     try self.init(TaskFields(value), defaults: defaults)
   }
 
-  /// A task that is known by its traits alone, as simulated ones are.
+  /// Creates a task from its scheduling properties alone, without arguments, as the simulation does.
   package init(
     _ traits: TaskTraits, attempts: Int, isRepeatable: Bool, followsType: Bool, id: JSONValue? = nil,
     once: OnceKey? = nil
@@ -114,9 +118,10 @@ package struct TaskSpec: Sendable {
     guard bytes.count <= TaskLimits.maxBytes else { throw Self.tooLarge(bytes.count) }
   }
 
-  /// Takes the URL and id of a line that `URLVariants` has matched against this task.
+  /// Turns this task into a variant of itself: a line that `URLVariants` found to differ only in its URL and id. This
+  /// avoids parsing the line in full.
   ///
-  /// - Returns: false if the variant has no host, and must be parsed.
+  /// - Returns: false if the variant's URL has no host, in which case the caller must parse the line.
   @inline(__always)
   mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) -> Bool {
     (bytes, id) = (line, variant.id)
@@ -127,15 +132,16 @@ package struct TaskSpec: Sendable {
     return true
   }
 
-  /// What people call that which it turns to: its host, or else its key.
+  /// A display name for the task's destination: its host, or else its key.
   package var destinationName: String? {
     FetchKind.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? writtenKey
   }
 
-  /// With `@host` resolved.
+  /// The task's key, with `@host` replaced by the host name.
   package var key: String? { writtenKey == Self.hostKey ? destinationName : writtenKey }
 
-  /// The task as nodes get it: what only its coordinator heeds, those of the first release would refuse.
+  /// Returns the JSON to send to nodes. Coordinator-only members are removed, because nodes of the first release would
+  /// reject them.
   package static func forNodes(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     JSONValue.object(capacity: bytes.count) { writer in
       var (meta, args): (JSONValue?, JSONValue?)

@@ -2,10 +2,12 @@ import Fetch
 import JSON
 package import Messages
 
-/// Parses consecutive lines of a submission, and reuses the work for those that differ only in their URL and id.
+/// Parses consecutive task lines of a submission. If a line differs from an earlier one only in its URL and id, the
+/// reader reuses the earlier task instead of parsing the line in full.
 package struct TaskSpecReader: Sendable {
   private let defaults: TaskFields?
   private var variants = URLVariants()
+  /// The parsed task that `variants` matches lines against.
   private var model: TaskSpec?
 
   package init(defaults: TaskFields?) { self.defaults = defaults }

@@ -1,11 +1,11 @@
-/// Where a task stands. `backoff` is shown to users as `queued`.
+/// The state of a task. `backoff` is shown to users as `queued`.
 package enum TaskState: UInt8, CaseIterable, Sendable {
   case queued, backoff, running
   case ok, error, cancelled, unknown
 
   package var hasEnded: Bool { rawValue >= TaskState.ok.rawValue }
 
-  /// The word of the contract.
+  /// The name of the state in the public API.
   package var name: String {
     switch self {
     case .queued, .backoff: "queued"
@@ -18,7 +18,7 @@ package enum TaskState: UInt8, CaseIterable, Sendable {
   }
 }
 
-/// How many tasks of a batch stand where. Every task is in exactly one of the places, so the sum is always the total.
+/// The number of a batch's tasks in each state. Every task is in exactly one state, so the counts sum to the total.
 package struct TaskCounts: Equatable, Sendable {
   package private(set) var queued = 0
   package private(set) var backoff = 0
@@ -57,19 +57,19 @@ package struct TaskCounts: Equatable, Sendable {
     for state in TaskState.allCases { add(state, -others[state]) }
   }
 
-  /// Shows these, which have ended, as running still.
+  /// Counts the finished tasks in `ends` as still running, because their results are not visible to clients yet.
   package mutating func hide(_ ends: TaskCounts) {
     subtract(ends)
     running += ends.total
   }
 
-  /// Shows so many of those that run as queued: they have not begun.
+  /// Counts `number` of the running tasks as queued, because their nodes have not started them.
   mutating func showAsQueued(_ number: Int) {
     running -= number
     queued += number
   }
 
-  /// So many more are queued.
+  /// Adds `number` new tasks as queued.
   package mutating func grow(by number: Int) { queued += number }
 
   mutating func add(_ state: TaskState, _ number: Int = 1) {

@@ -1,23 +1,29 @@
 package import Clockwork
 package import Messages
 
-/// What the scheduler must know of a batch's tasks: 12 bytes a task, and one lane for each set of tasks that differ
-/// only in their arguments, at 40 bytes and up to 11 more by which it is found again.
+/// The scheduling data of a batch's tasks, in the compact form in which they are handed to the scheduler.
+///
+/// Each task takes 12 bytes. Tasks that differ only in their arguments share a lane (a queue), which takes 40 bytes
+/// plus up to 11 bytes in `laneIndex`. A key (a host or a custom string) groups the tasks that share a rate limit.
+/// Unless noted otherwise, times are in milliseconds after the batch was accepted.
 package struct TaskTable: Sendable {
   private(set) var slots = Pieces<TaskSlot>()
   private(set) var lanes: [Lane] = []
+  /// The distinct combinations of constraint, priority and limit that the lanes use.
   private(set) var kinds: [LaneKind] = []
-  /// Where tasks may run, by the table's own number.
+  /// The distinct node requirements (task type and tags), indexed by `LaneKind.type`.
   private(set) var constraints: [NodeConstraint] = []
-  /// Tasks that wait in backoff for a first moment, or for one that their target has named, and those with a deadline.
+  /// When tasks that start in backoff become due, after their start delay or a server's `Retry-After`.
   private(set) var delays = DueRanges()
   private(set) var deadlines = DueRanges()
+  /// When each task was added to the batch.
   private(set) var arrivals = Arrivals()
-  /// By `start_at`, in milliseconds since 1970, until `anchor` turns them into delays.
+  /// The tasks' `start_at` times, in milliseconds since 1970. `anchor` converts them to delays.
   private var startTimes = DueRanges()
   /// When the `Retry-After` of each key ends.
   private(set) var pauses: [TaskKey: Int64] = [:]
-  /// When the intervals of slow rates end that an earlier coordinator charged.
+  /// For keys with a low rate limit: when the interval between starts that a previous coordinator began ends, and its
+  /// length.
   var paces: [(key: TaskKey, due: Int64, interval: Duration)] = []
 
   private var constraintNumbers: [NodeConstraint: UInt32] = [:]
@@ -26,42 +32,43 @@ package struct TaskTable: Sendable {
   private var latestKind: UInt32?
   private var latestLane: UInt32?
 
-  /// When the batch was accepted, where that is not the moment at which the scheduler gets it.
+  /// When the batch was accepted, if that differs from the time at which the scheduler receives it.
   package var acceptedAt: Instant?
 
-  /// Whether more tasks may come: such a batch does not end with its last task.
+  /// Whether more tasks may be added. An open batch does not end when its last task does.
   package var isOpen = false
 
-  /// Results of an earlier coordinator whose additions are not tasks yet. The batch does not end before they are.
+  /// The number of results from a previous coordinator whose follow-up tasks have not been added yet. The batch does
+  /// not end until those tasks are added.
   package var pendingParents = 0
 
-  /// Shards of the batch that nodes may hold still: a coordinator before this one sent them.
+  /// Shards that a previous coordinator sent, and that nodes may still be running.
   package var adopted: [AdoptedShard] = []
 
-  /// Nodes that went down under tasks of the batch while coordinators before this one ran it.
+  /// Nodes that went down with tasks of this batch while previous coordinators ran it.
   package var losses: [NodeLossReport] = []
 
   package init() {}
 
-  /// Where the tasks stand.
+  /// The number of tasks in each state.
   package var counts: TaskCounts {
     var counts = TaskCounts()
     for index in slots.indices { counts.add(slots[index].state) }
     return counts
   }
 
-  /// In milliseconds after the batch's acceptance.
+  /// The arrival time of the first task that still awaits its first attempt.
   var firstQueuedArrival: Int64? { slots.indices.first { slots[$0].awaitsFirstAttempt }.map { arrivals[$0] } }
 
   package func attempts(of index: Int) -> Int { Int(slots[index].attempts) }
 
   package var count: Int { slots.count }
-  /// What a batch may have at most.
+  /// The maximum number of tasks in a batch.
   package static let countLimit = SchedulerLimits.tasksInBatch
 
-  /// Adds the task of the next index. `attempts` is taken into its limits.
+  /// Appends a task. `attempts` is clamped to the allowed range.
   ///
-  /// - Parameter followsType: whether its type says if it is repeatable, once a node has it.
+  /// - Parameter followsType: whether the task's type decides if the task is repeatable, once a node reports that type.
   package mutating func append(
     _ traits: TaskTraits, attempts: Int = 1, repeatable: Bool, followsType: Bool = false
   ) {
@@ -79,9 +86,9 @@ package struct TaskTable: Sendable {
     if let time = traits.startAt { startTimes.append(index, due: time.milliseconds) }
   }
 
-  /// Makes tasks wait until shortly before their `start_at`. Their node waits out the rest, by its own clock.
+  /// Delays tasks until shortly before their `start_at`. The node waits for the remaining time by its own clock.
   ///
-  /// - Parameter origin: the time from which the table's delays count.
+  /// - Parameter origin: the time that the table's delays are relative to.
   package mutating func anchor(at origin: Timestamp) {
     for part in exchange(&startTimes, with: DueRanges()).parts {
       let due = Int64((origin.duration(to: Timestamp(milliseconds: part.due)) - StartTime.leadTime).inMilliseconds)
@@ -106,7 +113,8 @@ package struct TaskTable: Sendable {
     delays.append(index, due: due)
   }
 
-  /// Tasks from this one on came so much later than the batch.
+  /// Records that the tasks from `index` on arrived `milliseconds` after the batch, and shifts their delays and
+  /// deadlines.
   package mutating func acceptLater(from index: Int, by milliseconds: Int64) {
     arrivals.add(from: index, at: milliseconds)
     delays.delay(from: index, by: milliseconds)
@@ -117,8 +125,8 @@ package struct TaskTable: Sendable {
     }
   }
 
-  /// The targets of these tasks wanted to be left alone until so many milliseconds after the batch's acceptance: they
-  /// wait for that, and so do others with their keys.
+  /// Restores `Retry-After` pauses. `dues` maps a task's index to the end of its pause. Other tasks with the same key
+  /// also wait until then.
   package mutating func pause(_ dues: [UInt32: Int64]) {
     for (index, due) in dues.sorted(by: { $0.key < $1.key }) where Int(index) < slots.count {
       if let key = target(of: Int(index)).key { pauses[key] = max(due, pauses[key] ?? 0) }
@@ -128,22 +136,22 @@ package struct TaskTable: Sendable {
 
   func target(of index: Int) -> TaskTarget { lanes[slots[index].lane.offset].target }
 
-  /// Takes a task's state over as it was kept: queued, or one of the four ends.
+  /// Restores a task's state from the journal. The state must be `queued` or a final state.
   package mutating func restore(_ index: Int, as state: TaskState, attempts: UInt16) {
     precondition(state == .queued || state.hasEnded, "no task is kept as \(state)")
     slots[index].state = state
     slots[index].attempts = attempts
   }
 
-  /// A coordinator before this one may have sent it.
+  /// Marks a task that may have had side effects, because a previous coordinator may have sent it.
   package mutating func markMayHaveActed(_ index: Int) { slots[index].mayHaveActed = true }
 
   mutating func forbidHedging(_ index: Int) { slots[index].forbidsHedging = true }
 
-  /// Whether it is repeatable, or may be so by its type.
+  /// Whether the task is repeatable (safe to run twice), or may turn out to be once its type is known.
   func mayRepeat(_ index: Int) -> Bool { slots[index].isRepeatable || slots[index].followsType }
 
-  /// Takes the last tasks away, down to so many.
+  /// Keeps only the first `count` tasks.
   package mutating func shorten(to count: Int) {
     slots.shorten(to: count)
     delays.shorten(to: count)

@@ -1,18 +1,19 @@
 package import Clockwork
 package import Messages
 
-/// What tasks may have in common beside their arguments. Tasks of one batch that have all of it in common are alike to
-/// the scheduler.
+/// The properties of a task that affect scheduling, which excludes its arguments. The scheduler treats tasks of one
+/// batch alike if their traits are equal.
 package struct TaskTraits: Hashable, Sendable {
-  /// Where it may run.
+  /// Which nodes may run the task.
   package var constraint: NodeConstraint
   package var priority: Int8
+  /// Tasks with the same key share a rate limit and a preferred node.
   package var key: TaskKey?
   package var limit: TaskLimit?
   package var host: HostAddress?
-  /// Not begun before so many milliseconds after its acceptance.
+  /// The task does not start until this many milliseconds after it was accepted.
   package var delay: UInt32
-  /// It ends so many milliseconds after its acceptance; 0 for no such end.
+  /// The task expires this many milliseconds after it was accepted. 0 means no deadline.
   package var deadline: UInt32
   package var startAt: Timestamp?
 
@@ -29,10 +30,10 @@ package struct TaskTraits: Hashable, Sendable {
   package var target: TaskTarget { TaskTarget(key: key, host: host?.key) }
 }
 
-/// Which nodes may run a task: those that have its type, and all of these tags.
+/// Defines which nodes may run a task. A node must support the task type and have all the tags.
 package struct NodeConstraint: Hashable, Sendable {
   package var type: String
-  /// Ascending by name.
+  /// Sorted by name, ascending.
   package var tags: [NodeTag]
 
   package init(type: String, tags: [NodeTag] = []) { (self.type, self.tags) = (type, tags) }

@@ -1,33 +1,36 @@
 import Clockwork
 import Messages
 
-/// Finds nodes that cannot reach hosts although their peers can, as Envoy's outlier detection finds broken upstreams.
+/// Finds nodes that cannot reach hosts that other nodes (their peers) can reach, like Envoy's outlier detection.
 ///
-/// Only success elsewhere is evidence against a node. A connect failure on a node that has had no response since the
-/// attempt began **moves** the host (`HostMove`) and extends the node's `FailureStreak`. The peers' outcomes decide
-/// whether that streak **ejects** the node. Any response **restores** it.
+/// Only a peer's success is evidence against a node. When a connection fails on a node that has received no response
+/// since the attempt began, the detector **moves** the host's tasks to another node (`HostMove`) and extends the node's
+/// `FailureStreak`. The peers' outcomes decide whether that streak **ejects** the node. An ejected node is avoided,
+/// apart from occasional test tasks (probes). Any response **restores** the node.
 ///
-/// A hang moves the host too, but ejects nobody, because the node may still run other types. It extends the node's
-/// `HangStreak`, with which a peer's response **accuses** the node to the `Suspender`.
+/// A hang (a sent request that gets no response) also moves the host. Hangs never eject a node, because the node may
+/// still be able to run other task types. They extend the node's `HangStreak`. If the host then responds to a peer, the
+/// detector **accuses** the node, and the `Suspender` may stop sending it `http` tasks.
 ///
-/// A pure machine: `Settlement` feeds it, and `NodePreference` and `Prober` read it.
+/// This is a pure state machine. `Settlement` feeds it, and `NodePreference` and `Prober` read it.
 struct OutlierDetector: Sendable {
   enum Change: Sendable {
     case moved(HostAddress, from: NodeID)
     case ejected(NodeID)
     case restored(NodeID)
     case accusedOfHangs(NodeID, FailureSummary)
-    /// The node's `HangStreak` has become conclusive.
+    /// Enough hosts have hung on the node and responded to its peers to prove that the node is the cause.
     case hanging(NodeID)
   }
 
-  /// Overrides the gate's decision whether a failure uses an attempt.
+  /// Overrides whether a failure counts against the task's attempts. Normally the node's gate (its per-host rate
+  /// limiter) decides, and excuses the failures that it attributes to an outage of the host.
   enum Ruling {
-    /// It uses none, because the gate of the host's previous node would have excused it.
+    /// The failure does not count, because the gate on the host's previous node would have excused it.
     case hostOutage
-    /// It uses none, once for each task.
+    /// The failure does not count, because the node is ejected. This applies once per task.
     case ejectedNode
-    /// It uses one, because the task has had the gate's excuse on another node.
+    /// The failure counts, because the gate on another node has already excused the task.
     case excuseSpent
   }
 
@@ -42,15 +45,15 @@ struct OutlierDetector: Sendable {
   }
 
   private let ejectsNodes: Bool
-  /// By node slot.
+  /// Indexed by `NodeID.slot`.
   private var health: [Health] = []
   private var nodeCount = 0
   private var incidents = HostIncidents()
-  /// The last response of any node.
+  /// When any node last received a response.
   private var respondedAt: Instant?
-  /// Nodes whose streak lacks only a peer's success.
+  /// Nodes that will qualify for ejection as soon as a peer reaches any host.
   private var suspects: [NodeID] = []
-  /// The oldest first.
+  /// The current ejections, oldest first.
   private(set) var ejections: [Ejection] = []
   private var changes: [Change] = []
 
@@ -67,10 +70,12 @@ struct OutlierDetector: Sendable {
 
   func lastFailure(of node: NodeID) -> AttemptError? { self[node].failure }
 
-  /// Nil unless the node's `HangStreak` is conclusive.
+  /// Summarizes the node's hangs. Returns nil unless they prove that the node is the cause.
   func hangs(of node: NodeID) -> FailureSummary? { self[node].hangs.isConclusive ? self[node].hangs.summary : nil }
 
-  /// Whether the node's ejection applies to a task.
+  /// Whether a task should avoid the node because the node is ejected.
+  ///
+  /// - Parameter canProbe: whether the task can serve as a probe. Other tasks avoid the node only for a limited time.
   func withholds(from node: NodeID, canProbe: Bool, at now: Instant) -> Bool {
     isEjected(node) && (canProbe || now - self[node].failedAt < OutlierLimits.unprobedEjection)
   }
@@ -83,7 +88,8 @@ struct OutlierDetector: Sendable {
 
   private func ejection(of node: NodeID) -> Int? { ejections.firstIndex { $0.node == node } }
 
-  /// Incidents are too many to visit when a node leaves or is restored, so they end here.
+  /// Returns the record of the host's recent failures, or nil if there is none or it is obsolete. Obsolete records are
+  /// filtered out here, because there are too many to scan whenever a node leaves or is restored.
   private func incident(of host: HostAddress, at now: Instant) -> HostIncident? {
     guard let incident = incidents.incident(of: host, at: now) else { return nil }
     guard let move = incident.move else { return incident }
@@ -99,7 +105,7 @@ struct OutlierDetector: Sendable {
     nodeCount += 1
   }
 
-  /// There may be no task to probe with.
+  /// Restores a restarted node immediately, because there may be no task to probe it with.
   mutating func restarted(_ node: NodeID, at now: Instant) {
     self[node].hangs = HangStreak()
     restore(node, at: now)
@@ -143,11 +149,12 @@ struct OutlierDetector: Sendable {
     return isEjected(attempt.node) && attempt.isUnsent ? .ejectedNode : nil
   }
 
-  /// A hang stays out of the incident's failed nodes, so that one slow URL clears no node that cannot connect.
+  /// A hang does not add the node to the incident's failed nodes. Otherwise one slow URL could make the host look down,
+  /// which would hide a node that cannot connect.
   private mutating func recordHang(_ attempt: RequestAttempt, _ failure: AttemptError, at now: Instant) -> Ruling? {
     guard let host = attempt.host else { return nil }
     var incident = incident(of: host, at: now) ?? HostIncident(at: now)
-    // The host has responded since the move, so the URL is at fault.
+    // The host has responded since the move, so this URL is the cause of the hang.
     if attempt.isExcused, incident.move?.voidsExcuse(of: attempt) == true { return .excuseSpent }
     if hasNoResponse(since: attempt) {
       self[attempt.node].hangs.recordHang(failure, lasting: attempt.endedAt - attempt.beganAt)
@@ -161,13 +168,13 @@ struct OutlierDetector: Sendable {
     (attempt.isUnsent || attempt.isHang) && (self[attempt.node].respondedAt ?? .zero) <= attempt.beganAt
   }
 
-  /// A retry that cannot connect moves its host even from a node that gets responses, which may lack just one route
-  /// or CA.
+  /// Starts or updates the move of the host's tasks after a failure. A retry that cannot connect moves its host even
+  /// away from a node that receives other responses, because that node may lack just one route or CA certificate.
   private mutating func move(
     _ host: HostAddress, after attempt: RequestAttempt, _ incident: inout HostIncident, at now: Instant
   ) {
     let (node, avoided) = (attempt.node, incident.move?.avoided)
-    // A failed probe says nothing about the move that the host already has.
+    // A failure on an ejected node (a failed probe) does not affect the host's existing move.
     guard avoided == nil || !isEjected(node) else { return }
     if let move = incident.move, !move.isSuperseded(by: attempt), !isEjected(move.origin) {
       incident.move?.recordFailure(attempt, respondedAt: self[node].respondedAt, at: now)
@@ -177,7 +184,7 @@ struct OutlierDetector: Sendable {
     if incident.move?.avoided != avoided { changes.append(.moved(host, from: node)) }
   }
 
-  /// A failure counts against its node, and in favor of the others that have failed on that host.
+  /// Counts a failure against its node, and in favor of the other nodes that have failed on the same host.
   private mutating func weigh(
     _ attempt: RequestAttempt, on host: HostAddress, _ incident: HostIncident, at now: Instant
   ) {
@@ -217,8 +224,9 @@ struct OutlierDetector: Sendable {
     if move.isUntried, self[move.origin].hangs.recordWitness(host) { changes.append(.hanging(move.origin)) }
   }
 
-  /// Failures are quicker than responses, so a streak may be complete before the first peer succeeds. A later job
-  /// says nothing about the hosts of an earlier one.
+  /// Records a peer's success in the streak of each suspect node. This is needed because failures arrive faster than
+  /// responses, so a streak may be complete before any peer succeeds. An attempt that was dispatched after the node's
+  /// last failure is ignored, because it may belong to a later job with different hosts.
   private mutating func reviewSuspects(after attempt: RequestAttempt, at now: Instant) {
     for node in exchange(&suspects, with: []) where attempt.dispatchedAt <= self[node].failedAt {
       update(node, at: now) { $0.recordPeerSuccess(at: now) }
@@ -227,7 +235,7 @@ struct OutlierDetector: Sendable {
 
   // MARK: Decisions
 
-  /// Changes a node's streak, and acts on the result.
+  /// Applies `change` to the node's streak, then ejects or restores the node if the streak justifies it.
   private mutating func update(_ node: NodeID, at now: Instant, _ change: (inout FailureStreak) -> Void) {
     guard contains(node), ejection(of: node).map({ ejections[$0].isProven }) != true else { return }
     change(&self[node].streak)

@@ -1,29 +1,38 @@
-/// The thresholds, times and bounds of outlier detection.
+/// Thresholds, timeouts and size limits for `OutlierDetector`, which finds nodes that cannot reach hosts that other
+/// nodes (peers) can reach. The detector first moves a host's tasks to another node. After repeated failures it ejects
+/// the node, which is then avoided apart from occasional test tasks (probes) until a response restores it.
 enum OutlierLimits {
+  /// The number of consecutive connection failures that ejects a node if a peer has reached one of those hosts.
   static let failuresToEject = 5
-  /// Failures on so many hosts need no peer that reached one of them.
+  /// A node that fails on this many distinct hosts is ejected as soon as a peer reaches any host at all.
   static let hostsToEject = 5
-  /// So many hosts that hung on a node and responded elsewhere give the node a `problem`.
+  /// A node is reported as impaired once this many hosts have failed to respond to it but have responded to peers.
   static let hostsToWarn = 5
-  /// A peer's first attempt that is dispatched longer after a failure may find a host that was started in between.
+  /// A peer's successful first attempt counts against a node only if it was dispatched within this time after the
+  /// node's failure. Any later, the host may simply have started up in between.
   static let witnessWindow: Duration = .seconds(5)
 
-  /// How long a host avoids a node once the next node has tried it.
+  /// How long a host's tasks avoid their previous node, counted from when the new node has tried the host.
   static let move: Duration = .seconds(60)
-  /// A slow rate limit can delay that try.
+  /// How long a move lasts if the new node has not tried the host yet. A low rate limit can delay that attempt.
   static let untriedMove: Duration = .seconds(3600)
-  /// A restored node may reach only some hosts, so the retries of its latest failures still run elsewhere.
+  /// How long a move away from a node stays in effect if that node is restored. The node may reach only some hosts, so
+  /// the retries of its latest failures should still run elsewhere.
   static let moveFromRestored: Duration = .seconds(5)
-  /// The time that a trial has for its dispatch, in addition to twice the duration of the hang.
+  /// When a host hangs during an outage, its new node gets a single trial request. The trial may take twice the
+  /// duration of the hang, plus this margin for dispatch.
   static let trialMargin: Duration = .seconds(5)
 
   static let firstProbeDelay: Duration = .seconds(1)
   static let longestProbeDelay: Duration = .seconds(30)
-  /// The next probe does not wait longer for the previous one, which may be a flow that polls for hours.
+  /// How long the next probe waits for the previous one to finish. A probe may be a `flow` task that polls for hours.
   static let probeTimeout: Duration = .seconds(60)
-  /// Tasks that cannot be probes would never restore a node, so they avoid it only for so long after a failure.
+  /// How long after an ejected node's last failure it is avoided by tasks that cannot serve as probes. Such tasks could
+  /// never restore the node, so they must not avoid it forever.
   static let unprobedEjection: Duration = .seconds(60)
 
+  /// The most hosts that are remembered among a node's consecutive failures.
   static let hostsPerStreak = 32
+  /// The most hosts with recent failures in each of the two generations of the `HostIncidents` cache.
   static let incidentsPerGeneration = 8_192
 }

@@ -1,27 +1,30 @@
 import Clockwork
 import Messages
 
-/// An attempt that shows whether its node can reach a host.
+/// A finished attempt that shows whether its node can reach a host. This is the input of `OutlierDetector`.
+///
+/// Each node has a gate, a per-host rate limiter that also detects outages. The gate excuses a failure (does not count
+/// it against the task's attempts) when it suspects an outage of the host.
 struct RequestAttempt: Sendable {
   let node: NodeID
-  /// Nil for a flow that computes its first URL.
+  /// Nil for a flow (a task with several requests) that computes its first URL at run time.
   let host: HostAddress?
-  /// A DNS, connect or TLS failure, or a hang. Nil if the host responded, with any status.
+  /// A DNS, connect or TLS failure, or a hang (see `isHang`). Nil if the host responded, with any status.
   let failure: AttemptError?
   /// Whether the request was sent, and then timed out or lost its connection without a response.
   let isHang: Bool
   let isRetry: Bool
-  /// Whether a gate has reported that it holds the host's tasks for an outage.
+  /// Whether a gate has reported that it is holding back the host's tasks because of an outage.
   let isHostDown: Bool
   let dispatchedAt: Instant
   let beganAt: Instant
   let endedAt: Instant
 
   var isExcused: Bool { failure?.isExcused == true }
-  /// Whether it failed before any request was sent, including earlier redirect hops and flow steps.
+  /// Whether the attempt failed before it sent any request, counting earlier redirect hops and flow steps.
   var isUnsent: Bool { failure?.mayHaveActed == false }
 
-  /// Nil for an attempt that is no evidence, and for a lone node, which has no peer to be compared with.
+  /// Returns nil if the attempt says nothing about reachability, or if there is no other node to compare with.
   init?(_ end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
     guard ledger.nodes.ids.count > 1 else { return nil }
     let batch = ledger.shards[shard].batch
@@ -39,8 +42,8 @@ struct RequestAttempt: Sendable {
     }
     isHang = failure?.isHang == true
     isHostDown = isHang && host.flatMap { ledger.keys.id(of: $0.key) }.map { ledger.keys[$0].health } == .hostDown
-    // A gate excuses the first failure of any URL. Taking that for an outage would give a hanging URL a free attempt
-    // on the next node too, so the retry decides.
+    // A gate excuses the first failure of any URL. Treating that as an outage would give a hanging URL a free attempt
+    // on the next node too, so ignore this hang and wait for the outcome of the retry.
     if isHang, failure?.isExcused == true, task.isRepeatable, !task.hasFailed, !isHostDown { return nil }
     let (origin, now) = (ledger.shards[shard].origin, ledger.now)
     func moment(_ milliseconds: Double) -> Instant {
@@ -54,15 +57,17 @@ struct RequestAttempt: Sendable {
 }
 
 extension AttemptError {
+  /// Whether the error was caused by the server's response, which proves that the host is reachable.
   var isResponse: Bool {
     hasBegun && (code == .httpStatus || mayHaveActed && (code == .assertion || code == .tooLarge))
   }
 
-  /// A timeout without a sent request expired while connecting.
+  /// Whether DNS, connecting or TLS failed. A timeout counts if it expired before the request was sent.
   fileprivate var isConnectFailure: Bool {
     hasBegun && !pausesBatch && (code == .dns || code == .connect || code == .tls || code == .timeout && !mayHaveActed)
   }
 
-  /// A body that breaks off is no hang: its node may have a partial download that the retry can resume.
+  /// Whether the request was sent but no response began. A truncated body is not a hang, because the node may have a
+  /// partial download that the retry can resume.
   var isHang: Bool { hasBegun && mayHaveActed && !hadResponse && (code == .timeout || code == .lost) }
 }

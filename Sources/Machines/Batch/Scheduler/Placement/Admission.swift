@@ -1,19 +1,25 @@
 import Clockwork
 import Messages
 
-/// Whether a lane's key and host allow its tasks to go to a node. The node's own credit is a separate question.
+/// Decides how many of a lane's tasks may be sent to a node, given the limits on their key and host. The node's own
+/// capacity is checked separately.
+///
+/// A lane is a queue of one batch's tasks that are scheduled alike. A key (a host or a custom string) groups the tasks
+/// that share a rate or concurrency limit. A node enforces that limit in its gate (rate limiter) while it holds the
+/// key's lease, which only one node holds at a time. Credit is the number of tasks that may be sent now.
 struct Admission {
-  /// Why no task may go, and at which key the lane has to wait.
+  /// Why no task may be sent, and the key on which the lane has to wait.
   struct Obstacle {
     let key: TaskKey
     let reason: HoldReason
-    /// When time alone removes it.
+    /// When the obstacle expires, if it is time-based.
     var until: Instant?
-    /// The node's connections are the bottleneck, so another node may help.
+    /// Whether this node's connections are the bottleneck, so that another node may be able to take the tasks.
     var isLocal = false
   }
 
   enum Verdict {
+    /// Up to this many tasks may be sent.
     case send(Int)
     case wait(Obstacle)
 
@@ -24,11 +30,13 @@ struct Admission {
   let preference: NodePreference
   private let waiting: Int
   private let isRepeatable: Bool
+  /// Whether the tasks are flows, which make several requests each.
   private let isFlow: Bool
+  /// The tasks' key, or their host if they have no key. Nil if the key table has no such entry.
   private let subjectID: KeyID?
   private let hostID: KeyID?
 
-  /// - Parameter waiting: the tasks that could go together, of which `index` is the first.
+  /// - Parameter waiting: the number of tasks that could be sent together, starting with the task at `index`.
   init(_ index: Int, in batch: BatchID, waiting: Int, _ ledger: borrowing Ledger) {
     let task = ledger.batches[batch].tasks[index]
     let profile = ledger.batches[batch].profile(of: task.lane)
@@ -42,19 +50,20 @@ struct Admission {
     hostID = profile.target.host.flatMap { $0 == profile.target.subject ? subjectID : ledger.keys.id(of: $0) }
   }
 
-  /// Nil for an empty lane.
+  /// Returns nil if the lane is empty.
   init?(_ ref: LaneRef, _ ledger: borrowing Ledger) {
     guard let first = ledger.batches[ref.batch].firstTask(in: ref.lane) else { return nil }
     self.init(first, in: ref.batch, waiting: Int(ledger.batches[ref.batch].lanes[ref.lane.offset].count), ledger)
   }
 
-  /// Whether nothing ties the tasks to a node. Repeatable flows mostly wait, so they are spread like other tasks.
+  /// Whether nothing ties the tasks to a particular node. Repeatable flows spend most of their time waiting, so they
+  /// are spread over all nodes even if they have a host.
   var runsAnywhere: Bool {
     profile.target.key == nil && profile.limit == nil && (profile.target.host == nil || isFlow && isRepeatable)
       && !preference.hasMoved
   }
 
-  /// The node that has the key's lease and some of its tasks.
+  /// The node that holds the key's lease, provided that some of the key's tasks are outstanding.
   func leaseHolder(_ ledger: borrowing Ledger) -> NodeID? {
     guard profile.limit != nil, let subjectID, ledger.keys.activity(of: subjectID).occupancy.outstanding > 0 else {
       return nil
@@ -70,12 +79,14 @@ struct Admission {
     !profile.needsGate || ledger.nodes[node].report.enforcesLimits
   }
 
-  /// For a task that is sent outside the run queues, which check the type and the worker themselves.
+  /// Whether a single task may be sent directly to the node. This bypasses the scheduler's run queues, so it also
+  /// repeats their checks of the task type and of worker capacity.
   func admitsOne(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
     preference.permits(node, ledger) && canStart(on: node, sendsAhead: sendsAhead, ledger)
   }
 
-  /// A custom key keeps its tasks on one node, so it probes only a node that it will return to.
+  /// Whether a task may be sent to `node` as a probe, to test whether the node has recovered. A custom key keeps its
+  /// tasks on one node (`home`), so such a task may probe only a node that the key would return to after recovery.
   func admitsProbe(on node: NodeID, home: NodeID, _ ledger: borrowing Ledger) -> Bool {
     guard !ledger.hasFailedStore(for: profile.type, on: node), canStart(on: node, sendsAhead: true, ledger) else {
       return false
@@ -90,7 +101,8 @@ struct Admission {
       && verdict(on: node, sendsAhead: sendsAhead, ledger).credit > 0
   }
 
-  /// - Parameter sendsAhead: false for a task that is of use only if it starts at once.
+  /// - Parameter sendsAhead: whether the task may wait on the node. Pass false if it is useful only when it starts
+  ///   immediately.
   func verdict(on node: NodeID, sendsAhead: Bool = true, _ ledger: borrowing Ledger) -> Verdict {
     guard let subject = profile.target.subject else { return .send(.max) }
     if profile.target.key != nil, let subjectID, case let end = ledger.keys[subjectID].pausedUntil, end > ledger.now {
@@ -109,7 +121,8 @@ struct Admission {
     let byHost = connectionCredit(backlog, slots: slots, hasGate: ledger.nodes[node].report.enforcesLimits)
     guard byHost <= 0 else { return .send(min(byLimit, byHost)) }
     let health = health(of: hostID, ledger)
-    // A second node makes a limited key's lease rotate, so it needs proof that the connections are in use.
+    // Using a second node makes the lease of a limited key rotate between nodes, so require proof that this node's
+    // connections are really in use.
     let isBusy = profile.limit == nil || (backlog.occupancy.outstanding - backlog.occupancy.unstarted) * 2 >= slots
     return .wait(Obstacle(key: host, reason: health ?? .connection, isLocal: health == nil && isBusy))
   }
@@ -127,7 +140,7 @@ struct Admission {
     if isGated, sendsAhead {
       lookahead = !isRepeatable ? .unrepeatable : ledger.nodes[node].isCrowded ? .crowded : .repeatable
     } else if let subjectID, ledger.keys.activity(of: subjectID).occupancy.gated > 0 {
-      // A gate is about to spend the limit on tasks that it already has.
+      // Tasks that already wait at a gate are about to use up the limit.
       return (0, nil)
     }
     return ledger.keys.limiter(of: subject, subjectID).credit(limit, waiting: waiting, lookahead, at: ledger.now)

@@ -1,15 +1,19 @@
 import Clockwork
 
-/// How much of a batch's shared queue each node may get in one round of planning: as even as the capacities allow, even
-/// if one node has credit a moment before the others. The remainder waits for them, but no longer than `linger`.
+/// Divides a batch's ready tasks among the nodes for one round of dispatch, as evenly as their capacities allow.
+///
+/// This stops a node that has free capacity a moment before the others from taking all the tasks. The remaining tasks
+/// wait for the other nodes, but no longer than `SchedulerLimits.linger`.
 struct BatchShares: Sendable {
-  /// The share of a node whose capacity is not less; nil if the queue fills all nodes.
+  /// The number of tasks for each node that has at least this capacity. Nil if there are enough tasks to fill all
+  /// nodes.
   private var level: Int?
-  /// How many nodes get one task more.
+  /// How many more nodes get one extra task, to distribute the remainder of the division.
   private var extra = 0
+  /// The unused part of each node's share.
   private var left: [NodeID: Int] = [:]
 
-  /// Water-filling: small nodes are filled, and the others share the rest.
+  /// Uses water-filling: small nodes are filled to capacity, and the other nodes share the remaining tasks equally.
   init(ready: Int, capacities: [Int]) {
     guard capacities.reduce(0, +) > ready, let least = capacities.min() else { return }
     var (rest, number) = (ready, capacities.count)
@@ -25,7 +29,7 @@ struct BatchShares: Sendable {
 
   func isSpent(by node: NodeID) -> Bool { left[node] == 0 }
 
-  /// Nil if the node may get whatever it has credit for.
+  /// Returns how many more tasks the node may get in this round, or nil if there is no limit.
   mutating func share(of node: NodeID, capacity: Int) -> Int? {
     guard var share = level else { return nil }
     if let left = left[node] { return left }

@@ -1,7 +1,10 @@
 import Messages
 
-/// Remembers the highest-ranked node of recently routed keys, because a lane with a limit is routed for every few
-/// tasks. It is direct-mapped, so a million keys only replace each other. Discard it when the nodes change.
+/// Caches the home of recently routed keys. A key identifies a host or a group of tasks that share a rate limit, and
+/// its home is the node that ranks highest for it in rendezvous hashing.
+///
+/// The cache pays off because rate-limited tasks are routed again after every few tasks sent. It is direct-mapped, so
+/// its size stays fixed even with millions of keys. Discard it when the set of nodes changes.
 struct HomeCache: Sendable {
   private struct Entry: Sendable {
     let key: TaskKey
@@ -9,10 +12,11 @@ struct HomeCache: Sendable {
     let home: NodeID?
   }
 
-  /// Empty until it is needed.
+  /// Allocated on first use.
   private var entries: [Entry?] = []
 
-  /// The node may be unable to run tasks now. Nil if no node has the type.
+  /// Returns the key's home, which may be unable to accept tasks right now. Returns nil if no node supports the task
+  /// type.
   mutating func home(of key: TaskKey, _ type: TypeID, _ nodes: borrowing NodeTable) -> NodeID? {
     guard nodes[type].nodes.count > SchedulerLimits.nodesWithoutHomeCache else {
       return nodes[type].ranking.highest(for: key) { _ in true }

@@ -1,15 +1,16 @@
 import Clockwork
 
-/// One batch's lanes in one run queue: the highest priority first, and first in first out within each.
+/// The lanes that one batch has in one of the scheduler's run queues. A lane is a queue of tasks that are scheduled
+/// alike. Lanes are ordered by descending priority, and first in, first out within a priority.
 struct LaneStream: Sendable {
   private struct Level: Sendable {
     let priority: Int8
     var lanes = FIFO<LaneID>()
   }
 
-  /// Descending by priority; none is empty.
+  /// Sorted by descending priority. No level is empty.
   private var levels: [Level] = []
-  /// Whether any of its lanes has a custom key.
+  /// Whether any lane that was appended has a custom key (a routing key other than the tasks' host).
   private(set) var hasKeys = false
 
   var first: (lane: LaneID, priority: Int8)? {
@@ -32,7 +33,7 @@ struct LaneStream: Sendable {
     if levels[0].lanes.isEmpty { levels.removeFirst() }
   }
 
-  /// Lanes that had a higher priority stay in front.
+  /// Gives all lanes the same priority. Lanes that had a higher priority stay in front.
   mutating func merge(into priority: Int8) {
     guard !levels.isEmpty else { return }
     var merged = Level(priority: priority, lanes: levels[0].lanes)

@@ -1,36 +1,43 @@
 import Clockwork
 import Messages
 
-/// Keeps tasks off ejected and suspended nodes, off nodes where their store has failed, and off the node that their
-/// host has moved from, unless no better node can run them.
+/// Keeps tasks off nodes with a known problem, unless no better node can run them. `Rank` lists the problems.
 struct NodePreference {
+  /// How suitable a node is for the tasks, from best to worst.
   private enum Rank: Comparable {
     case preferred
-    /// The host has moved from the node, or the node is slow or suspect. Waiting is better than an ejected node.
+    /// The tasks' host has been moved away from the node after a failure, or the node is slow or suspected to be down.
+    /// Waiting for such a node is better than using an ejected one.
     case fallback
-    /// Its failure pauses the batch, whereas an ejected node would use up the tasks' attempts.
+    /// The tasks' download store has failed on the node. Another failure only pauses the batch, whereas an ejected node
+    /// would use up the tasks' attempts.
     case failedStore
+    /// The node cannot connect to hosts that other nodes can reach.
     case ejected
-    /// It fails tasks that may have taken effect, whereas an ejected node sends nothing.
+    /// The node keeps failing tasks of this type, possibly after they have taken effect. An ejected node is safer
+    /// because it sends no requests.
     case suspended
-    /// It cannot even start them.
+    /// The node cannot load the batch's uploaded program, so it cannot even start the tasks.
     case declined
   }
 
   private let type: TypeID
   private let batch: BatchID
   private let target: TaskTarget
+  /// The node that the tasks' host has been moved away from.
   private let avoided: NodeID?
-  /// Until when the host gets one request at a time on each node; see `HostMove.trialEnd`.
+  /// Until this time, the host gets only one request at a time from each node. See `HostMove.trialEnd`.
   let trialEnd: Instant?
   /// Whether the outcome of these tasks would show that a node has recovered.
   let canProbe: Bool
-  /// The best rank among the nodes that can run the tasks; nil if there is none, or nothing to avoid.
+  /// The best rank among the nodes that can run the tasks. Nil if there is no such node, or if no node needs avoiding.
   private var best: Rank?
 
-  /// Without a target and a host, this is the preference of the type's shared run queue.
+  /// Omit `target` and `host` to get the preference for tasks of the type that may run on any node.
   ///
-  /// - Parameter batch: `.none` ignores declines.
+  /// - Parameters:
+  ///   - batch: pass `.none` to ignore whether nodes can load a batch's program.
+  ///   - needsGate: whether the tasks need a node that enforces rate limits itself.
   init(
     _ type: TypeID, of batch: BatchID, target: TaskTarget = .none, host: HostAddress? = nil, needsGate: Bool = false,
     _ ledger: borrowing Ledger
@@ -55,10 +62,10 @@ struct NodePreference {
     }
   }
 
-  /// Whether the host avoids a node that other tasks of its type may use.
+  /// Whether the tasks' host has been moved away from a node that other tasks of the same type may still use.
   var hasMoved: Bool { avoided != nil }
 
-  /// While something is to be avoided: whether a node without a known defect can run the tasks.
+  /// Whether a node without a known defect can run the tasks. Always false if no node needs avoiding.
   var hasWorkingNode: Bool { best.map { $0 <= .fallback } ?? false }
 
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {

@@ -1,10 +1,14 @@
 import Clockwork
 import Messages
 
-/// Sends one queued task to each ejected or suspended node whose probe is due. A request of its own would be traffic
-/// that no user asked for, and would lack the task's proxy and TLS settings.
+/// Tests whether ejected nodes (which cannot reach hosts) and suspended nodes (which keep failing one kind of task)
+/// have recovered. When a node's probe is due, the prober sends it one real task from a lane (a queue of similar
+/// tasks).
+///
+/// A synthetic request would be traffic that no user asked for, and would lack the task's proxy and TLS settings.
 enum Prober {
-  /// Runs before dispatch empties the queues. It needs no timer, because a probe has to wait for a task anyway.
+  /// Call this before dispatch empties the queues. No timer is needed, because a probe must wait for a queued task
+  /// anyway.
   static func sendProbes(from queues: inout RunQueues, _ ledger: inout Ledger) {
     for ejection in ledger.outliers.ejections where ejection.nextProbe <= ledger.now {
       let node = ejection.node
@@ -47,13 +51,16 @@ enum Prober {
     let found = lane(for: node, among: candidates, of: scope.batch, &queues, ledger) { batch, admission in
       ledger.suspension(of: node, for: admission.profile.type, admission.profile.target, in: batch) == scope
     }
-    // Another function of the batch may load, and the restored node would then decline the same task again.
+    // A batch-scoped suspension means that the node could not load the batch's program. Do not probe while a task that
+    // was requeued without using an attempt is still queued. Another function of the batch might load and restore the
+    // node, which would then fail on the same task again.
     return found.flatMap { scope.batch != nil && ledger.batches[$0.batch].hasQueuedRefund ? nil : $0 }
   }
 
-  /// A task that has failed before may have had its one refund, and would pay for the probe.
+  /// Finds a lane whose first task can serve as a probe. Tasks that have started before are skipped, because they may
+  /// have used their one free retry, and a failed probe would then cost them an attempt.
   ///
-  /// - Parameter only: nil for the batch whose turn it is.
+  /// - Parameter only: the batch to take the task from, or nil for the next batch in each queue.
   private static func lane(
     for node: NodeID, among candidates: [QueueID], of only: BatchID? = nil, _ queues: inout RunQueues,
     _ ledger: borrowing Ledger, where isWanted: (BatchID, Admission) -> Bool

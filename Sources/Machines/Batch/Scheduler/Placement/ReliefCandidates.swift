@@ -1,7 +1,9 @@
-/// The homes that may need relief and the nodes that may give it, so that relief does not visit every node.
+/// Tracks the candidates for relief (work stealing), so that the planner need not scan every node. A home is a node
+/// that tasks are queued for because of their key or host. A helper is a node with spare capacity that can take over
+/// tasks from an overloaded home.
 ///
-/// Both sets may contain too much, and are pruned when they are read. They miss nothing, because a node is touched
-/// whenever it gains credit or its queues gain a lane.
+/// Both sets may contain stale entries, which are pruned on reading. No candidate is missed, because the planner
+/// examines a node whenever the node gains capacity or its queues gain tasks.
 struct ReliefCandidates: Sendable {
   private var homes = NodeSet()
   private var helpers = NodeSet()
@@ -11,12 +13,13 @@ struct ReliefCandidates: Sendable {
     !ledger.nodes[node].isOpen(at: ledger.now) || ledger.nodes[node].isSaturated
   }
 
+  /// Adds the nodes that the planner is examining as possible helpers.
   mutating func addHelpers(_ touched: NodeSet) { helpers.formUnion(touched) }
 
-  /// For a node that was served and still has queued lanes.
+  /// Call this for a node that still has queued tasks after the planner has sent it all that it can take.
   mutating func addHome(_ node: NodeID) { homes.insert(node) }
 
-  /// The nodes that are no bottleneck.
+  /// Returns the helpers that can take a full shard now, and drops the others.
   mutating func allHelpers(_ ledger: borrowing Ledger) -> [NodeID] {
     helpers.members(in: ledger.nodes).filter { node in
       let isHelper = !Self.isBottleneck(node, ledger)
@@ -25,7 +28,7 @@ struct ReliefCandidates: Sendable {
     }
   }
 
-  /// The first home after this one that is a bottleneck and has queued lanes.
+  /// Returns the first home after `previous` that is a bottleneck and has queued tasks.
   mutating func stuckHome(after previous: NodeID?, in queues: borrowing RunQueues, _ ledger: borrowing Ledger)
     -> NodeID?
   {

@@ -1,13 +1,17 @@
 import Clockwork
 import Messages
 
-/// Decides where a lane waits: in a run queue, in the wait queue of its key, or for a node that can run it.
+/// Decides where each lane (a queue of one batch's tasks that are scheduled alike) waits. A lane that can be sent goes
+/// into a run queue. A lane that is blocked on its key (its host, or a custom string that shares a rate limit) is
+/// parked in that key's wait queue. A lane that no node can run is unroutable.
 ///
-/// A lane with a host or key goes to its home, the node that ranks highest for it in rendezvous hashing, so that DNS
-/// results, connections and the lease are reused. It spills to the next node when the home's connections are in use.
-/// Both choices skip the nodes that its `NodePreference` excludes.
+/// A lane with a host or key goes to its home, the node that ranks highest for it in rendezvous hashing. This reuses
+/// DNS results, connections and the key's lease (one node's exclusive right to start the key's limited tasks). The lane
+/// spills to the next node when the home's connections are all in use. Both choices skip the nodes that the lane's
+/// `NodePreference` excludes.
 struct Router: Sendable {
   private enum Route {
+    /// `credit` is the number of tasks that the lane's key and host allow to be sent now.
     case queue(QueueID, credit: Int)
     case park(Admission.Obstacle)
     case unroutable
@@ -36,7 +40,7 @@ struct Router: Sendable {
     }
   }
 
-  /// Routes the pending lanes, and the parked ones whose key has changed.
+  /// Routes the lanes that await routing, and the parked lanes whose key has changed state.
   mutating func run(_ ledger: inout Ledger) {
     let lanes = ledger.agenda.drainLanes()
     if exchange(&isSliceDue, with: false) { routeSlice(backlog.nextSlice(&ledger)[...], &ledger) }
@@ -53,7 +57,7 @@ struct Router: Sendable {
     }
   }
 
-  /// The next `run` routes another slice of the backlog.
+  /// Makes the next call to `run` route another slice of the backlog.
   mutating func resumeBacklog() { isSliceDue = true }
 
   private mutating func routeSlice(_ lanes: ArraySlice<LaneRef>, _ ledger: inout Ledger) {
@@ -71,7 +75,7 @@ struct Router: Sendable {
 
   // MARK: Choosing
 
-  /// Nil for an empty lane.
+  /// Returns nil if the lane is empty.
   private mutating func route(_ ref: LaneRef, _ ledger: borrowing Ledger) -> Route? {
     guard let admission = Admission(ref, ledger) else { return nil }
     let type = admission.profile.type
@@ -98,7 +102,9 @@ struct Router: Sendable {
     }
   }
 
-  /// A lane that an ejected node could run waits in the queue of an unavailable peer, where `Prober` finds it.
+  /// Handles a lane for which no permitted node accepts tasks. If a node that the lane avoids (such as an ejected node)
+  /// could run it, the lane waits in the queue of an unavailable node, where `Prober` can find it to test the avoided
+  /// node.
   private func routeWithoutOpenNode(_ admission: Admission, _ ledger: borrowing Ledger) -> Route {
     let type = admission.profile.type
     let nodes = ledger.nodes[type].nodes.filter {
@@ -141,7 +147,8 @@ struct Router: Sendable {
     ledger.wake(key, at: until)
   }
 
-  /// Every group gets lanes into the run queues, which then decide fairly who uses the credit.
+  /// Routes the lanes that are parked on the key again. Each group of waiters gets some lanes into the run queues,
+  /// which then share the key's credit fairly.
   private mutating func wakeWaiters(of key: KeyID, _ ledger: inout Ledger) {
     let refill = ledger.keys[key].postponeRefill(at: ledger.now)
     let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.groupsPerWake)
@@ -156,11 +163,11 @@ struct Router: Sendable {
       }
       ledger.keys[key].waiters.append(group)
     }
-    // The woken lanes may be unable to go, and then nothing else would wake the others.
+    // Set a timer, because the woken lanes may turn out to be unsendable, and then nothing would wake the others.
     if isIncomplete { ledger.wake(key, at: ledger.now + SchedulerLimits.linger) }
   }
 
-  /// - Returns: whether lanes are left that were not examined.
+  /// - Returns: whether the credit ran out before all of the group's lanes were examined.
   private mutating func wake(_ group: inout WaitQueue.Group, at key: KeyID, _ ledger: inout Ledger) -> Bool {
     var woken = 0
     while let lane = group.lanes.first {
@@ -182,8 +189,10 @@ struct Router: Sendable {
 
   // MARK: Changes
 
-  /// Lanes without a custom key stay unless they must move: a batch may have millions, and a node that has nothing to
-  /// do relieves the others anyway.
+  /// Reroutes queued lanes after the nodes have changed. Lanes without a custom key move only if they must, because a
+  /// batch may have millions of them, and idle nodes take work from busy ones anyway.
+  ///
+  /// - Parameter opened: whether some node may now rank higher for some keys.
   private mutating func rehome(opened: Bool, _ ledger: inout Ledger) {
     for queue in queues.homeQueues {
       let isOrphaned = !ledger.nodes.contains(queue.home) || !ledger.nodes.node(queue.home, runs: queue.type)

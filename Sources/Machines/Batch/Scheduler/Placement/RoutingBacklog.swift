@@ -1,12 +1,13 @@
 import Clockwork
 
-/// The lanes of large batches that wait to be routed in slices, so that a million hosts do not block the event loop.
+/// Lanes (queues of similar tasks) that still have to be routed to their preferred node, called their home. A large
+/// batch is routed in slices, so that a million hosts do not block the event loop.
 ///
-/// One slice gives each node of a large fleet only a few tasks. Their homes are therefore not served until the slices
-/// add up to a shard for each node, until the last slice, or for `routingLinger`.
+/// In a large cluster, one slice gives each node only a few tasks. To avoid tiny shards, dispatch to the homes is
+/// deferred until the slices add up to one shard per node, the last slice is done, or `routingLinger` has passed.
 struct RoutingBacklog: Sendable {
   private var lanes = FIFO<LaneRef>()
-  /// The homes that slices have queued tasks for, and the number of those tasks.
+  /// The homes whose dispatch is deferred, and the number of tasks that have been queued for them.
   private var homes = NodeSet()
   private var tasks = 0
   private var lingersSince: Instant?
@@ -33,6 +34,7 @@ struct RoutingBacklog: Sendable {
     tasks += count
   }
 
+  /// Schedules dispatch to the collected homes, unless it should be deferred further.
   mutating func endSlice(_ ledger: inout Ledger) {
     let since = lingersSince ?? ledger.now
     lingersSince = since

@@ -1,16 +1,21 @@
 import Clockwork
 
-/// A run queue: the lanes of one type that any node may serve, or those whose home is one node.
+/// Identifies a run queue. Each task type has one shared queue that any node may serve, and one queue per home (the
+/// preferred node for a key or host).
 struct QueueID: Hashable, Sendable {
   let type: TypeID
   /// `.none` for the shared queue.
   let home: NodeID
 }
 
-/// Lanes that wait for a node's credit, and the fair share of each batch.
+/// The lanes (queues of one batch's similar tasks) that are ready to be sent and only wait for node capacity.
+///
+/// Batches share the nodes by weighted fair queueing. Each batch has a pass, a virtual time that advances as its tasks
+/// are sent, and the batch with the lowest pass goes next. A `Turn` is a batch's position in one queue, and a
+/// `LaneStream` holds the batch's lanes in that queue.
 struct RunQueues: Sendable {
   private struct Queue: Sendable {
-    /// An entry is stale if its pass is below its batch's, or its stream is gone.
+    /// An entry is stale if its pass is lower than its batch's current pass, or if the batch has no stream here.
     var turns = MinHeap<Turn>()
     var streams: [BatchID: LaneStream] = [:]
     /// Batches with an entry in `turns`. A suspended batch loses its entry and keeps its stream.
@@ -18,14 +23,15 @@ struct RunQueues: Sendable {
   }
 
   private struct Account: Sendable {
+    /// The order in which the batch was registered, which breaks ties.
     let order: UInt64
-    /// Tasks sent over their weight.
+    /// The number of tasks sent, each divided by the weight of its priority.
     var pass = 0.0
-    /// Where it has a stream.
+    /// The queues in which the batch has a stream.
     var queues: Set<QueueID> = []
   }
 
-  /// None is without a stream.
+  /// Every queue has at least one stream. Empty queues are removed.
   private var queues: [QueueID: Queue] = [:]
   private var byHome: [NodeID: [QueueID]] = [:]
   private var accounts: [BatchID: Account] = [:]
@@ -37,7 +43,7 @@ struct RunQueues: Sendable {
   var hasSharedQueues: Bool { byHome[.none] != nil }
   var hasHomeQueues: Bool { byHome.count > (hasSharedQueues ? 1 : 0) }
 
-  /// In a reproducible order.
+  /// All queues except the shared ones, in a deterministic order.
   var homeQueues: [QueueID] { byHome.filter { $0.key != .none }.sorted { $0.key.slot < $1.key.slot }.flatMap(\.value) }
 
   func queues(at home: NodeID) -> [QueueID] { byHome[home] ?? [] }
@@ -69,9 +75,9 @@ struct RunQueues: Sendable {
     if first(of: batch, in: queue) == nil { removeStream(of: batch, from: queue) }
   }
 
-  /// Removes lanes that are to be routed again.
+  /// Removes and returns the queue's lanes, so that they can be routed again.
   ///
-  /// - Parameter keysOnly: leaves streams without a custom key.
+  /// - Parameter keysOnly: whether to remove only the streams that contain a lane with a custom key.
   mutating func drain(_ queue: QueueID, keysOnly: Bool) -> [LaneRef] {
     let streams = (queues[queue]?.streams ?? [:]).filter { !keysOnly || $0.value.hasKeys }
     return streams.sorted { $0.key.slot < $1.key.slot }.flatMap { batch, stream in
@@ -91,7 +97,7 @@ struct RunQueues: Sendable {
 
   // MARK: Turns
 
-  /// Repairs stale entries on the way.
+  /// Returns the turn of the batch that goes next. Updates or drops any stale entries that it finds at the front.
   mutating func next(in queue: QueueID, _ batches: borrowing BatchTable) -> Turn? {
     while let first = queues[queue]?.turns.first {
       guard let current = turn(of: first.batch, in: queue), !batches[first.batch].isSuspended else {
@@ -108,6 +114,8 @@ struct RunQueues: Sendable {
   /// The current turns of all batches in a queue, suspended ones included, in no order.
   func turns(in queue: QueueID) -> [Turn] { queues[queue]?.streams.keys.compactMap { turn(of: $0, in: queue) } ?? [] }
 
+  /// Advances the virtual time, and limits how far the batch may lag, so that a batch that was blocked for a long time
+  /// cannot monopolize the nodes.
   mutating func beginServing(_ turn: Turn) {
     latestPass = max(latestPass, turn.pass)
     catchUp(turn.batch, to: latestPass - SchedulerLimits.turnsBehind)

@@ -1,9 +1,15 @@
 import Clockwork
 import Messages
 
-/// Decides which node gets the next shard, of which batch, and how large it is.
+/// Decides which node gets the next shard, which batch the shard comes from, and how large it is.
+///
+/// Tasks wait in lanes (queues of similar tasks), and lanes wait in run queues. A run queue is either shared by all
+/// nodes or belongs to a home, the preferred node for the lanes' key or host. Batches take turns in each run queue. To
+/// serve a node is to send it shards, up to its credit (the number of tasks that it can accept now). A node with too
+/// little credit for a worthwhile shard lingers, which means that it waits briefly for more. Relief is work stealing
+/// from overloaded homes.
 struct ShardPlanner: Sendable {
-  /// The node with most credit goes first; among equals the first in the order given.
+  /// Orders nodes by descending credit, and then by their position in the input.
   private struct Candidate: Comparable {
     let credit: Int
     let order: Int
@@ -16,18 +22,19 @@ struct ShardPlanner: Sendable {
 
   private var router = Router()
   private var relief = ReliefCandidates()
-  /// The nodes' shares in the current round. A round takes several inputs if it exceeds `shardsPerInput`.
+  /// How each batch's tasks are divided among the nodes in the current round (one pass over the nodes). A round spans
+  /// several scheduler inputs if it needs more than `shardsPerInput` shards.
   private var shares: [BatchID: BatchShares] = [:]
-  /// The nodes of a round that continues with the `dispatch` timer.
+  /// The nodes of an unfinished round, which continues when the `dispatch` timer fires.
   private var postponed = NodeSet()
   /// How many more shards the current input may send.
   private var shardsLeft = 0
   /// The batches for which the current input has sent a shard.
   private var servedBatches: [BatchID] = []
-  /// Whether the cluster's load is below `loadBound`; nil until it is needed, and again after each shard.
+  /// Caches whether the cluster has the spare capacity that `loadBound` requires. Reset to nil after each shard.
   private var isBelowLoadBound: Bool?
 
-  /// Whether nodes may have credit only because their turn has not come yet.
+  /// Whether a round is unfinished, so that nodes may have unused credit only because they have not been served yet.
   var isInRound: Bool { !postponed.isEmpty }
 
   mutating func register(_ batch: BatchID) { router.queues.register(batch) }
@@ -40,16 +47,16 @@ struct ShardPlanner: Sendable {
 
   mutating func resumeDispatch(_ ledger: inout Ledger) { ledger.agenda.touch(exchange(&postponed, with: NodeSet())) }
 
-  /// Sends what can be sent, up to `shardsPerInput`.
+  /// Sends as many shards as possible, up to `shardsPerInput`.
   ///
-  /// - Returns: the batches that were sent a shard.
+  /// - Returns: the batches for which a shard was sent.
   mutating func dispatch(_ ledger: inout Ledger) -> [BatchID] {
     let hasEarlierShares = !shares.isEmpty
     (shardsLeft, isBelowLoadBound) = (SchedulerLimits.shardsPerInput, nil)
     Prober.sendProbes(from: &router.queues, &ledger)
     serveTouched(&ledger)
     if hasEarlierShares, postponed.isEmpty {
-      // The shares may be older than some tasks, which no node would get.
+      // Tasks that arrived after the shares were computed are in no node's share, so compute the shares again.
       shares = [:]
       ledger.agenda.touchSharedQueues()
       serveTouched(&ledger)
@@ -60,6 +67,7 @@ struct ShardPlanner: Sendable {
 
   // MARK: Serving
 
+  /// Serves the nodes that were marked ("touched") as possibly able to take a shard.
   private mutating func serveTouched(_ ledger: inout Ledger) {
     while case let touched = ledger.agenda.drainTouched(), !touched.isEmpty {
       let includesAll = touched.includesAll || touched.includesSharedQueues && router.queues.hasSharedQueues
@@ -113,7 +121,7 @@ struct ShardPlanner: Sendable {
       return false
     }
     router.queues.beginServing(turn)
-    // Equal pieces, so that the last one is not tiny.
+    // Split the share into equal shards, so that the last one is not tiny.
     let pieces = (share + ledger.nodes[node].shardSize - 1) / ledger.nodes[node].shardSize
     let permitted = ledger.suspensions.declines == 0 ? queues : queues.filter { permits($0, turn.batch, node, ledger) }
     return fill(node, from: permitted, of: turn.batch, size: min(credit, (share + pieces - 1) / pieces), &ledger)
@@ -124,8 +132,9 @@ struct ShardPlanner: Sendable {
       && (ledger.suspensions.declines > 0 || permits(queue, .none, node, ledger))
   }
 
-  /// Lanes in a home's queue are checked one by one. A shared queue is checked as a whole, unless a decline gives each
-  /// batch its own preference.
+  /// Whether `NodePreference` lets the node serve the queue. A home's queue always passes, because its lanes are
+  /// checked individually later. A shared queue is checked once for all batches (`batch` is `.none`), unless some node
+  /// has declined (failed to load) a batch's program, in which case it is checked per batch.
   private func permits(_ queue: QueueID, _ batch: BatchID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     queue.home != .none || NodePreference(queue.type, of: batch, ledger).permits(node, ledger)
   }
@@ -136,17 +145,18 @@ struct ShardPlanner: Sendable {
       && (ledger.suspensions.declines == 0 || permits(turn.queue, turn.batch, node, ledger))
   }
 
-  /// A batch with more tasks than fit leaves the node's reserve to batches that have few outstanding.
+  /// The part of the node's credit that the batch may use. A batch with more ready tasks than the node can take must
+  /// leave the node's reserve to batches that have few running tasks.
   private func credit(of node: NodeID, for batch: BatchID, _ ledger: borrowing Ledger) -> Int {
     let (credit, reserve) = (ledger.nodes[node].credit, ledger.nodes[node].reserve)
     let isLarge = ledger.batches[batch].queued.ready > credit && ledger.batches[batch].counts.running >= reserve
     return isLarge ? credit - reserve : credit
   }
 
-  /// At least 1.
+  /// How many of the batch's ready tasks the node may get in this round. Always at least 1.
   private mutating func share(of turn: Turn, for node: NodeID, _ ledger: borrowing Ledger) -> Int {
     let ready = max(1, ledger.batches[turn.batch].queued.ready)
-    // If an equal part is far more than the node's window, nothing needs counting.
+    // Skip computing shares if an equal split would far exceed the node's send window anyway.
     guard turn.queue.home == .none, ready / ledger.nodes.ids.count < 2 * ledger.nodes[node].windowSize else {
       return ready
     }
@@ -174,9 +184,10 @@ struct ShardPlanner: Sendable {
 
   // MARK: Relief
 
-  /// Lets nodes with nothing of their own to do serve the queues of homes that are a bottleneck.
+  /// Lets nodes with spare credit (helpers) serve the queues of homes that are a bottleneck.
   ///
-  /// - Parameter served: if one of them has lanes left, any node may help. Otherwise only they have gained credit.
+  /// - Parameter served: the nodes that were just served. If any of them still has queued lanes, every node may help.
+  ///   Otherwise only these nodes are tried, because no other node has gained credit.
   private mutating func relieve(after served: [NodeID], _ ledger: inout Ledger) {
     let homes = served.filter { !router.queues.queues(at: $0).isEmpty }
     for home in homes { relief.addHome(home) }
@@ -190,7 +201,7 @@ struct ShardPlanner: Sendable {
     }
   }
 
-  /// - Parameter helpers: loses those that become a bottleneck.
+  /// - Parameter helpers: the nodes that may take the queue's tasks. A helper is removed once it becomes a bottleneck.
   private mutating func relieve(_ queue: QueueID, by helpers: inout [NodeID], _ ledger: inout Ledger) {
     var next = 0
     while next < helpers.count, shardsLeft > 0, let turn = router.queues.next(in: queue, ledger.batches),
@@ -208,7 +219,7 @@ struct ShardPlanner: Sendable {
     }
   }
 
-  /// If not, no helper needs to be tried.
+  /// Whether the turn's first lane may run on a node other than its home. If not, no helper needs to be tried.
   private mutating func firstLaneMayLeave(_ turn: Turn, _ ledger: borrowing Ledger) -> Bool {
     guard let lane = router.queues.first(of: turn.batch, in: turn.queue)?.lane,
       let admission = Admission(LaneRef(batch: turn.batch, lane: lane), ledger)
@@ -216,7 +227,9 @@ struct ShardPlanner: Sendable {
     return mayLeave(turn.queue.home, admission, ledger)
   }
 
-  /// A custom key exists to keep its tasks on one node, and a lease should not rotate without need.
+  /// Whether a lane's tasks may run on a node other than their home. This is restricted because a custom key is meant
+  /// to keep its tasks on one node, and because a key's lease (one node's exclusive right to start the key's
+  /// rate-limited tasks) should not change nodes needlessly.
   private mutating func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
     guard ledger.nodes[home].isOpen(at: ledger.now), admission.permits(home, ledger) else { return true }
     if admission.leaseHolder(ledger) == home, ledger.nodes[home].freeCapacity > ledger.nodes[home].reserve {
@@ -240,6 +253,8 @@ struct ShardPlanner: Sendable {
 
   // MARK: Filling a shard
 
+  /// Builds and sends one shard of up to `size` tasks.
+  ///
   /// - Returns: whether a shard was sent or a lane was moved.
   private mutating func fill(
     _ node: NodeID, from queues: [QueueID], of batch: BatchID, size: Int, _ ledger: inout Ledger

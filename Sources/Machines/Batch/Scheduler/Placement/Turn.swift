@@ -1,10 +1,12 @@
-/// A batch's position in a run queue. The batch that has had least of its share goes first; among equals the higher
-/// priority, then the older batch.
+/// A batch's position in a run queue (a queue of tasks that are ready to be sent). The batch that has used the least of
+/// its fair share goes first. Ties go to the higher priority, and then to the older batch.
 ///
-/// Start-time fair queueing (Goyal, Vin, Cheng, 1996), by tasks sent over the weight of their priority.
+/// This is start-time fair queueing (Goyal, Vin, Cheng, 1996).
 struct Turn: Comparable, Sendable {
+  /// The batch's virtual time: the number of tasks sent, each divided by the weight of its priority.
   let pass: Double
   let priority: Int8
+  /// The order in which the batch was registered. Lower is older.
   let order: UInt64
   let batch: BatchID
   let queue: QueueID
@@ -15,10 +17,11 @@ struct Turn: Comparable, Sendable {
     return left.order < right.order
   }
 
-  /// Ten steps of priority double a batch's share.
+  /// Raising the priority by 10 doubles a batch's share. Priorities range from -100 to 100.
   static func weight(ofPriority priority: Int8) -> Double { weights[Int(priority) + 100] }
 
   private static let weights: [Double] = SchedulerLimits.priority.map { priority in
+    // The constant is the tenth root of 2.
     let step = priority < 0 ? 1 / 1.071_773_462_536_293_1 : 1.071_773_462_536_293_1
     return (0..<abs(priority)).reduce(1.0) { weight, _ in weight * step }
   }

@@ -1,7 +1,8 @@
 import Clockwork
 import Messages
 
-/// Recounts the ledger from its tasks. Debug builds do that for small batches after every input.
+/// Consistency checks for the ledger (the scheduler's state). Each check recomputes cached counters from the individual
+/// tasks and compares the results. Debug builds check small batches after every input.
 enum Audit {
   static func smallBatchesHold(_ ledger: Ledger) -> Bool {
     ledger.batches.ids.allSatisfy { ledger.batches[$0].tasks.count > 256 || holds(ledger.batches[$0]) }
@@ -12,6 +13,8 @@ enum Audit {
     ledger.batches.ids.allSatisfy { holds(ledger.batches[$0]) } && nodesHold(ledger) && keysHold(ledger)
   }
 
+  /// Checks the batch's counts by task state, by lane (a queue of similar tasks) and by task type, and its record of
+  /// hedged tasks (slow tasks that run as two copies).
   private static func holds(_ batch: BatchState) -> Bool {
     var (counts, held, hedged) = (TaskCounts(), ReasonCounts(), 0)
     for task in batch.tasks {
@@ -36,6 +39,7 @@ enum Audit {
     return tally == batch.queued && (batch.isCancelled || inLanes + batch.losses.waiting.count == counts.queued)
   }
 
+  /// Checks the task counts of each shard and each node.
   private static func nodesHold(_ ledger: Ledger) -> Bool {
     var counts: [NodeID: SIMD3<Int>] = [:]
     for id in ledger.shards.ids {
@@ -54,6 +58,7 @@ enum Audit {
     }
   }
 
+  /// Checks the queued and outstanding tasks of each key (a host, or a custom string that groups tasks).
   private static func keysHold(_ ledger: Ledger) -> Bool {
     var counts: [TaskKey: (occupancy: Occupancy, queued: Int32)] = [:]
     for batch in ledger.batches.ids {

@@ -1,7 +1,8 @@
 package import Clockwork
 import Messages
 
-/// The counts of a `BatchProgress` without its reasons, for a survey of thousands of batches.
+/// A batch's task counts. This is a cheaper form of `BatchProgress` that omits why tasks wait, for callers that scan
+/// thousands of batches.
 package struct BatchLoad: Sendable {
   package var counts: TaskCounts
   package let isCancelled: Bool

@@ -1,23 +1,24 @@
 package import Clockwork
 import Messages
 
-/// A batch as its submitter sees it. Tasks that a node holds count as queued.
+/// A batch's progress as shown to its submitter. Tasks that were sent to a node but are held there (not started yet)
+/// count as queued.
 package struct BatchProgress: Sendable, Equatable {
   package var counts = TaskCounts()
-  /// Attempts made after a task's first one, losses included.
+  /// The number of attempts after each task's first, including those caused by the loss of a node.
   package var retried = 0
   /// Tasks that were started a second time while the first attempt still ran.
   package var hedged = 0
   package var isCancelled = false
   package var isPaused = false
-  /// The main reason why tasks wait; nil when none does.
+  /// The main reason why tasks wait, or nil if no task waits.
   package var waitingFor: WaitingReason?
   package var waiting = WaitingCounts()
-  /// Types of waiting tasks that no node has.
+  /// The task types that waiting tasks need but no node supports.
   package var missingTaskTypes: [String] = []
-  /// Whether tasks with an adaptive limit wait because all open nodes are of older releases.
+  /// Whether tasks with an adaptive rate limit wait because all available nodes run releases too old to enforce it.
   package var needsNewerNode = false
-  /// What to do about tasks that need a store or a feature that no node has.
+  /// Advice for the user if tasks need a download store or a feature that no node has.
   package var missingFeature: String?
 
   package init() {}
@@ -28,7 +29,7 @@ package struct BatchProgress: Sendable, Equatable {
     return sum
   }
 
-  /// It reads only counters, so its cost does not depend on the number of tasks or keys.
+  /// Reads only counters, so the cost does not depend on the number of tasks or hosts.
   init(_ id: BatchID, in ledger: Ledger) {
     let batch = ledger.batches[id]
     (counts, retried, hedged) = (batch.counts, batch.retried, batch.stragglers.hedged)
@@ -78,21 +79,21 @@ package struct BatchProgress: Sendable, Equatable {
   }
 }
 
-/// A task that has no result yet.
+/// The progress of a task that has no result yet.
 package struct TaskProgress: Sendable, Equatable {
   package let state: TaskState
-  /// Attempts that have ended and count.
+  /// The number of finished attempts that count against the task's limit.
   package let attempts: Int
-  /// Where it runs, and when it was sent there.
+  /// The node that has the task, and when the task was sent there.
   package let node: String?
   package let sentAt: Instant?
-  /// The same for the second copy of a straggler.
+  /// The node and send time of the second copy, if the task is slow and has been duplicated (hedged).
   package let secondNode: String?
   package let secondSentAt: Instant?
   package let waitingFor: WaitingReason?
-  /// Whether a `TaskCancellation` waits for the response of its node.
+  /// Whether a request to cancel the task is waiting for the node's response.
   package let isBeingCancelled: Bool
-  /// In this attempt or an earlier one.
+  /// Whether the task has started, in the current attempt or an earlier one.
   package let hasStarted: Bool
 
   init(_ index: Int, in batch: BatchID, _ ledger: Ledger) {

@@ -1,9 +1,9 @@
 package import Messages
 
-/// A node that gets no tasks because it cannot reach hosts, although its peers can.
+/// The status of a node that the scheduler avoids because it cannot reach hosts that other nodes can reach.
 package struct EjectedNode: Sendable {
   package let name: String
-  /// The code and the text of its latest failure.
+  /// The error code and message of the node's latest failure.
   package let code: ErrorCode
   package let cause: String
 

@@ -1,12 +1,12 @@
 package import Messages
 
-/// A node whose store fails, or that is proven to fail the tasks of a type. Unlike an `EjectedNode`, it still gets
-/// other tasks.
+/// The status of a node whose download store fails, or that is suspended (avoided for one task type) and proven to fail
+/// tasks that succeed on other nodes. Unlike an `EjectedNode`, it still gets other tasks.
 package struct ImpairedNode: Sendable {
   package let name: String
-  /// What is wrong, and the fix. Empty for a healthy node.
+  /// Describes what is wrong and how to fix it. Empty for a healthy node.
   package let problem: String
-  /// The error codes of its proven suspensions.
+  /// The error codes of the failures for which the node is proven broken and suspended.
   package let codes: [ErrorCode]
 
   init(_ node: NodeID, _ ledger: borrowing Ledger) {

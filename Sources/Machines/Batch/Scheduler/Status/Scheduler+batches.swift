@@ -8,25 +8,26 @@ package struct RunningTask: Sendable {
   package let sentAt: Instant
 }
 
-/// Tasks that wait for a type that no node has, or for tags that no node with that type has.
+/// Counts the tasks that cannot run because no node supports their type, or no node of that type has their tags.
 package struct UnmetConstraint: Sendable {
   package let constraint: NodeConstraint
-  /// Whether only the tags are missing.
+  /// Whether some node supports the type, so that only the tags are missing.
   package let hasType: Bool
   package fileprivate(set) var tasks = 0
-  /// The batch with most of them.
+  /// The batch with the most such tasks.
   package fileprivate(set) var batch: UUIDv7?
   fileprivate var tasksOfBatch = 0
 }
 
-/// A node that has tasks and gets no new ones.
+/// A node that still has tasks but gets no new ones, because it is slow or suspected to be down.
 package struct NodeInDoubt: Sendable {
   package let name: String
   package let availability: NodeReport.Availability
   package let tasks: Int
 }
 
-/// Read-only queries about batches, shards and nodes. Those about a batch give nil once it has ended.
+/// Read-only queries about batches, shards and nodes, computed from the ledger (the scheduler's state). A query about a
+/// batch returns nil or an empty result once the batch has ended.
 extension Scheduler {
   package var batchCount: Int { ledger.batches.count }
 
@@ -44,7 +45,7 @@ extension Scheduler {
 
   func taskCount(of id: UUIDv7) -> Int? { ledger.batches.id(of: id).map { ledger.batches[$0].tasks.count } }
 
-  /// Over all batches that have not ended.
+  /// The task counts summed over all batches that have not ended.
   package var totals: TaskCounts {
     ledger.batches.ids.reduce(into: TaskCounts()) { totals, batch in
       totals.add(ledger.batches[batch].counts)
@@ -52,16 +53,17 @@ extension Scheduler {
     }
   }
 
-  /// The tasks that nodes can still be sent. Those in backoff keep no node busy but must not grow without bound, so
-  /// one in sixteen counts.
+  /// The size of the batch's backlog: the number of queued tasks, but at least one sixteenth of all waiting tasks.
+  /// Tasks in backoff are discounted because they keep no node busy, but still count so that they cannot accumulate
+  /// without bound.
   package func waitingTasks(of id: UUIDv7) -> Int? {
     ledger.batches.id(of: id).map { max(ledger.batches[$0].counts.queued, ledger.batches[$0].counts.waiting / 16) }
   }
 
-  /// Batches in which nothing can happen now: open ones without unfinished tasks, and those that wait only for a delay
-  /// or for nodes that do not exist.
+  /// Counts the batches that cannot make progress now. These are batches that accept more tasks but have no unfinished
+  /// ones, and batches that are paused or wait only for a delay or for nodes that do not exist.
   ///
-  /// - Parameter knowsAll: whether every node of the cluster has reported its types.
+  /// - Parameter knowsAll: whether every node of the cluster has reported its task types.
   package func idleBatches(knowsAll: Bool = true) -> Int {
     ledger.batches.ids.count { id in
       let batch = ledger.batches[id]
@@ -74,7 +76,7 @@ extension Scheduler {
     }
   }
 
-  /// The oldest first.
+  /// Returns up to `most` of the batch's started tasks, oldest first.
   package func oldestRunning(of id: UUIDv7, upTo most: Int) -> [RunningTask] {
     guard let batch = ledger.batches.id(of: id) else { return [] }
     var found: [RunningTask] = []
@@ -114,7 +116,7 @@ extension Scheduler {
     }
   }
 
-  /// Whether a shard is on its way to the node, or has tasks there.
+  /// Whether any shard is in transit to the node or still has tasks on it.
   package func hasShards(on node: String) -> Bool {
     ledger.nodes.id(of: node).map { ledger.nodes[$0].exchanges > 0 } ?? false
   }
@@ -125,7 +127,8 @@ extension Scheduler {
     ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
   }
 
-  /// By node, a warning about the shipped programs of running batches that it cannot load, while other nodes may.
+  /// Warnings by node name, for nodes that cannot load the uploaded Python program of a running batch. A program that
+  /// fails to load on every node causes no warning.
   package var declinedPrograms: [String: String] {
     let declines = ledger.suspensions.all { $0.scope.batch != nil && !ledger.suspensions.isUnanimous($0.scope) }
     return Dictionary(grouping: declines) { ledger.nodes[$0.node].name }.compactMapValues { declines in
@@ -136,7 +139,8 @@ extension Scheduler {
     }
   }
 
-  /// Whether the shard's batch has downloads, and another node would take them over if the store of this one failed.
+  /// Whether the shard's batch has downloads that another node could take over if the download store on the shard's
+  /// node failed.
   package func hasStorePeer(for shard: Shard) -> Bool {
     guard let batch = ledger.batches.id(of: shard.batch) else { return false }
     let types = ledger.batches[batch].types.lazy.map(\.type).filter { !ledger.nodes[$0].stores.isEmpty }
@@ -155,15 +159,17 @@ extension Scheduler {
     ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)
   }
 
-  /// Nil unless exactly one task of the shard has not ended.
+  /// Returns the index of the shard's only unfinished task, or nil unless there is exactly one.
   func onlyTask(of shard: ShardID) -> Int? {
     ledger.shards.contains(shard) && ledger.shards[shard].remaining == 1 ? ledger.outstanding(in: shard).first : nil
   }
 
+  /// Whether the shard tests a task that is suspected of crashing nodes, and one more crash would get the task
+  /// rejected.
   func isDecisiveTrial(_ shard: ShardID) -> Bool { Quarantine.isDecisive(shard, ledger) }
 
   func firstDeadline(of shard: Shard) -> Instant? { Deadlines.first(of: shard, ledger) }
 
-  /// Recounts everything from the tasks; for tests.
+  /// Whether the scheduler's counters match a full recount of the tasks. For tests.
   package func recountHolds() -> Bool { Audit.everythingHolds(ledger) }
 }

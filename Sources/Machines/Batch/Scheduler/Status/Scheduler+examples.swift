@@ -1,10 +1,10 @@
 package import Clockwork
 package import Messages
 
+/// Finds example tasks for status reports. Only a bounded sample of a batch is searched: tasks that are on nodes, and
+/// the first task of some lanes (queues of similar tasks). A search may therefore miss a matching task.
 extension Scheduler {
-  /// A task that waits for `reason`, or with nil one of those that were sent first and still run.
-  ///
-  /// It examines a bounded sample, so it may find none.
+  /// Returns the index of a task that waits for `reason`. If `reason` is nil, returns one of the oldest running tasks.
   package func exampleTask(of id: UUIDv7, waitingFor reason: WaitingReason?) -> Int? {
     guard let batch = ledger.batches.id(of: id) else { return nil }
     return sample(batch, includesQueued: reason != nil) {
@@ -12,7 +12,7 @@ extension Scheduler {
     }
   }
 
-  /// A task without a result whose host or custom key is one of some, likewise from a sample.
+  /// Returns an unfinished task whose key satisfies `isWanted`. The key is the task's custom key, or else its host.
   package func exampleTask(of id: UUIDv7, withKey isWanted: (TaskKey) -> Bool) -> (index: Int, key: TaskKey)? {
     guard let batch = ledger.batches.id(of: id) else { return nil }
     let index = sample(batch, includesQueued: true) { ledger.target(of: $0, in: batch).subject.map(isWanted) ?? false }

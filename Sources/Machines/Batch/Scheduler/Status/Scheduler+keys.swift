@@ -1,42 +1,44 @@
 package import Clockwork
 package import Messages
 
-/// What is ahead of a task that waits for its key's limit.
+/// The position of a task that waits for the rate or concurrency limit of its key (its host, or a custom string).
 package struct QueuePosition: Sendable, Equatable {
   package let limit: TaskLimit
-  /// Tasks of the key that have started.
+  /// The number of the key's tasks that are running.
   package let running: Int
-  /// Tasks of the key that come first, over all batches; counted up to a million.
+  /// The number of the key's tasks that are ahead of this task, over all batches. Counting stops at a million.
   package let ahead: Int
 }
 
-/// A key whose limit holds tasks back, in the coordinator or at a gate.
+/// A key whose limit is holding tasks back, either in the coordinator or in a node's rate limiter (its gate).
 package struct ThrottledKey: Sendable {
   package let key: TaskKey
   package let limit: TaskLimit
   package let tasks: Int
-  /// The batch with most of them, and one of its tasks: the scheduler does not know the names of keys.
+  /// The batch with the most throttled tasks, and the index of one such task. The scheduler keeps only hashes of keys,
+  /// so the caller reads the key's name from that task.
   package let batch: UUIDv7
   package let example: Int
 }
 
-/// A host or custom key that is in use, over all batches.
+/// The status of a host or custom key that is in use, over all batches.
 package struct KeyStatus: Sendable {
   package let key: TaskKey?
   package let running: Int
   package let waiting: Int
-  /// A batch with the key, one of its tasks, and the limit of that task.
+  /// A batch that uses the key, the index of an example task in that batch, and that task's limit.
   package let batch: UUIDv7
   package let example: Int
   package let limit: TaskLimit?
 }
 
-/// Read-only queries about hosts and keys. None of them visits all keys.
+/// Read-only queries about hosts and keys. No query scans all keys. Tasks wait in lanes (queues of one batch's similar
+/// tasks), and a lane is parked while its key's limit blocks it.
 extension Scheduler {
-  /// A snapshot that is shared instead of copied, for sorting off the event loop. Skip its idle entries.
+  /// A copy-on-write snapshot of all keys' activity, for sorting off the event loop. Callers must skip idle entries.
   package var keyActivity: [KeyActivity] { ledger.keys.activity }
 
-  /// Nil if no task of the key runs or waits.
+  /// Returns nil if none of the key's tasks is running or waiting.
   package func status(of key: TaskKey) -> KeyStatus? {
     guard let id = ledger.keys.id(of: key), !ledger.keys.activity(of: id).isIdle, let (batch, index) = example(of: id)
     else { return nil }
@@ -52,9 +54,9 @@ extension Scheduler {
       example: index, limit: profile.limit)
   }
 
-  /// Each call examines the next slots.
+  /// Scans `count` slots of the key table, starting at `slot`.
   ///
-  /// - Returns: the throttled keys among them, and where the next call should begin.
+  /// - Returns: the throttled keys in those slots, and the slot at which the next call should start.
   package func throttledKeys(from slot: Int, examining count: Int) -> (keys: [ThrottledKey], next: Int) {
     let end = min(slot + count, ledger.keys.activity.count)
     let keys = (min(slot, end)..<end).compactMap(ledger.keys.id(at:)).compactMap(throttled)
@@ -63,7 +65,7 @@ extension Scheduler {
 
   package func throttledKey(_ key: TaskKey) -> ThrottledKey? { ledger.keys.id(of: key).flatMap(throttled) }
 
-  /// Nil for a task that does not wait for a limit.
+  /// Returns nil if the task is not waiting for a limit.
   package func queuePosition(of index: Int, in id: UUIDv7) -> QueuePosition? {
     guard let batch = batch(id, with: index), case let task = ledger.batches[batch].tasks[index],
       WaitingReason(of: task, in: batch, ledger) == .limit, case let ref = LaneRef(batch: batch, lane: task.lane),
@@ -77,7 +79,7 @@ extension Scheduler {
       }
       return QueuePosition(limit: limit, running: activity.running, ahead: ahead)
     }
-    // Lanes take turns, so no more tasks of another lane go first than of its own.
+    // Lanes take turns, so each other lane sends about as many tasks ahead of this task as the task's own lane does.
     let own = position(of: index, in: ref)
     let others = throttledLanes(of: key).filter { $0 != ref }.reduce(0) { $0 + min(own + 1, count(of: $1)) }
     return QueuePosition(limit: limit, running: activity.running, ahead: activity.occupancy.held + own + others)
@@ -95,7 +97,7 @@ extension Scheduler {
     return ledger.batches[batch].tasks[Int(lanes[lane].tail)].state == .queued ? Int(lanes[lane].tail) : first
   }
 
-  /// The names that are neither the key nor, for a task without one, the host of any task in the batch.
+  /// Returns the names that match no task in the batch. A task matches by its key, or by its host if it has no key.
   package func unknownKeys(among names: [String], in id: UUIDv7) -> [String] {
     guard let batch = ledger.batches.id(of: id), ledger.batches[batch].lanes.count <= SchedulerLimits.lanesSearched
     else {
@@ -135,7 +137,7 @@ extension Scheduler {
     }
   }
 
-  /// In the order in which they were sent.
+  /// The tasks that wait on nodes for a limit, in the order in which they were sent.
   private func heldAtLimit(in batch: BatchID) -> [Int] {
     guard ledger.batches[batch].held[.limit] > 0 else { return [] }
     return ledger.shards.running(of: batch).flatMap { ledger.outstanding(in: $0) }

@@ -1,10 +1,10 @@
 /// The unfinished tasks of one task type, over all batches.
 package struct TypeBacklog: Sendable {
-  /// They lack only a free slot or connection on a node, so more nodes would start them.
+  /// Tasks that need only a free slot or connection on a node, so adding nodes would start them.
   package fileprivate(set) var runnable = 0
-  /// They wait for something else: a limit, a backoff, a delay or a paused batch.
+  /// Tasks that wait for a rate limit, a backoff, a delay or a paused batch.
   package fileprivate(set) var blocked = 0
-  /// Sent to a node.
+  /// Tasks that have been sent to a node.
   package fileprivate(set) var dispatched = 0
 
   fileprivate var total: Int { runnable + blocked + dispatched }
@@ -17,8 +17,9 @@ package struct TypeBacklog: Sendable {
 }
 
 extension Scheduler {
-  /// By type, including the idle types of all nodes. Clients can name any type, so only `most` are listed: first those
-  /// that a node has, then the largest. The rest are summed up as `(other)`.
+  /// Returns the backlog of each task type, including types that nodes support but no task uses. Clients can submit any
+  /// type name, so the list is limited to `most` types. Types that a node supports come first, then the types with the
+  /// most tasks. The remaining types are summed in an extra `(other)` entry.
   package func backlog(ofAtMost most: Int) -> [(type: String, tasks: TypeBacklog)] {
     var served: Set<String> = []
     for node in ledger.nodes.ids { served.formUnion(ledger.nodes[node].report.taskTypes) }

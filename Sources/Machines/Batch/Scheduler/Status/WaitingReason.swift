@@ -1,14 +1,17 @@
 package import Clockwork
 import Messages
 
-/// Why a task waits: the API's `waiting_for`.
+/// Why a task is waiting, as reported in the API's `waiting_for` field.
 package enum WaitingReason: Sendable, Equatable {
+  /// The task waits for, respectively: free capacity on a node, a node that supports its type, a rate or concurrency
+  /// limit, a healthy node, its batch to be resumed, a DNS lookup, a free connection, or its host to come back up.
   case capacity, taskType, limit, nodeSuspect, paused, dns, connection, hostDown
-  /// No node has the tags that it requires.
+  /// No node has the tags that the task requires.
   case tags
-  /// Nil while only the task's node knows the end, or nobody does.
+  /// The task waits before a retry, or for a `Retry-After`. `until` is nil if the coordinator does not know when the
+  /// wait ends.
   case backoff(until: Instant?)
-  /// Before its first attempt.
+  /// The task's first attempt is delayed.
   case delay(until: Instant)
 
   package var name: String {
@@ -47,7 +50,7 @@ package enum WaitingReason: Sendable, Equatable {
       }
   }
 
-  /// Nil if an open node can run the type.
+  /// Returns nil if some node that accepts tasks can run the type.
   init?(ofType type: TypeID, _ nodes: borrowing NodeTable) {
     if nodes[type].nodes.isEmpty {
       self = nodes.hasNodeIgnoringTags(for: type) ? .tags : .taskType
@@ -58,7 +61,7 @@ package enum WaitingReason: Sendable, Equatable {
     }
   }
 
-  /// Nil for a task that does not wait.
+  /// Returns nil if the task is not waiting.
   init?(of task: TaskSlot, in batch: BatchID, _ ledger: Ledger) {
     let (lane, isCancelled) = (ledger.batches[batch].lanes[task.lane.offset], ledger.batches[batch].isCancelled)
     let pauseEnd = lane.target.key.flatMap(ledger.keys.id(of:)).map { ledger.keys[$0].pausedUntil }

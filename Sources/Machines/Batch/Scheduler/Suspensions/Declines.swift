@@ -1,10 +1,13 @@
 import Clockwork
 import Messages
 
-/// Keeps a batch off the nodes that cannot load its shipped program. All programs share one task type, so the
-/// suspension covers only that batch.
+/// Keeps a batch's tasks off the nodes that cannot load the Python program that was uploaded with the batch.
+///
+/// A node that fails to load the program declines the task, and is then suspended (avoided by the scheduler). All
+/// programs share one task type, so the suspension covers only that batch. A decline is unanimous if no node is left
+/// that might load the program.
 enum Declines {
-  /// Whether the attempt was declined, and another node may load its program.
+  /// Whether the attempt was declined and another node might be able to load the program.
   static func sendsElsewhere(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
     guard case .decline = attempt.outcome, let program = program(of: attempt, ledger),
       mayRecord(attempt.node, for: program, ledger)
@@ -28,7 +31,7 @@ enum Declines {
       SuspensionControl.begin(suspension, &ledger)
     }
     if !sendsElsewhere(attempt, ledger) {
-      // A node that gave another cause may have declined another function of the batch.
+      // A node that reported a different error may have declined a different function of the batch, so try it again.
       for peer in ledger.suspensions.all(for: program) where peer.failure.cause != failure.cause {
         SuspensionControl.end(of: peer.node, for: program, &ledger)
       }
@@ -36,8 +39,10 @@ enum Declines {
     ledger.suspensions.setUnanimous(!sendsElsewhere(attempt, ledger), for: program)
   }
 
-  /// A batch may have several functions, so a task that was dispatched before the decline restores nothing: the
-  /// declined one would return at once. If all nodes have declined, their tasks were at fault.
+  /// Handles an attempt whose program did load, and lifts the node's suspension. An attempt that was dispatched before
+  /// the decline lifts nothing, because it may use another function of the batch, and the declined task would then
+  /// return to the same node immediately. After a unanimous decline all suspensions are lifted, because the declined
+  /// tasks were the cause.
   static func recordLoad(_ attempt: TypedAttempt, _ ledger: inout Ledger) {
     guard let program = program(of: attempt, ledger) else { return }
     if ledger.suspensions.isUnanimous(program) {
@@ -62,7 +67,7 @@ enum Declines {
     attempt.scope.program(of: ledger.shards[attempt.shard].batch)
   }
 
-  /// Without a record, nothing would keep the task off the node.
+  /// Whether a suspension exists or can still be added. Without one, nothing would keep the task off the node.
   private static func mayRecord(_ node: NodeID, for program: SuspensionScope, _ ledger: borrowing Ledger) -> Bool {
     ledger.suspensions.declines < SuspensionLimits.declinedPrograms || ledger.suspensions.contains(node, for: program)
   }

@@ -1,24 +1,26 @@
 import Clockwork
 
-/// The recent outcomes of one task type on each node that may run it, to compare a node's streak of failures with its
-/// peers.
+/// Tracks the recent outcomes of one task type on each node that can run it. The scheduler uses them to decide whether
+/// a node's consecutive failures are unusual compared with the other nodes (its peers).
 struct FailureRates: Sendable {
   /// A node's failures since its last success.
   struct Streak: Sendable {
     fileprivate(set) var length = 0
-    /// When the earliest of them was dispatched.
+    /// When the earliest failed attempt of the streak was dispatched.
     fileprivate(set) var since = Instant.distantFuture
+    /// The duration of the longest failed attempt.
     fileprivate(set) var longest = Duration.zero
   }
 
   private struct History: Sendable {
-    /// One bit for each of the latest outcomes.
+    /// One bit for each of the last 64 outcomes, set for a failure.
     private var failures: UInt64 = 0
     private var count = 0
     private(set) var streak = Streak()
 
-    /// In `parts`. A long streak shows that the tasks have changed, so it outweighs the outcomes before it. The first
-    /// failures do not count as all there are, because successes come later.
+    /// The failure rate in fixed point, where `parts` means 100%. A long streak counts as 100% regardless of earlier
+    /// outcomes, because it shows that the tasks have changed. With only a few outcomes, the missing ones count as
+    /// successes, because successes take longer to arrive than failures.
     var rate: Int {
       let least = SuspensionLimits.failuresToSuspend
       return streak.length >= least ? parts : failures.nonzeroBitCount * parts / max(count, least)
@@ -31,7 +33,7 @@ struct FailureRates: Sendable {
     }
   }
 
-  /// Rates are integers, so that their sum does not drift.
+  /// The fixed-point value of a 100% rate. Rates are integers so that their running sum does not drift.
   private static let parts = 1 << 20
 
   private var histories: [NodeID: History] = [:]
@@ -41,9 +43,11 @@ struct FailureRates: Sendable {
 
   func streak(of node: NodeID) -> Streak { histories[node]?.streak ?? Streak() }
 
-  /// Each peer weighs the same, or a second broken node would outweigh all others with its quick failures.
+  /// The mean failure rate of the node's peers. All peers have equal weight, because otherwise a second broken node
+  /// would dominate the mean with its many quick failures.
   ///
-  /// - Parameter busyPeers: how many peers run such tasks. The rate of one without outcomes is zero.
+  /// - Parameter busyPeers: the number of peers that are running such tasks. A peer without outcomes has a rate of
+  ///   zero.
   func rate(ofPeersOf node: NodeID, busyPeers: Int) -> Double {
     let own = histories[node]
     let peers = max(1, busyPeers, histories.count - (own == nil ? 0 : 1))

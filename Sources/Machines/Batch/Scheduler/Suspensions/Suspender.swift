@@ -1,36 +1,38 @@
 import Clockwork
 import Messages
 
-/// Suspends a node for the tasks that only it fails, and restores it.
+/// Suspends a node for a kind of task that it fails while other nodes (its peers) do not, and later restores the node.
+/// The scope of a suspension defines which tasks avoid the node.
 ///
-/// | scope | is suspended when |
+/// | scope | the node is suspended when |
 /// | --- | --- |
-/// | `type` | the peers' `FailureRates` cannot explain the node's streak of failures |
-/// | `http` | the `OutlierDetector` accuses the node of hangs |
-/// | `program` | the node declines a task; see `Declines` |
+/// | `type` | the peers' `FailureRates` cannot explain the node's consecutive failures |
+/// | `http` | the `OutlierDetector` finds that the node's requests hang (get no response) |
+/// | `program` | the node declines a task because it cannot load the batch's program; see `Declines` |
 ///
-/// `NodePreference` then keeps those tasks off the node, and `Prober` tests it. A success restores it, and so does a
-/// task that outlasts the failures, because a good one may take hours.
+/// `NodePreference` then keeps those tasks off the node, and `Prober` occasionally sends it one as a test (a probe). A
+/// success restores the node. So does a task that runs much longer than the failed ones did, because a healthy task may
+/// take hours to finish.
 struct Suspender: Sendable {
   private let suspendsNodes: Bool
-  /// An entry begins with its first failure, so that a cluster without failures keeps no record.
+  /// An entry is created at the first failure, so that a cluster without failures tracks nothing.
   private var rates: [NodeConstraint: FailureRates] = [:]
-  /// Suspended nodes whose peers have not succeeded since.
+  /// Suspended nodes for which no peer has succeeded since the suspension began.
   private var unwitnessed: [NodeConstraint: Set<NodeID>] = [:]
 
   init(suspendsNodes: Bool) { self.suspendsNodes = suspendsNodes }
 
   // MARK: Evidence
 
-  /// Nil for an attempt that changes nothing.
+  /// Returns nil if the attempt cannot affect any suspension.
   @inline(__always) func evidence(in end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) -> TypedAttempt?
   {
     if case .ok = end.outcome, rates.isEmpty, ledger.suspensions.isEmpty { return nil }
     return suspendsNodes ? TypedAttempt(end, of: shard, ledger) : nil
   }
 
-  /// Whether the attempt's duration may be that of a broken node. Quick failures would make the node look fast, and it
-  /// would get a long queue just before its suspension.
+  /// Whether the attempt's duration should be left out of speed estimates because the node may be broken. Quick
+  /// failures would make the node look fast, and it would get a long queue just before its suspension.
   func distrusts(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
     guard attempt.scope != .http, ledger.nodes[attempt.type].nodes.count > 1 else { return false }
     switch attempt.outcome {
@@ -42,7 +44,7 @@ struct Suspender: Sendable {
     }
   }
 
-  /// Call it after the task has left its shard.
+  /// Records an attempt's outcome. Call this after the task has been removed from its shard.
   mutating func record(_ attempt: TypedAttempt, _ ledger: inout Ledger) {
     if case .decline(let error) = attempt.outcome { return Declines.record(attempt, error, &ledger) }
     if ledger.suspensions.declines > 0 { Declines.recordLoad(attempt, &ledger) }
@@ -58,7 +60,7 @@ struct Suspender: Sendable {
     }
   }
 
-  /// Restores a suspended node, and ends the streak that would suspend it again with its next failure.
+  /// Restores a suspended node and resets its failure streak, so that its next failure does not suspend it again.
   private mutating func acquit(_ node: NodeID, for scope: SuspensionScope, _ ledger: inout Ledger) {
     guard let suspension = ledger.suspensions[scope, node] else { return }
     if case .type = scope { rates[suspension.constraint]?.endStreak(of: node) }
@@ -75,8 +77,8 @@ struct Suspender: Sendable {
 
   // MARK: Failures and hangs
 
-  /// A failure counts against its node, and in favor of those that are suspended. It says nothing if no other node may
-  /// run such a task.
+  /// Counts a failure against its node, which may suspend that node. The failure also raises the peer failure rate of
+  /// nodes that are already suspended, which may restore them. It is ignored if no other node can run such a task.
   private mutating func weigh(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
     let (node, scope, constraint) = (attempt.node, attempt.scope, attempt.constraint)
     let (nodes, busyPeers) = (ledger.nodes[attempt.type].nodes.count, attempt.busyPeers(ledger))
@@ -97,7 +99,8 @@ struct Suspender: Sendable {
       Suspension(of: node, for: scope, among: constraint, failure, watchedSince: streak.since, at: ledger.now), &ledger)
   }
 
-  /// Requests that are already running are no test, since a longer timeout alone would let them outlast the hangs.
+  /// Only requests that start after the suspension can restore the node. Requests that are already running could
+  /// outlast the hangs merely by having a longer timeout.
   mutating func suspendForHangs(_ node: NodeID, _ hangs: FailureSummary, _ ledger: inout Ledger) {
     guard suspendsNodes, maySuspend(node, for: .http, among: ledger.nodes.ids.count, ledger) else { return }
     let firstProbe = ledger.now + SuspensionLimits.firstProbeDelay
@@ -112,7 +115,7 @@ struct Suspender: Sendable {
 
   // MARK: Running tasks
 
-  /// Restores the node if a task has outlasted its failures.
+  /// Restores the node if one of its tasks has run long enough to count as a success.
   mutating func timerFired(for node: NodeID, _ ledger: inout Ledger) {
     let now = ledger.now
     for suspension in ledger.suspensions.all(where: { $0.node == node && $0.reviewAt ?? .distantFuture <= now }) {
@@ -128,7 +131,7 @@ struct Suspender: Sendable {
 
   // MARK: Nodes and batches
 
-  /// A restart is the usual end of a repair.
+  /// Clears the node's failure history and suspensions when it restarts or leaves. A restart usually follows a repair.
   mutating func forget(_ node: NodeID, _ ledger: inout Ledger) {
     for constraint in rates.keys { rates[constraint]?.remove(node) }
     for suspension in ledger.suspensions.all(where: { $0.node == node }) {
@@ -136,7 +139,8 @@ struct Suspender: Sendable {
     }
   }
 
-  /// Keeps at most half of a type's nodes suspended after one has left.
+  /// Forgets a node that has left, and restores other nodes as needed so that at most half of a type's nodes stay
+  /// suspended.
   mutating func nodeLeft(_ node: NodeID, _ ledger: inout Ledger) {
     forget(node, &ledger)
     for suspension in ledger.suspensions.all(where: { $0.scope.batch == nil }).reversed() {
@@ -146,7 +150,8 @@ struct Suspender: Sendable {
     }
   }
 
-  /// The failures of a bad list must not excuse a broken node in the next job. The streaks of small batches add up.
+  /// Discards the failure rates for `constraint`, so that failures from a job with bad input do not hide a broken node
+  /// in the next job. A streak is kept if the batch had few errors, so that the failures of small batches add up.
   mutating func lastBatchEnded(with constraint: NodeConstraint, errors: Int, _ ledger: borrowing Ledger) {
     guard let hasStreak = rates[constraint]?.hasStreak,
       !hasStreak || errors >= SuspensionLimits.failuresToSuspend || rates.count > SuspensionLimits.failureRatesKept,

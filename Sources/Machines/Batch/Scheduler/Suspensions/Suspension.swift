@@ -1,24 +1,26 @@
 import Clockwork
 import Messages
 
-/// One node's time without the tasks of one scope: its probes, and the evidence for naming it.
+/// The state of a node that is suspended for one kind of task (the scope), because it fails those tasks while other
+/// nodes (its peers) do not. The scheduler avoids the node for these tasks, apart from an occasional probe (a single
+/// task sent as a test). This type tracks the probes and the evidence that the node itself is broken.
 struct Suspension: Sendable {
   let node: NodeID
   let scope: SuspensionScope
-  /// The type and tags of the tasks that failed. Only the nodes that meet it are peers.
+  /// The type and tags of the tasks that failed. Only nodes that meet this constraint count as peers.
   let constraint: NodeConstraint
-  /// Tasks that started before this may have found the node still working.
+  /// Tasks that started before this time are ignored, because the node may still have been working then.
   let watchedSince: Instant
   private(set) var failure: FailureSummary
   private(set) var nextProbe: Instant
-  /// The latest probe, which may have ended.
+  /// The shard of the latest probe, which may have ended.
   private(set) var probe: ShardID?
   private var delay = SuspensionLimits.firstProbeDelay
   private var probeFailedAt: Instant?
   private var hasPeerSuccess = false
-  /// Whether a probe has failed while a peer succeeded, so that the node may be named.
+  /// Whether a probe has failed while a peer succeeded. Only then is the node reported to operators as impaired.
   private(set) var isProven = false
-  /// When the node's running tasks are next examined.
+  /// When to check next whether one of the node's running tasks has lasted long enough to count as a success.
   var reviewAt: Instant?
 
   init(
@@ -33,14 +35,15 @@ struct Suspension: Sendable {
     nextProbe = now + SuspensionLimits.firstProbeDelay
   }
 
-  /// A task that runs for so long has got further than the failures did.
+  /// A task that runs this long counts as a success, because it has gotten further than the failed tasks did.
   var survival: Duration { failure.longest * 2 + SuspensionLimits.survivalMargin }
 
   func awaitsProbe(_ shards: borrowing ShardTable) -> Bool {
     probe.map { shards.contains($0) && shards[$0].remaining > 0 } ?? false
   }
 
-  /// The start of the oldest running task that tests the node, as a probe does.
+  /// The start time of the oldest task in this scope that is running on the node and started at or after
+  /// `watchedSince`. Such a task tests the node just as a probe does.
   func earliestStart(_ ledger: borrowing Ledger) -> Instant? {
     var earliest: Instant?
     for shard in ledger.shards.ids where ledger.shards[shard].node == node {
@@ -61,14 +64,17 @@ struct Suspension: Sendable {
     return earliest
   }
 
-  /// A probe that is refused or cancelled is no reason to back off.
+  /// Keeps the next delay short, because a probe that is refused or cancelled should not cause backoff.
   mutating func probeSent(_ shard: ShardID, at now: Instant) {
     probe = shard
     nextProbe = now + SuspensionLimits.firstProbeDelay
   }
 
-  /// - Parameter isConclusive: false if the failure is of another kind, or a task that still runs there may succeed.
-  /// - Returns: whether this proves the suspension.
+  /// Backs off before the next probe.
+  ///
+  /// - Parameter isConclusive: false if the failure is of a different kind than the earlier ones, or if a task that is
+  ///   still running on the node may yet succeed.
+  /// - Returns: whether this call made `isProven` true.
   mutating func probeFailed(isConclusive: Bool, at now: Instant) -> Bool {
     delay = min(delay * 2, SuspensionLimits.longestProbeDelay)
     nextProbe = now + delay
@@ -77,9 +83,10 @@ struct Suspension: Sendable {
     return hasPeerSuccess && prove()
   }
 
-  /// A task that was dispatched after the probe had failed may belong to a corrected job.
+  /// Records a success on a peer. A task that was dispatched after the probe failed proves nothing, because the user
+  /// may have fixed the job in between.
   ///
-  /// - Returns: whether this proves the suspension.
+  /// - Returns: whether this call made `isProven` true.
   mutating func peerSucceeded(dispatchedAt: Instant) -> Bool {
     hasPeerSuccess = true
     return probeFailedAt.map { dispatchedAt <= $0 } == true && prove()
@@ -92,10 +99,10 @@ struct Suspension: Sendable {
   private mutating func prove() -> Bool { !exchange(&isProven, with: true) }
 }
 
-/// The part of a node's failures that a suspension keeps.
+/// A summary of a node's failures: the latest error and the longest duration.
 struct FailureSummary: Sendable {
   let code: ErrorCode?
-  /// See `AttemptError.cause`.
+  /// The error code and the start of the error message. See `AttemptError.cause`.
   let cause: String
   let longest: Duration
 

@@ -1,7 +1,8 @@
 import Clockwork
 import Messages
 
-/// Carries out the steps that all suspensions share.
+/// Operations that all kinds of suspension share. A suspension keeps one kind of task (its scope) off a node that keeps
+/// failing such tasks. Occasional test tasks (probes) show whether the node has recovered.
 enum SuspensionControl {
   static func begin(_ suspension: Suspension, _ ledger: inout Ledger) {
     ledger.suspensions.insert(suspension)
@@ -14,12 +15,13 @@ enum SuspensionControl {
     ledger.agenda.add(.nodesChanged(opened: true))
   }
 
-  /// Records a further failure, if the node is suspended.
+  /// Records another failure on a suspended node, and backs off if the attempt was its probe. Does nothing if the node
+  /// is not suspended.
   static func extend(
     _ scope: SuspensionScope, by attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger
   ) {
     guard let suspension = ledger.suspensions[scope, attempt.node] else { return }
-    // A dead link says nothing about hangs.
+    // An `http` suspension is for hangs (sent requests without a response), so other failures do not confirm it.
     let isAlike = scope != .http || error.isHang
     if isAlike {
       ledger.suspensions.update(attempt.node, for: scope) { $0.recordFailure(error, lasting: attempt.duration) }
@@ -32,7 +34,7 @@ enum SuspensionControl {
     if isProof == true { report(attempt.node, &ledger) }
   }
 
-  /// Sets the timer for a task that may outlast the failures.
+  /// Sets a timer to check whether a task that started at `start` runs long enough to count as a success.
   static func watch(_ node: NodeID, for scope: SuspensionScope, startedAt start: Instant, _ ledger: inout Ledger) {
     guard let suspension = ledger.suspensions[scope, node], suspension.reviewAt == nil else { return }
     let due = min(start + suspension.survival, ledger.now + SuspensionLimits.longestReviewDelay)
@@ -40,7 +42,7 @@ enum SuspensionControl {
     ledger.timers.add(due, .suspendedNode(node))
   }
 
-  /// Names a node whose suspension is proven.
+  /// Reports the node as impaired. Call this once a probe has failed on the node while another node succeeded.
   static func report(_ node: NodeID, _ ledger: inout Ledger) {
     ledger.effects.append(.nodeImpaired(ImpairedNode(node, ledger)))
   }

@@ -1,23 +1,27 @@
-/// The thresholds, times and bounds of suspensions.
+/// Thresholds, timeouts and size limits for suspensions. A suspension keeps one kind of task off a node that fails it
+/// while other nodes (its peers) do not. Occasional test tasks (probes) show whether the node has recovered.
 enum SuspensionLimits {
-  /// Consecutive failures or hangs.
+  /// The minimum number of consecutive failures, or of requests without a response, that suspends a node.
   static let failuresToSuspend = 5
-  /// A streak suspends its node if the peers' failure rate makes it less likely than this.
+  /// A node is suspended if, at its peers' failure rate, the probability of its consecutive failures is below this.
   static let chanceOfStreak = 1e-6
-  /// From this failure rate of its peers, a node's failures count toward the average duration of its tasks.
+  /// A node's failed attempts count toward its average task duration only if its peers' failure rate is at least this.
   static let commonFailureRate = 0.5
 
-  /// Beyond so many, the failure rates of a type and its tags end with their last batch.
+  /// Failure rates are tracked per combination of task type and tags. With more entries than this, an entry is
+  /// discarded as soon as the last batch that uses it ends.
   static let failureRatesKept = 1_024
 
   static let firstProbeDelay: Duration = .seconds(1)
   static let longestProbeDelay: Duration = .seconds(300)
-  /// A task that runs so much longer than twice the longest failure counts as a success.
+  /// A running task counts as a success once it has lasted twice as long as the longest failure, plus this margin.
   static let survivalMargin: Duration = .seconds(1)
-  /// A timer cannot be cancelled, so one for the running tasks is set no further ahead.
+  /// The longest delay before a suspended node's running tasks are checked. It is capped because timers cannot be
+  /// cancelled.
   static let longestReviewDelay: Duration = .seconds(30)
 
+  /// How often a task may be requeued without using an attempt because a node cannot load its uploaded program.
   static let declinesPerTask = 5
-  /// Over all batches and nodes.
+  /// The most suspensions for programs that failed to load, over all batches and nodes.
   static let declinedPrograms = 4_096
 }

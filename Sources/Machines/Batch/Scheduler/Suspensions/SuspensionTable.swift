@@ -1,20 +1,21 @@
 import Clockwork
 
-/// The suspensions in force. It makes no decisions: `Suspender` and `Declines` write it, and placement
-/// reads it.
+/// The active suspensions. A suspension keeps one kind of task (its scope) off a node that keeps failing such tasks.
+///
+/// The table makes no decisions. `Suspender` and `Declines` update it, and task placement reads it.
 struct SuspensionTable: Sendable {
   private struct Entry: Sendable {
     var suspension: Suspension
-    /// Gives the entries a reproducible order.
+    /// A sequence number that gives the entries a deterministic order.
     let number: Int
   }
 
-  /// None is empty.
+  /// The entries by scope and node. Empty inner dictionaries are removed.
   private var groups: [SuspensionScope: [NodeID: Entry]] = [:]
-  /// Programs that every node has declined.
+  /// The `program` scopes whose uploaded program every node has declined (failed to load).
   private var unanimous: Set<SuspensionScope> = []
   private var lastNumber = 0
-  /// Suspensions of a `program`.
+  /// The number of suspensions with a `program` scope.
   private(set) var declines = 0
 
   var isEmpty: Bool { groups.isEmpty }
@@ -23,7 +24,8 @@ struct SuspensionTable: Sendable {
 
   func contains(_ node: NodeID, for scope: SuspensionScope) -> Bool { groups[scope]?.index(forKey: node) != nil }
 
-  /// The node's suspension for the batch's part of the scope, or else for all of it.
+  /// Returns the narrowest scope for which the node is suspended: the batch's `program` scope, or else `scope` itself.
+  /// Returns nil if neither applies.
   func narrowest(of node: NodeID, _ scope: SuspensionScope?, in batch: BatchID) -> SuspensionScope? {
     guard let scope else { return nil }
     if declines > 0, let program = scope.program(of: batch), contains(node, for: program) { return program }
@@ -34,12 +36,12 @@ struct SuspensionTable: Sendable {
 
   func count(for scope: SuspensionScope) -> Int { groups[scope]?.count ?? 0 }
 
-  /// The oldest first.
+  /// Returns the matching suspensions, oldest first.
   func all(where isWanted: (Suspension) -> Bool) -> [Suspension] {
     Self.sorted(groups.values.flatMap { $0.values.filter { isWanted($0.suspension) } })
   }
 
-  /// The oldest first.
+  /// Returns the suspensions with this scope, oldest first.
   func all(for scope: SuspensionScope) -> [Suspension] { groups[scope].map { Self.sorted($0.values) } ?? [] }
 
   mutating func insert(_ suspension: Suspension) {
@@ -48,7 +50,7 @@ struct SuspensionTable: Sendable {
     if suspension.scope.batch != nil { declines += 1 }
   }
 
-  /// Nil if the node is not suspended.
+  /// Applies `change` to the node's suspension and returns its result. Returns nil if the node is not suspended.
   @discardableResult
   mutating func update<Value>(_ node: NodeID, for scope: SuspensionScope, _ change: (inout Suspension) -> Value)
     -> Value?

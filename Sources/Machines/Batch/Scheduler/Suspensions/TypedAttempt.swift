@@ -1,29 +1,30 @@
 import Clockwork
 import Messages
 
-/// An attempt that may show whether its node can run tasks of its type.
+/// A finished attempt, classified as evidence of whether its node can run tasks of that type. `Suspender` compares this
+/// evidence between nodes, and suspends a node (keeps such tasks off it) if only that node fails them.
 struct TypedAttempt: Sendable {
   enum Outcome: Sendable {
-    /// Any response counts, so that a 403 moves nothing.
+    /// Any HTTP response counts as a success, so that a 403 does not move tasks to another node and evade a ban.
     case success
     case failure(AttemptError)
-    /// The node could not load the task's shipped program.
+    /// The node could not load the task's uploaded program.
     case decline(AttemptError)
-    /// The task is at fault, or another rule covers the failure.
+    /// The task itself caused the failure, or another mechanism handles it.
     case neither
   }
 
   let shard: ShardID
   let node: NodeID
   let type: TypeID
-  /// `http` or a `type`.
+  /// The tasks that a suspension would cover. Either `.http` or `.type`, never `.program`.
   let scope: SuspensionScope
-  /// Defines the node's peers.
+  /// The task's type and tags. The node is compared with the other nodes that meet this constraint (its peers).
   let constraint: NodeConstraint
   let outcome: Outcome
   let duration: Duration
 
-  /// Nil for an attempt that did not run to its end, and for a task that no suspension would move.
+  /// Returns nil if the attempt did not run to completion, or if suspensions do not apply to the task.
   init?(_ end: AttemptResult, of shard: ShardID, _ ledger: borrowing Ledger) {
     let batch = ledger.shards[shard].batch
     type = ledger.batches[batch].type(of: ledger.batches[batch].tasks[end.index].lane)
@@ -37,7 +38,7 @@ struct TypedAttempt: Sendable {
     outcome = if case .error(let error) = end.outcome { Self.outcome(of: error, in: scope) } else { .success }
   }
 
-  /// How many other nodes may be running tasks of its batch.
+  /// Estimates how many other nodes are running tasks of the attempt's batch.
   func busyPeers(_ ledger: borrowing Ledger) -> Int {
     let elsewhere = ledger.batches[ledger.shards[shard].batch].counts.running - ledger.nodes[node].outstanding - 1
     return min(ledger.nodes[type].nodes.count - 1, elsewhere)
@@ -52,6 +53,6 @@ struct TypedAttempt: Sendable {
 }
 
 extension NodeConstraint {
-  /// Requests are compared by their hosts, whatever tags they need.
+  /// The constraint for all HTTP tasks. Tags are ignored, because nodes are compared by the hosts that they can reach.
   static let anyHTTP = NodeConstraint(type: "http")
 }
