@@ -1,65 +1,73 @@
 package import Clockwork
 package import Messages
 
+/// The output of the scheduler, a pure state machine that decides which node runs which task.
 extension Scheduler {
-  /// What the shell has to do, in this order. Large cases are indirect, so that `taskEnded` is cheap to queue.
+  /// An action for the scheduler's shell (the code that does its I/O). The shell performs effects in the order in which
+  /// they were emitted. Large cases are indirect, so that `taskEnded` is cheap to queue.
   package enum Effect: Sendable {
     indirect case send(Shard)
-    /// A shard that was sent before, by another process: the exchange with its node is to be taken up again.
+    /// Reconnect to a shard that an earlier coordinator process sent. `wireID` is the shard's ID on its node.
     indirect case attach(Shard, wireID: UUIDv7)
-    /// Running tasks of a shard are to be cancelled on its node; their attempts still end one by one.
+    /// Cancel the shard's running tasks on the node. Each attempt still ends with a result of its own.
     case cancelShard(ShardID, node: String)
-    /// Tasks of a shard have their result from elsewhere: these are to be cancelled on its node, the others go on.
-    /// Whatever still comes of them is ignored.
+    /// Cancel only the tasks with these indexes on the node, because the scheduler has settled them in another way. Any
+    /// further results for them are ignored. The shard's other tasks keep running.
     case cancelTasks(ShardID, node: String, [Int])
-    /// The node is to hand back those of these tasks that have not started.
+    /// Ask the node to return the tasks with these indexes, except those that have started.
     case recall(ShardID, node: String, [Int])
-    /// The exchange is of no more use: its node is gone and everything in it is settled.
+    /// Close the shard's HTTP request, because its node is gone and none of its tasks is outstanding.
     case dropShard(ShardID)
-    /// A task has its one result.
+    /// A task has its final result.
     case taskEnded(TaskEnd)
-    /// An attempt that is not the last one: the task was queued again.
+    /// An attempt failed, but it was not the task's last attempt.
     indirect case attemptFailed(FailedAttempt)
-    /// A `Retry-After` or a slow rate that a restarted coordinator must still obey.
+    /// Record a `Retry-After` or the interval of a slow rate limit, which a restarted coordinator must still obey.
     indirect case paused(KeyPause)
-    /// A node went down under tasks: a restarted coordinator must still count that.
+    /// Record that a node went down while it had tasks. A restarted coordinator needs this history to find tasks that
+    /// crash their nodes.
     indirect case nodeLost(NodeLossReport)
+    /// A node was taken out of service, because it cannot reach hosts that other nodes can reach.
     indirect case nodeEjected(EjectedNode)
-    /// The ejection of this node has ended.
+    /// The ejected node with this name is back in service.
     case nodeRestored(String)
-    /// A node has a new problem that does not eject it.
+    /// A node has a new problem, but stays in service.
     indirect case nodeImpaired(ImpairedNode)
-    /// The scheduler has paused a batch by itself, for this reason.
+    /// The scheduler has paused a batch on its own initiative.
     case stopped(UUIDv7, reason: String)
-    /// Every task has its result; the scheduler has forgotten the batch.
+    /// Every task of the batch has a result, and the scheduler has removed the batch.
     indirect case batchEnded(UUIDv7, BatchProgress)
-    /// `Input.wake` is due then; a later one is asked for when that has come.
+    /// Deliver `Input.wake` at this time. The scheduler requests any later wakeup after that input.
     case wake(at: Instant)
-    /// The input said something stale or impossible.
+    /// An input was ignored because it was stale or invalid.
     case ignored(Ignored)
   }
 
+  /// The reason why an input was ignored.
   package enum Ignored: Sendable, Equatable {
     case unknownBatch(UUIDv7)
+    /// The batch to add already exists.
     case knownBatch(UUIDv7)
-    /// It takes no more tasks.
+    /// The batch accepts no more tasks.
     case closedBatch(UUIDv7)
     case unknownNode(String)
-    /// Its exchange is over, and what it carried is settled.
+    /// The shard has already ended, and none of its tasks is outstanding.
     case unknownShard
-    /// The shard did not carry the index.
+    /// The shard does not contain the task with this index.
     case foreignIndex(Int)
-    /// The task has a result, or runs elsewhere now: the first result wins.
+    /// The task already has a result, or is running in another shard. The first result wins.
     case lateResult(index: Int)
   }
 }
 
-/// Tasks of one batch for one node, for one exchange.
+/// A group of one batch's tasks that is sent to one node in one HTTP request.
 package struct Shard: Sendable {
   package struct Entry: Sendable, Equatable {
+    /// The task's index in its batch.
     package let index: UInt32
-    /// From 1.
+    /// The attempt number, starting at 1.
     package let attempt: UInt16
+    /// Whether the task is safe to run more than once.
     package let isRepeatable: Bool
 
     package init(index: UInt32, attempt: UInt16, isRepeatable: Bool = true) {
@@ -71,8 +79,9 @@ package struct Shard: Sendable {
   package let node: String
   package let batch: UUIDv7
   package var entries: [Entry]
-  /// The `ShardHistory` of the node process that it goes to; the dispatch machine sets it. No other process may take
-  /// it: a successor cannot know what has been proven about the shard, and may be a release that lacks its features.
+  /// Identifies the node process that the shard is meant for, by the ID of its `ShardHistory` (its record of accepted
+  /// shards). The dispatcher sets this ID. Any other process must refuse the shard, because a restarted node does not
+  /// know what its predecessor reported about the shard, and may run a release that lacks features the shard needs.
   package internal(set) var history: UInt64?
 
   package init(id: ShardID, node: String, batch: UUIDv7, entries: [Entry]) {
@@ -83,9 +92,10 @@ package struct Shard: Sendable {
   }
 }
 
-/// The one result of a task.
+/// The final result of a task.
 ///
-/// A class, because it passes through a dozen loops and queues, and each would copy a struct with its references.
+/// This is a class because it passes through a dozen loops and queues, each of which would copy a struct and retain its
+/// references.
 package final class TaskEnd: Sendable {
   package enum Detail: Sendable {
     case none
@@ -98,23 +108,24 @@ package final class TaskEnd: Sendable {
 
   package let batch: UUIDv7
   package let index: Int
-  /// One of the four ends.
+  /// One of the terminal states: `ok`, `error`, `cancelled` or `unknown`.
   package let status: TaskState
   package let detail: Detail
-  /// Where the last attempt ran; nil when there was none.
+  /// The node of the last attempt; nil if there was no attempt.
   package let node: String?
   package let attempts: Int
-  /// False only where none of its attempts can have taken effect.
+  /// False only if it is certain that no attempt had side effects.
   package let mayHaveActed: Bool
-  /// From the batch's acceptance to the task's arrival.
+  /// The time from the batch's acceptance until the task was added to the batch.
   package let arrivalMilliseconds: Int64
-  /// From the task's arrival to the last attempt's start.
+  /// The time from when the task was added until its last attempt started.
   package let queuedMilliseconds: Double
   package let durationMilliseconds: Double
   package let target: TaskTarget
-  /// How long after its start time it acted; nil if it had none.
+  /// How long after its scheduled time the task ran; nil if it had no scheduled time.
   package let lateMilliseconds: Double?
-  /// The batch does not end before `Input.parentsSettled` has counted this result.
+  /// Child tasks that this task adds to its batch. If this is set, the batch does not end until `Input.parentsSettled`
+  /// has counted this result.
   package let additions: TaskAdditions?
   package let worker: WorkerReport?
   package let warnings: TaskWarnings?
@@ -143,12 +154,13 @@ package final class TaskEnd: Sendable {
   }
 }
 
-/// Until when a task, and the others with its key, must wait.
+/// The time until which a task must wait, along with all other tasks that have its key (the host or custom name by
+/// which tasks are rate-limited).
 package struct KeyPause: Sendable {
   package let batch: UUIDv7
   package let index: Int
   package let key: TaskKey?
   package let until: Instant
-  /// For a slow rate, the interval that ends then; nil for a `Retry-After`.
+  /// For a slow rate limit, the interval between task starts, which ends at `until`. Nil for a `Retry-After`.
   package var interval: Duration?
 }

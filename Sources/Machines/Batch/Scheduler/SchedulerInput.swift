@@ -1,48 +1,57 @@
 package import Clockwork
 package import Messages
 
+/// The input of the scheduler, a pure state machine that decides which node runs which task.
 extension Scheduler {
+  /// An event for the scheduler to handle.
+  ///
+  /// An open batch is one that can still receive tasks. A key is the host or custom name by which tasks are
+  /// rate-limited. A repeatable task is safe to run more than once.
   package enum Input: Sendable {
-    /// A batch that is safe in the journal. A batch that is known already is ignored.
+    /// A new batch is durable in the journal. The input is ignored if the scheduler already has the batch.
     case batchAdded(UUIDv7, TaskTable)
-    /// More tasks of an open batch, or the children of its results, safe in the journal.
+    /// More tasks are durable in the journal. They were added to an open batch, or are children that its tasks created.
     case tasksAdded(UUIDv7, TaskTable)
-    /// So many results with additions have no more tasks to add.
+    /// `count` results that create child tasks have finished adding their children.
     case parentsSettled(UUIDv7, count: Int)
-    /// An open batch gets no more; it is closed for good.
+    /// An open batch was closed permanently, and accepts no more tasks.
     case batchClosed(UUIDv7)
-    /// A node that appeared, or what it says of itself now.
+    /// A node has joined, or has reported its current status.
     case node(NodeReport)
-    /// Dead, left, or no longer a node: what it held is lost.
+    /// A member has died, left the cluster or stopped acting as a node. Its outstanding attempts are lost.
     case nodeGone(name: String)
-    /// The shard is on its way to its node. Without this input, its times count from the effect that sent it.
+    /// The shard is being written to its node. Without this input, the shard is timed from the effect that sent it.
     case transmitted(ShardID)
-    /// A start report: the tasks that the node has not started, and why. It also acknowledges the shard.
+    /// A node's start report, which lists the shard's tasks that have not started, with the reasons. The report also
+    /// acknowledges the shard.
     case held(ShardID, [HeldTask])
+    /// Attempts of the shard's tasks have ended.
     case attempts(ShardID, [AttemptResult])
     case shardEnded(ShardID, ShardEnd)
-    /// Gossip has declared the shard's node dead, but its process may live. Repeatable tasks are queued again; the
-    /// others wait for their results or for `shardEnded`.
+    /// Gossip has declared the shard's node dead, but its process may still be running. Repeatable tasks are queued
+    /// again. Other tasks wait for their results or for `shardEnded`.
     case shardStranded(ShardID)
     case cancel(UUIDv7)
     case cancelTasks(UUIDv7, TaskCancellation)
-    /// Whether the batch is paused: nothing new of it is sent then.
+    /// Pauses (true) or resumes (false) a batch. No tasks of a paused batch are sent.
     case pause(UUIDv7, Bool)
-    /// What is left of a `Retry-After` that an earlier coordinator got.
+    /// Restores the remaining time of a `Retry-After` that an earlier coordinator received.
     case keyPaused(TaskKey, left: Duration)
-    /// What is left of the interval of a slow rate that an earlier coordinator charged.
+    /// Restores the remaining wait until a slow rate limit allows the next start, as recorded by an earlier
+    /// coordinator.
     case keyPaced(TaskKey, left: Duration, interval: Duration)
-    /// A new priority or new limits.
+    /// A batch has a new priority or new limits.
     case change(UUIDv7, BatchChange)
-    /// Whether results have no free space: nothing new is sent then.
+    /// Whether the storage for results is full. No tasks are sent while it is full.
     case full(Bool)
-    /// A moment asked for by `Effect.wake` has come.
+    /// The time that `Effect.wake` requested has come.
     case wake
   }
 }
 
-/// Tasks of a batch that a node may still have, under the id that the shard has there.
+/// A shard that an earlier coordinator sent, and that its node may still be running.
 package struct AdoptedShard: Sendable, Equatable {
+  /// The shard's ID on its node.
   package var wireID: UUIDv7
   package var node: String
   package var indexes: [UInt32]
@@ -52,38 +61,40 @@ package struct AdoptedShard: Sendable, Equatable {
   }
 }
 
-/// A node as gossip and its own status describe it.
+/// A node's status, combined from gossip and from the node's own reports.
 package struct NodeReport: Sendable, Equatable {
   package enum Availability: Sendable, Equatable {
+    /// The node accepts new shards.
     case open
-    /// These keep what they have and get nothing new.
+    /// In these states, the node keeps its tasks but gets no new ones.
     case suspect, slow, draining
   }
 
   package var name: String
   package var availability: Availability
-  /// Tasks that it runs at once.
+  /// The maximum number of tasks that the node runs at once.
   package var capacity: Int
-  /// Tasks that it holds, whoever sent them.
+  /// The number of tasks on the node, from all senders.
   package var load: Int
-  /// How many coordinators have tasks there, this one among them or not.
+  /// The number of coordinators that have tasks on the node, which may include this coordinator.
   package var coordinators: Int
   package var taskTypes: [String]
-  /// By worker type, how many tasks its processes run at once.
+  /// For each task type that runs in worker processes, how many tasks those processes run at once.
   package var workerSlots: [String: Int]
-  /// Connections that it has to one host at most; nil where it does not say.
+  /// The node's maximum number of connections to one host; nil if the node does not report it.
   package var connectionsPerHost: Int?
-  /// Of its types those whose tasks may run twice.
+  /// The subset of `taskTypes` whose tasks are safe to run more than once.
   package var repeatableTypes: [String] = []
   package var tags: [String: String] = [:]
-  /// Whether it has a gate and acknowledges shards. Nodes of older releases do neither.
+  /// Whether the node enforces rate and concurrency limits itself, and acknowledges shards. Nodes of older releases do
+  /// neither.
   package var enforcesLimits = false
-  /// Its `MessageVersion`.
+  /// The node's protocol version (see `MessageVersion`).
   package var version = 1
-  /// Differs for each start of the node. Set only in a report that the node has just sent, because it proves that this
-  /// process is alive.
+  /// An ID that changes each time the node starts. It is set only in a report that the node has just sent, because the
+  /// scheduler takes it as proof that this process is alive.
   package var process: UInt64?
-  /// The id of its `ShardHistory`. Nodes of older releases have none.
+  /// The ID of the node's `ShardHistory` (its record of accepted shards). Nodes of older releases have none.
   package var shardHistory: UInt64?
 
   package init(

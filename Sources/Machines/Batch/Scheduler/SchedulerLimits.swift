@@ -1,88 +1,109 @@
 import Clockwork
 import Messages
 
-/// The scheduler's times and bounds.
+/// The scheduler's tuning constants: timeouts, sizes and limits.
+///
+/// Terms used below:
+/// - Key: the host or custom name by which tasks are rate-limited and routed.
+/// - Lane: a queue of one batch's tasks that have the same key, host, type, priority and limit.
+/// - Credit: the number of tasks that a node may be sent right now.
+/// - Send window: the number of tasks that may be in flight to a node without an acknowledgment.
+/// - Gate: the component of a node that enforces rate and concurrency limits.
+/// - Held task: a task that a node has accepted but not started.
 enum SchedulerLimits {
   static let attempts = TaskLimits.attemptsRange.upperBound
   static let priority = TaskLimits.priorityRange
   static let tasksInBatch = Int(UInt32.max) - 1
-  /// So much of a task's error is quoted in a node's `problem`.
+  /// The maximum number of characters of a task's error that are quoted in a node's `problem` field.
   static let causeCharacters = 300
 
   // MARK: Shards
 
-  /// A shard is about this much of its node's measured work.
+  /// The target size of a shard, as the time that its node needs for it at the measured throughput.
   static let shardWork: Duration = .milliseconds(100)
   static let shardTasks = 1_000
-  /// From this size on, a shard's own cost is small beside that of its tasks.
+  /// At this size and above, a shard's overhead is small compared with the cost of its tasks.
   static let efficientShardTasks = 120
-  /// The size of a shard before a node's speed is known, unless a sixteenth of its capacity is more.
+  /// The size of a shard before its node's throughput is known. A sixteenth of the node's capacity is used if that is
+  /// larger.
   static let firstShardTasks = 64
-  /// While the queue is long, a node's capacity is filled with at most so many shards, because each is a connection.
+  /// While many tasks are queued, a node's capacity is filled with at most this many shards, because each shard needs a
+  /// connection.
   static let shardsAcrossCapacity = 64
-  /// With so many exchanges open, a small credit is left to grow instead of being spent on small shards.
+  /// Once a node has this many open shards, the scheduler waits for more credit instead of sending small shards.
   static let exchangesBeforeWaiting = 32
   static let exchangesPerNode = 1_024
-  /// How long a credit that is too small for a shard is left to grow.
+  /// How long the scheduler waits for more credit when a node has too little for a full shard.
   static let linger: Duration = .milliseconds(100)
-  /// One in so many slots of a node is reserved for batches with few outstanding tasks.
+  /// One in this many slots of a node is reserved for batches with few outstanding tasks.
   static let reserveDivisor = 64
-  /// How far a batch that could not run may fall behind in turns.
+  /// How far a batch that could not run may lag in fair-share scheduling, in tasks divided by the weight of their
+  /// priority. This limits the burst with which the batch catches up.
   static let turnsBehind = 1_000.0
-  /// A saturated node gives up tasks with a custom key while the cluster could run this much more (Mirrokni, Thorup,
-  /// Zadimoghaddam: "Consistent hashing with bounded loads", 2017).
+  /// Tasks with a custom key spill over from a saturated node to other nodes, as long as the cluster could run more
+  /// than this multiple of its current load (Mirrokni, Thorup, Zadimoghaddam: "Consistent hashing with bounded loads",
+  /// 2017).
   static let loadBound = 1.25
 
   // MARK: Send windows
 
-  /// How long a shard may take to be acknowledged, apart from the round trip.
+  /// The target time for a node to acknowledge a shard, excluding the network round trip.
   static let acknowledgementDelay: Duration = .milliseconds(35)
   static let initialWindow = 2_000
-  /// Less would leave a node idle after every hiccup.
+  /// A smaller window would leave a node idle after every brief delay.
   static let smallestWindow = 256
+  /// The cap on the network round-trip time that is used to size a window.
   static let longestPath: Duration = .milliseconds(500)
-  /// So that the next shard is there when one has been picked up.
+  /// A window holds this many shards, so that the next shard has arrived when the node has read the previous one.
   static let shardsInWindow = 3
-  /// A node that was idle for so long starts with the initial window again.
+  /// A node that was idle for this long starts again with the initial window.
   static let windowKept: Duration = .seconds(1)
-  /// An older node reports held tasks within a quarter of a second.
+  /// Nodes of older releases do not acknowledge shards, but report held tasks within 250 ms. If no report arrives
+  /// within this time, their tasks count as started.
   static let silenceMeansStarted: Duration = .milliseconds(400)
 
   // MARK: Queues on nodes
 
-  /// However slow the tasks, one may queue for every so many worker processes or connections.
+  /// However slow the tasks are, a node may queue one task for every this many worker processes or connections.
   static let slotsPerQueuedTask = 16
-  /// A queue is meant to last `shardWork`, so after this long its tasks are slower than assumed.
+  /// A node's queue is sized to drain within `shardWork`. A task that is held for this long shows that tasks are slower
+  /// than estimated.
   static let heldTooLong: Duration = shardWork * 5
-  /// The starts per second that are assumed of an adaptive limit before any is reported.
+  /// The number of starts per second that is assumed for an adaptive limit before the node has reported any.
   static let adaptiveQueuePerSecond = 8.0
   static let longestGateQueue = 4_096
-  /// The queues at gates are refilled on this grid, so that one shard serves many keys.
+  /// Queues at gates are refilled at multiples of this interval, so that one shard serves many keys.
   static let refillGrid: Duration = .milliseconds(500)
-  /// How old a node's report of its queue may be.
+  /// The assumed maximum age of a node's latest report of its held tasks.
   static let heldReportAge: Duration = .milliseconds(500)
 
   // MARK: Keys
 
-  /// Without a gate, so much of a second's rate may be sent at once, and always one task.
+  /// For a node without a gate, the largest burst is the number of tasks that the rate limit allows in this time, but
+  /// at least one.
   static let limitBurst: Duration = .milliseconds(20)
-  /// A rate counts as a key's highest for so long after it could have been used again.
+  /// When a key's highest rate is determined, a rate still counts for this long after it would have allowed the next
+  /// start.
   static let rateInUse: Duration = .milliseconds(250)
-  /// Beyond these numbers, a key's unused limits and backlogs are dropped.
+  /// When a key tracks this many different limits, the unused ones are dropped.
   static let limitsPerKey = 64
+  /// When a host tracks this many backlogs (one per node and port), the empty ones are dropped.
   static let backlogsPerHost = 64
+  /// The maximum number of groups of waiting lanes that one wakeup of a key examines.
   static let groupsPerWake = 64
+  /// The minimum number of new `RateDebt` entries (the rate limit state of idle keys) between sweeps for expired ones.
   static let debtsPerSweep = 4_096
-  /// The lanes of a batch whose queued tasks are counted by key.
+  /// Per-key counts of queued tasks cover only this many lanes of a batch.
   static let lanesCounted = 65_536
-  /// A batch with more lanes is not searched for a misspelt key.
+  /// A batch with more lanes than this is not searched for misspelled keys.
   static let lanesSearched = 1_000_000
-  /// Lanes and tasks that are visited to estimate a queue position.
+  /// The maximum numbers of lanes and tasks that are visited to estimate a queue position.
   static let lanesSampled = 1_000
   static let tasksSampled = 1_000_000
   /// The longest `Retry-After` that is obeyed.
   static let pauseCap: Duration = .seconds(3600)
-  /// Shorter pauses and intervals between starts are over before a coordinator has restarted.
+  /// The shortest `Retry-After` pause, and the shortest interval between starts, that are written to the journal.
+  /// Shorter ones are over before a coordinator has restarted.
   static let journaledPause: Duration = .seconds(1)
   static let journaledInterval: Duration = .seconds(2)
 
@@ -92,57 +113,74 @@ enum SchedulerLimits {
   static let backoffCap: Duration = .seconds(30)
   static let nodeBackoffBase: Duration = .milliseconds(100)
   static let nodeBackoffCap: Duration = .seconds(5)
+  /// The longest backoff that a node can request when it refuses a shard.
   static let retryAfterCap: Duration = .seconds(60)
-  /// For a batch whose tasks could not be read from the journal.
+  /// How long a batch waits after its tasks could not be read from the journal.
   static let withheldBackoff: Duration = .milliseconds(500)
-  /// How long a node gets no downloads for a directory store that has failed there.
+  /// How long a node gets no downloads for a directory store (a download destination) that it failed to write to.
   static let failedStore: Duration = .seconds(60)
-  /// A task whose responses are garbled gets at least so many attempts.
+  /// A task gets at least this many attempts if the node's responses cannot be parsed.
   static let garbledAttempts: UInt16 = 3
-  /// By then a node has sent the results that an adopted shard already had.
+  /// The time that a node needs, after the coordinator reconnects to an earlier coordinator's shard, to send the
+  /// results that it already has.
   static let adoptionGrace: Duration = .seconds(1)
 
   // MARK: Stragglers
 
-  /// Times the 99th percentile of the batch.
+  /// A task is hedged (also started on a second node) once it has been outstanding for this multiple of its batch's
+  /// 99th percentile latency.
   static let hedgeFactor = 3
-  /// Anything shorter is noise.
+  /// The minimum delay before hedging. Shorter delays are noise.
   static let hedgeFloor: Duration = .milliseconds(100)
+  /// The number of attempts of a batch that must complete before its tasks are hedged.
   static let hedgeSamples: UInt64 = 10
-  /// One in so many tasks of a batch may run twice at a time, and always a few.
+  /// At most one in this many tasks of a batch is hedged at a time, but `hedgesAtLeast` hedges are always allowed.
   static let hedgeShare = 100
   static let hedgesAtLeast = 10
+  /// The minimum time between two scans of a batch for stragglers.
   static let hedgeScanGap: Duration = .milliseconds(25)
+  /// The longest delay of the timer for such a scan.
   static let longestHedgeWait: Duration = .seconds(60)
+  /// The maximum number of nodes that get hedged tasks in one scan.
   static let hedgeDestinations = 16
 
   // MARK: Quarantine
 
-  /// A loss is late if the node still reported so many seconds after the task began.
+  // A loss means that a node went down while it had a task. A task with repeated losses is a suspect, and runs in a
+  // trial (a shard of suspects only) to find out whether it crashes nodes. See `Quarantine`.
+  //
+  /// A loss is late if the node was still reporting this many seconds after the task started. Other losses are early.
   static let lateLossSeconds: UInt32 = 3
-  /// A late loss weighs 1 and an early one 2; either weighs 1 less once the task has outlived it.
+  /// The total weight of losses that makes a task a suspect. A late loss weighs 1 and an early loss 2. Either weighs 1
+  /// less once the task has outlived it (see `survivalFactor`).
   static let weightOfSuspect = 4
+  /// The total weight at which a suspect is rejected, if a node goes down while the suspect is alone in its trial.
   static let weightOfConvict = 6
-  /// A task that runs this many times as long as it had at a loss has outlived that loss.
+  /// A task has outlived a loss once it has run for this multiple of the time that it had run before that loss.
   static let survivalFactor: UInt32 = 2
   /// A task that starts within this time counts as started when its shard was sent.
   static let promptStart: Duration = .seconds(1)
-  /// Up to so many suspects with early losses are tried one by one, and more of them in so many groups.
+  /// Up to this many suspects with early losses get a trial each. Larger numbers are split into this many groups.
   static let suspectsTriedAlone = 64
-  /// For one node, in one input.
+  /// The maximum number of suspects that are examined for one node's trial during one input.
   static let suspectsExamined = 1_000
 
   // MARK: Work per input
 
+  /// The maximum number of a batch's tasks that are canceled in one step.
   static let cancelSlice = 10_000
+  /// The maximum number of tasks whose delay, backoff or deadline is handled in one step.
   static let timedSlice = 10_000
-  /// Lanes. Ranking 128 nodes costs about as much as the rest of routing a lane.
+  /// The number of lanes that are routed to nodes in one step. Ranking 128 nodes costs about as much as all other work
+  /// of routing a lane.
   static func routingSlice(nodes: Int) -> Int { max(128, 10_000 / (1 + nodes / 128)) }
+  /// The pause between two routing steps.
   static let routingGap: Duration = .milliseconds(5)
-  /// How long routed slices wait for further ones before their homes are served.
+  /// How long routed lanes wait for further routing steps before shards are sent to their nodes.
   static let routingLinger: Duration = .milliseconds(500)
   static let shardsPerInput = 64
-  /// With so few nodes, ranking them costs no more than a lookup in the `HomeCache`.
+  /// With this many nodes or fewer, ranking them costs no more than a lookup in the `HomeCache`, which caches each
+  /// key's preferred node.
   static let nodesWithoutHomeCache = 32
   static let homesCached = 16_384
 }

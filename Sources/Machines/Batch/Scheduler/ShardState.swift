@@ -1,34 +1,36 @@
 import Clockwork
 
-/// The tasks of one batch that one node has, in one exchange.
+/// The scheduler's record of an open shard: a group of one batch's tasks that was sent to one node in one HTTP request.
+/// A shard is adopted if an earlier coordinator sent it and this coordinator reconnected to it.
 struct ShardState: Sendable {
-  /// Stale once no task remains, because the batch may have ended.
+  /// This ID may be stale once `remaining` is 0, because the batch may have ended.
   let batch: BatchID
   let node: NodeID
-  /// Whether the node enforces limits and acknowledges shards.
+  /// Whether the node enforces rate and concurrency limits itself, and acknowledges shards.
   let hasGate: Bool
-  /// The process that it was sent to, if that had reported itself.
+  /// The node process that the shard was sent to; nil if the node had not reported its process ID.
   let process: ProcessTag?
-  /// Whether gossip declared its node dead while it was there.
+  /// Whether gossip declared the node dead while the shard was open.
   private(set) var isStranded = false
-  /// When it was transmitted, or adopted from an earlier coordinator.
+  /// When the shard was transmitted or adopted.
   private(set) var sentAt: Instant
-  /// When an earlier coordinator sent it; nil for our own.
+  /// When an earlier coordinator sent the shard; nil unless the shard is adopted.
   private(set) var adoptedFrom: Instant?
-  /// Whether the node may have it.
+  /// Whether the node may have received the shard.
   private(set) var isTransmitted = false
-  /// Whether it tests an ejected or suspended node.
+  /// Whether the shard tests if a node that was taken out of service (ejected or suspended) works again.
   private(set) var isProbe = false
   private(set) var entries: [Shard.Entry] = []
-  /// Entries that have not ended.
+  /// The number of entries that have not ended.
   private(set) var remaining = 0
-  /// Those of them that are not known to have started.
+  /// The number of remaining entries that are not known to have started.
   private(set) var unstarted = 0
-  /// The node's unacknowledged tasks right after this was sent; nil once it is acknowledged.
+  /// The node's number of unacknowledged tasks right after this shard was sent; nil once the shard is acknowledged.
   private(set) var windowUse: Int?
-  /// Tasks that the node was asked to hand back, until it does or reports them as started.
+  /// The indexes of tasks that the node was asked to return. A task stays in this set until the node returns it or
+  /// reports it as started.
   private var recalled: Set<Int> = []
-  /// By index, when the tasks started that their node had held for a while.
+  /// The start times, by task index, of tasks that started more than `SchedulerLimits.promptStart` after `sentAt`.
   private var delayedStarts: [Int: Instant] = [:]
   private var latestDelayedStart = Instant.zero
 
@@ -37,13 +39,13 @@ struct ShardState: Sendable {
   }
 
   var isAcknowledged: Bool { windowUse == nil }
-  /// The moment from which its node counts the times in its results.
+  /// The instant that the times in the node's results are relative to.
   var origin: Instant { adoptedFrom ?? sentAt }
 
-  /// When the last task started, of those that have.
+  /// The most recent start time among the tasks that have started.
   var latestStart: Instant { max(sentAt, latestDelayedStart) }
 
-  /// For a task that has started.
+  /// Returns when a task started. Call this only for a task that has started.
   func start(of index: Int) -> Instant { delayedStarts[index] ?? sentAt }
 
   mutating func started(_ index: Int, at now: Instant) {
@@ -57,7 +59,8 @@ struct ShardState: Sendable {
 
   mutating func adopt(sentAt: Instant) { (adoptedFrom, isTransmitted) = (sentAt, true) }
 
-  /// The time for reading its tasks and committing their intent says nothing about the node.
+  /// Resets `sentAt`, because the time spent on reading the tasks and journaling the send says nothing about the node's
+  /// speed.
   mutating func transmitted(at now: Instant) { (sentAt, isTransmitted) = (now, true) }
 
   mutating func markAsProbe() { isProbe = true }
@@ -66,6 +69,7 @@ struct ShardState: Sendable {
 
   mutating func acknowledge() { windowUse = nil }
 
+  /// Updates the counts after tasks have entered the shard, changed their stage or left the shard.
   mutating func apply(_ transition: Transition) {
     if let from = transition.from, from != .started { unstarted -= transition.tasks }
     if let to = transition.to { unstarted += to == .started ? 0 : transition.tasks } else { remaining -= 1 }
@@ -83,7 +87,7 @@ struct ShardState: Sendable {
 typealias ShardTable = SlotTable<ShardID, ShardState>
 
 extension ShardTable {
-  /// The batch's shards with tasks that have not ended, the oldest first.
+  /// Returns the batch's shards that have unfinished tasks, oldest first.
   func running(of batch: BatchID) -> [ShardID] {
     ids.filter { self[$0].batch == batch && self[$0].remaining > 0 }
       .sorted { (self[$0].sentAt, $0.slot) < (self[$1].sentAt, $1.slot) }

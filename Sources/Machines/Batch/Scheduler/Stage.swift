@@ -1,17 +1,19 @@
 import Messages
 
-/// How far a task has come on its node, according to the node's start reports.
+/// The progress of a task on its node. The scheduler learns it from the node's start reports, which list the tasks that
+/// have not started.
 enum Stage: Equatable, Sendable {
   case started
   /// The node has not acknowledged the shard yet.
   case sent
+  /// The node has accepted the task, but has not started it for this reason.
   case held(HoldReason)
 
   private static let all: [Stage] = [.started, .sent] + HoldReason.allCases.map(Stage.held)
 
   init(code: UInt32) { self = code == 0 ? .started : Self.all[Int(code)] }
 
-  /// Three bits.
+  /// A three-bit encoding of the stage.
   var code: UInt32 {
     switch self {
     case .started: 0
@@ -24,7 +26,8 @@ enum Stage: Equatable, Sendable {
 }
 
 extension HoldReason {
-  /// Whether the task waits at its node's gate, where it needs no connection and no worker process.
+  /// Whether the task waits at its node's gate (the rate and concurrency limiter), where it uses no connection and no
+  /// worker process.
   var isAtGate: Bool { self == .limit || self == .backoff || self == .hostDown }
 
   /// The offset in `allCases`.
@@ -40,7 +43,7 @@ extension HoldReason {
   }
 }
 
-/// A number of tasks for each reason to wait.
+/// A task count for each `HoldReason`.
 struct ReasonCounts: Equatable, Sendable {
   private var counts = SIMD8<UInt32>.zero
 
@@ -52,8 +55,9 @@ struct ReasonCounts: Equatable, Sendable {
   }
 }
 
-/// Tasks that enter a node, change their stage there, or leave it. A nil stage means "not on the node".
+/// A change in which tasks enter a node, change their stage on it, or leave it. A nil stage means "not on the node".
 struct Transition {
+  /// The number of tasks that change.
   var tasks = 1
   let from: Stage?
   let to: Stage?
@@ -66,20 +70,22 @@ struct Transition {
   var isStart: Bool { from != nil && from != .started && (to == .started || milliseconds != nil) }
 }
 
-/// Tasks that nodes have, by stage.
+/// Counts of the tasks that are on nodes, by stage.
 struct Occupancy: Equatable, Sendable {
+  /// The elements are `outstanding`, `unstarted`, `held` and `gated`. Each count includes the ones after it.
   private var counts = SIMD4<Int32>.zero
 
   var outstanding: Int { Int(counts[0]) }
-  /// Unacknowledged or held.
+  /// Tasks that are unacknowledged or held.
   var unstarted: Int { Int(counts[1]) }
   var held: Int { Int(counts[2]) }
-  /// Held at a gate.
+  /// Tasks that are held at a node's gate.
   var gated: Int { Int(counts[3]) }
 
   mutating func apply(_ transition: Transition) {
     counts &+= (Self.unit(transition.to) &- Self.unit(transition.from)) &* Int32(transition.tasks)
-    // A task that was sent before its node reported its workers leaves without having been counted.
+    // Clamp, because a task that was sent before its node reported its worker processes leaves without having been
+    // counted.
     counts.clamp(lowerBound: .zero, upperBound: SIMD4(repeating: max(0, counts[0])))
   }
 

@@ -1,22 +1,28 @@
 import Clockwork
 import Messages
 
-/// Ends the non-repeatable tasks that another coordinator may have sent as `unknown`, instead of sending them.
+/// Ends a batch's non-repeatable tasks (those that must not run twice) with the status `unknown`, instead of sending
+/// them. An operator chooses this when another coordinator may already have sent the tasks, for example after the
+/// journal was restored from a backup.
 ///
-/// It visits the batch in slices, and the batch sends nothing meanwhile. A task that a node holds keeps running, and
-/// ends here only if it comes back to be sent again.
+/// The batch is scanned in slices, and none of its tasks is sent during the scan. A task that is already on a node
+/// keeps running, and is abandoned only if it would otherwise be queued again.
 struct Abandonment: Sendable {
   private static let message =
     "the coordinator's data is older than the batch's progress, so the task may have executed, and it is not "
     + "repeatable; submit it again if that is safe"
-  /// How soon to look again whether a node has the type of a task that is as repeatable as its type.
+  /// How long to wait before checking again when a task's repeatability depends on its type, and no node has that type.
   private static let typeWait = Duration.milliseconds(250)
 
+  /// Only tasks with an index below this bound are affected. Later tasks were added afterward, so no other coordinator
+  /// has them.
   private let bound: Int
+  /// The index of the next task to scan.
   private var cursor = 0
+  /// Whether a timer is set to continue the scan.
   private var isArmed = false
 
-  /// Nil unless the operator has decided on it.
+  /// Returns nil unless the operator has decided to abandon the tasks that another coordinator may have run.
   init?(_ doubt: BatchDoubt) {
     guard doubt.decision == .abandon else { return nil }
     bound = doubt.bound
@@ -24,9 +30,9 @@ struct Abandonment: Sendable {
 
   func isUnderWay(tasks: Int) -> Bool { cursor < min(bound, tasks) }
 
-  /// Visits the next slice, unless a timer will.
+  /// Scans the next slice of tasks. If a timer is set, only the call from that timer has an effect.
   ///
-  /// - Returns: whether this has completed the visit, so that the batch may send again.
+  /// - Returns: whether this call completed the scan, so that the batch's tasks may be sent again.
   static func advance(_ batch: BatchID, isTimer: Bool = false, _ ledger: inout Ledger) -> Bool {
     let count = ledger.batches[batch].tasks.count
     guard var state = ledger.batches[batch].abandonment, isTimer || !state.isArmed else { return false }
@@ -40,9 +46,9 @@ struct Abandonment: Sendable {
     return !state.isArmed
   }
 
-  /// For a task that is about to be queued again.
+  /// Abandons a non-repeatable task that is about to be queued again, if the scan has already passed it.
   ///
-  /// - Returns: whether it has ended instead.
+  /// - Returns: whether the task was abandoned.
   static func intercepts(_ index: Int, in batch: BatchID, _ ledger: inout Ledger) -> Bool {
     guard let state = ledger.batches[batch].abandonment, index < state.cursor,
       isRepeatable(index, in: batch, ledger) == false
@@ -51,12 +57,15 @@ struct Abandonment: Sendable {
     return true
   }
 
-  /// - Returns: false while it is not known whether the task is repeatable.
+  /// Abandons the task if it is waiting and not repeatable.
+  ///
+  /// - Returns: false if it is not yet known whether the task is repeatable.
   private static func visit(_ index: Int, in batch: BatchID, _ ledger: inout Ledger) -> Bool {
     let task = ledger.batches[batch].tasks[index]
     guard task.state == .queued || task.state == .backoff else { return true }
     guard let isRepeatable = isRepeatable(index, in: batch, ledger) else { return false }
     guard !isRepeatable else { return true }
+    // A task that is suspected of crashing nodes waits in a separate queue.
     let isSuspect = ledger.batches[batch].isSuspect(index)
     finish(index, in: batch, &ledger)
     guard task.state == .queued else { return true }
@@ -69,7 +78,7 @@ struct Abandonment: Sendable {
     return true
   }
 
-  /// Nil if that depends on a type that no node has.
+  /// Returns nil if the task's repeatability depends on a type that no node has.
   private static func isRepeatable(_ index: Int, in batch: BatchID, _ ledger: borrowing Ledger) -> Bool? {
     let task = ledger.batches[batch].tasks[index]
     guard task.followsType, task.state != .running else { return task.isRepeatable }

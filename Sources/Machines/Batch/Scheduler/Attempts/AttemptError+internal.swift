@@ -1,22 +1,23 @@
 import JSON
 package import Messages
 
+/// Helpers with which the scheduler creates and classifies the errors of attempts.
 extension AttemptError {
-  /// An error that the coordinator itself gives an attempt.
+  /// Creates an error that comes from the coordinator rather than from a node.
   package static func `internal`(_ message: String) -> AttemptError {
     AttemptError(
       code: .internal, json: TaskResult.error(.internal, message), isRetryable: false, mayHaveActed: true)
   }
 
-  /// Whether no process of the worker ever had the task, because none starts.
+  /// Whether the task never reached a worker process, because the node could not start one.
   var isOfWorkerAlone: Bool { code == .workerCrashed && !mayHaveActed }
 
-  /// Whether the node could not load the task's shipped program, so that another node may run it.
+  /// Whether the node could not load the task's uploaded code. Another node may still be able to run the task.
   var isDecline: Bool { hasFailedToLoad && !mayHaveActed }
 }
 
 extension AttemptResult {
-  /// False only if it certainly had no effect.
+  /// False only if it is certain that the attempt had no side effects.
   var mayHaveActed: Bool {
     switch outcome {
     case .ok: true
@@ -26,19 +27,19 @@ extension AttemptResult {
     }
   }
 
-  /// Whether its node returned it unstarted, because the node drains or was asked to.
+  /// Whether the node returned the task unstarted, because the node is draining or was asked to return it.
   var wasHandedBack: Bool {
     if case .error(let error) = outcome { !error.hasBegun && error.code == .rejected } else { false }
   }
 
-  /// Whether no node ever saw it.
+  /// Whether the task was never sent to a node, because the journal has lost it.
   var isLostTask: Bool { if case .lostTask = outcome { true } else { false } }
 
   var isError: Bool { if case .error = outcome { true } else { false } }
 
   var isCancelled: Bool { if case .cancelled = outcome { true } else { false } }
 
-  /// Whether it ran to its end, and so shows how long such a task takes.
+  /// Whether the attempt ran to completion, so that its duration is a valid sample of how long such tasks take.
   var isComplete: Bool {
     switch outcome {
     case .ok: true
@@ -51,8 +52,9 @@ extension AttemptResult {
 extension AttemptError {
   var message: String { JSONValue(trusted: json)["message"]?.string ?? "" }
 
-  /// The code and the start of the message, for a node's `problem`. A message reads "cause; fix (request)": the fix is
-  /// for the task, not the node, and the URL is its owner's.
+  /// The error code and the first part of the message, for a node's `problem` field. A message has the form "cause; fix
+  /// (request)". The fix is omitted because it applies to the task rather than the node, and the request because its
+  /// URL is private to the task's owner.
   var cause: String {
     let message = message
     let end = ["; ", " (", "\n"].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
@@ -61,12 +63,13 @@ extension AttemptError {
     return "\(name): \(text)"
   }
 
-  /// The error object of a task's result. It says whether resending a non-repeatable task is safe, and why attempts
-  /// were left unused.
+  /// Returns the JSON error object for a task's result. Where relevant, it adds whether the task may have executed (so
+  /// that a client knows whether resubmitting is safe), and why the remaining attempts were not used.
   ///
-  /// - Parameter task: before this attempt was counted.
+  /// - Parameter task: the task's state before this attempt was counted.
   func explained(for task: TaskSlot) -> ArraySlice<UInt8> {
-    // A POST that is repeatable by its idempotency key may be corrected only if no attempt had an effect.
+    // A POST with an idempotency key is repeatable (safe to run twice), but a client may resubmit a corrected version
+    // only if no attempt had side effects. So such a task also gets `may_have_executed`.
     let isUntouched = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed
     var members = task.isRepeatable && !isUntouched ? "" : ",\"may_have_executed\":\(mayHaveActed)"
     if task.attempts + 1 < task.attemptsAllowed, !isRetryable || !task.isRepeatable && mayHaveActed {

@@ -1,15 +1,20 @@
 import JSON
 import Messages
 
-/// A 409 after a timeout, a 5xx or a lost node usually means that the server is still processing the earlier attempt
-/// (draft-ietf-httpapi-idempotency-key-header). A node cannot tell, because it sees only one attempt.
+/// The backoff after an HTTP 409 on a retry.
+///
+/// A 409 that follows a timeout, a 5xx or a lost node usually means that the server is still processing the earlier
+/// attempt (draft-ietf-httpapi-idempotency-key-header). A node cannot detect this case, because it sees only one
+/// attempt.
 package enum ConflictBackoff {
-  /// Longer than the usual backoff, because that attempt is slow: 2 s, doubling up to 32 s.
+  /// Returns 2 s, doubling up to 32 s. This is longer than the usual backoff, because the server is evidently slow to
+  /// process the earlier attempt.
   package static func delay(afterAttempts count: Int) -> Duration { .seconds(1 << min(max(count, 1), 5)) }
 
-  /// Nil unless the attempt ended with such a conflict.
+  /// Returns nil unless the attempt got a 409, the task is safe to run again, and an earlier attempt may have had side
+  /// effects.
   ///
-  /// - Parameter task: before this attempt was recorded.
+  /// - Parameter task: the task's state before this attempt was recorded.
   @inline(__always)
   static func delay(for end: borrowing AttemptResult, of task: TaskSlot) -> Duration? {
     guard task.mayHaveActed, task.isRepeatable, case .error(let error) = end.outcome, error.code == .httpStatus,

@@ -1,7 +1,11 @@
 import Clockwork
 import Messages
 
-/// Acts on the moments in a `BatchSchedule`: the end of a delay or backoff, and `deadline_s`.
+/// Handles the timers of a `BatchSchedule`. It queues tasks whose delay or backoff is over, and ends tasks whose
+/// `deadline_s` has expired.
+///
+/// The `Ledger` holds the scheduler's tables. A repeatable task is safe to run more than once. A queued task waits in a
+/// lane (a queue of similar tasks), or in a separate queue if it is a suspect (it may have crashed nodes).
 enum Deadlines {
   static func fire(_ kind: BatchSchedule.Kind, of batch: BatchID, _ ledger: inout Ledger) {
     guard ledger.batches.isActive(batch), case let age = ledger.batches[batch].age(at: ledger.now),
@@ -13,7 +17,7 @@ enum Deadlines {
     ledger.endIfDone(batch)
   }
 
-  /// When the first deadline of a shard's tasks passes.
+  /// Returns the earliest deadline among a shard's tasks.
   static func first(of shard: Shard, _ ledger: borrowing Ledger) -> Instant? {
     guard let batch = ledger.batches.id(of: shard.batch),
       case let ranges = ledger.batches[batch].schedule.deadlinesByIndex,
@@ -22,9 +26,9 @@ enum Deadlines {
     return ledger.batches[batch].moment(first)
   }
 
-  /// Ends a task that came back from its node after its deadline or its `TaskCancellation`.
+  /// Ends a task that came back from its node after its deadline expired or after a client canceled it.
   ///
-  /// - Returns: false for any other task.
+  /// - Returns: whether the task was ended.
   static func finishIfOverdue(
     _ index: Int, of shard: ShardID, mayHaveActed: Bool, _ end: AttemptResult?, _ ledger: inout Ledger
   ) -> Bool {
@@ -48,7 +52,8 @@ enum Deadlines {
   private static func requeue(_ parts: [DueRanges.Part], of batch: BatchID, _ ledger: inout Ledger) {
     for part in parts {
       for index in Int(part.first)..<Int(part.end) {
-        // A task that an earlier coordinator had sent may be waiting for another moment by now.
+        // Check the due time, because a task that an earlier coordinator sent may have failed since, and be waiting for
+        // a different time.
         if ledger.batches[batch].tasks[index].waits(until: part.due) {
           ledger.requeue(index, in: batch, atFront: false)
         }
@@ -85,8 +90,9 @@ enum Deadlines {
     .failure(.deadline, message: "its deadline_s expired while it waited (\(cause))")
   }
 
-  /// The task's end waits for the node's response if it is not repeatable, or was only just adopted: it may have
-  /// succeeded long ago, when no coordinator was listening.
+  /// Cancels a running task whose deadline has expired. The task usually ends at once, but it waits for the node's
+  /// response in two cases: if it is not repeatable, or if its shard was just taken over from an earlier coordinator.
+  /// In the second case, the task may have succeeded long ago, while no coordinator was connected.
   private static func interrupt(_ index: Int, of batch: BatchID, _ ledger: inout Ledger) {
     let task = ledger.batches[batch].tasks[index]
     let shard = ledger.shard(of: task)
@@ -97,6 +103,7 @@ enum Deadlines {
       ledger.batches[batch].markOverdue(index)
       return ledger.agenda.cancel(index, in: shard)
     }
+    // A hedged task also runs on a second node.
     if let copy = ledger.batches[batch].stragglers.copies[index] {
       ledger.abandon(index, in: copy)
       ledger.batches[batch].dropCopy(of: index, in: copy)

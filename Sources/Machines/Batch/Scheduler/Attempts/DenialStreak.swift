@@ -1,9 +1,11 @@
-/// `stop_after`: counts a batch's consecutive responses that deny access (401, 402, or a 403 that is no rate limit).
+/// Implements `stop_after` by counting a batch's consecutive responses that deny access (401, 402, or a 403 that is not
+/// a rate limit).
 ///
-/// The results of those tasks are withheld. If the streak reaches the threshold, the credentials are at fault: the
-/// batch pauses and the tasks run again. If anything else ends it, the errors were the tasks' own.
+/// The results of the denied tasks are withheld. If the streak reaches the threshold, the credentials are assumed to be
+/// wrong, so the batch pauses and the tasks are queued again. If the streak ends earlier, the withheld errors become
+/// the tasks' results.
 struct DenialStreak: Sendable {
-  /// 0 turns it off.
+  /// The length of the streak at which the batch pauses; 0 disables the check.
   var threshold = 0
   private var length = 0
   private var withheld: [TaskEnd] = []
@@ -11,14 +13,14 @@ struct DenialStreak: Sendable {
   var isUnderWay: Bool { length > 0 }
   var withheldCount: Int { withheld.count }
 
-  /// Returns whether the batch has to stop.
+  /// Withholds the result of a denied task, and returns whether the batch has to pause.
   mutating func add(_ result: TaskEnd) -> Bool {
     withheld.append(result)
     length += 1
     return length >= threshold
   }
 
-  /// Call `takeWithheld` next.
+  /// Resets the streak. The caller must then call `takeWithheld`.
   mutating func end() { length = 0 }
 
   mutating func takeWithheld() -> [TaskEnd] { exchange(&withheld, with: []) }

@@ -1,13 +1,14 @@
 package import Clockwork
 import Messages
 
-/// An attempt that is not its task's last one.
+/// A record of a failed attempt that was not its task's last attempt.
 package struct FailedAttempt: Sendable {
   let shard: ShardID
   package let batch: UUIDv7
   package let index: Int
   package let attempt: Int
-  /// How many of the task's attempts count now: one that was lost does not.
+  /// The number of attempts that count toward the task's limit so far. An attempt that was lost with its node does not
+  /// count.
   package let attemptsCounted: Int
   package let node: String
   package let startedAt: Instant
@@ -16,7 +17,8 @@ package struct FailedAttempt: Sendable {
   /// The error object's JSON bytes.
   package let error: ArraySlice<UInt8>
 
-  /// - Parameter attempt: its number, if the task's slot has counted it already.
+  /// - Parameter attempt: the attempt's number, if the task's attempt count already includes it. Nil means the next
+  ///   number.
   init(
     _ index: Int, of shard: ShardID, attempt: Int?, _ end: AttemptResult?, _ error: ArraySlice<UInt8>,
     _ ledger: borrowing Ledger

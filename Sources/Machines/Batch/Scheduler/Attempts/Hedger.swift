@@ -1,28 +1,33 @@
 import Clockwork
 import Messages
 
-/// Hedged requests (Dean, Barroso, "The tail at scale", 2013). When a batch has nothing left to send, a repeatable task
-/// that is outstanding for three times the batch's 99th percentile is started on a second node.
+/// Implements hedged requests (Dean, Barroso, "The tail at scale", 2013). When a batch has nothing left to send, a
+/// repeatable task (one that is safe to run twice) is also started on a second node once it has been outstanding for
+/// three times the batch's 99th percentile latency.
 ///
-/// The two copies are one attempt. A value or a final error of either is the result, and the other is cancelled; any
-/// other end of one leaves the attempt to the other. A copy counts against its key's limit.
+/// The two copies count as one attempt. The first value or non-retryable error becomes the result, and the other copy
+/// is canceled. If a copy ends in any other way, the other copy continues. Both copies count against the task's rate
+/// and concurrency limits.
+///
+/// A node's credit is the number of tasks that it may be sent right now. The `Ledger` holds the scheduler's tables.
 struct Hedger: Sendable {
   /// A node that gets copies in the current scan.
   private struct Destination {
     let node: NodeID
     var credit: Int
+    /// The shard that collects the copies for this node; nil until the first copy.
     var shard: ShardID?
     var entries: [Shard.Entry] = []
   }
 
   /// Batches to scan after dispatch.
   private var due: [BatchID] = []
-  /// Batches that found no node for a copy.
+  /// Batches for which the last scan found no node that could take a copy.
   private var blocked: Set<BatchID> = []
-  /// Copies that were ever sent.
+  /// The total number of copies sent.
   private(set) var total = 0
 
-  /// Sets the timer for the batch's oldest attempt.
+  /// Sets a timer for when the batch's oldest attempt becomes eligible for hedging.
   mutating func watch(_ batch: BatchID, _ ledger: inout Ledger) {
     guard ledger.batches.contains(batch), !ledger.batches[batch].stragglers.isArmed, ledger.batches[batch].mayHedge,
       let patience = ledger.batches[batch].stragglers.patience
@@ -39,7 +44,7 @@ struct Hedger: Sendable {
 
   mutating func forget(_ batch: BatchID) { if !blocked.isEmpty { blocked.remove(batch) } }
 
-  /// A node may have credit again.
+  /// Schedules a scan of the blocked batches. Call this when a node may have gained credit.
   mutating func unblock(_ ledger: inout Ledger) {
     guard !blocked.isEmpty else { return }
     for batch in exchange(&blocked, with: []).sorted(by: { $0.slot < $1.slot }) where ledger.batches.contains(batch) {
@@ -47,7 +52,10 @@ struct Hedger: Sendable {
     }
   }
 
-  /// Runs after dispatch, so no first attempt needs the credit.
+  /// Sends copies for the batches whose timers have fired. It runs after dispatch, so no queued task needs the
+  /// remaining credit.
+  ///
+  /// - Parameter isFull: whether the storage for results is full, in which case nothing is sent.
   mutating func sendCopies(isFull: Bool, _ ledger: inout Ledger) {
     for batch in exchange(&due, with: []) where ledger.batches.contains(batch) {
       ledger.batches[batch].stragglers.timerFired()
@@ -95,7 +103,8 @@ struct Hedger: Sendable {
     if isBlocked { blocked.insert(batch) }
   }
 
-  /// A task that took a node down, or has timed out before, would only do so twice.
+  /// Tasks that were on a node that went down, or that have timed out before, are not hedged, because a copy would
+  /// probably cause the same failure.
   private func isHedgeable(_ index: Int, in shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]
@@ -104,7 +113,7 @@ struct Hedger: Sendable {
       && (!task.followsType || ledger.nodes[ledger.batches[batch].type(of: task.lane)].isRepeatable)
   }
 
-  /// The nodes with most credit beyond their reserve.
+  /// Returns the nodes with the most credit, not counting the part that is reserved for small batches.
   private func destinations(_ ledger: borrowing Ledger) -> [Destination] {
     var found: [Destination] = []
     for node in ledger.nodes.ids where ledger.nodes[node].acceptsShards(at: ledger.now) {

@@ -1,25 +1,25 @@
 package import Clockwork
 
-/// A node that went down with tasks of a batch.
+/// A loss: the event that a node went down while it had tasks of a batch.
 struct NodeLoss: Sendable {
   let node: String
-  /// Which of the lives of the node, if it has come back.
+  /// Identifies the node's incarnation, which distinguishes its processes across restarts.
   let life: UInt64
   let at: Instant
 }
 
-/// A node that went down with tasks of a batch, as the journal stores it. A report without tasks is a retraction: the
-/// process of that life is alive, so the earlier reports about it do not count.
+/// A `NodeLoss` as the journal stores it. A report without tasks is a retraction. It means that the node's process
+/// turned out to be alive, so earlier reports about that process do not count.
 package struct NodeLossReport: Sendable {
   package let batch: UUIDv7
   package let node: String
-  /// The same for all shards that were lost with one life of the node.
+  /// Identifies the node's incarnation. It is the same for all shards that were lost with one process.
   package let life: UInt64
   package let at: Instant
-  /// How many suspects were on trial there together; 0 for no trial.
+  /// The number of tasks in the lost shard if it was a trial (see `LossHistory`); otherwise 0.
   package let trialSize: Int
   package let indexes: [UInt32]
-  /// For how many seconds the node is known to have survived the start of these tasks.
+  /// The number of seconds for which the node is known to have stayed alive after these tasks started.
   package let survived: UInt32
 
   package init(
@@ -30,7 +30,10 @@ package struct NodeLossReport: Sendable {
   }
 }
 
-/// The tasks of a batch whose node went down while it had them.
+/// Records which tasks of a batch were on a node when it went down, in order to find tasks that crash nodes.
+///
+/// A task with repeated losses is a suspect. It waits here for a trial, which is a shard that contains only suspects. A
+/// loss is early if the node went down soon after the task started.
 struct LossHistory: Sendable {
   private struct Process: Hashable, Sendable {
     let node: String
@@ -38,12 +41,13 @@ struct LossHistory: Sendable {
   }
 
   private var losses: [NodeLoss] = []
-  /// The offsets in `losses` that have not been retracted.
+  /// For each node process, the offsets in `losses` that have not been retracted.
   private var standing: [Process: [UInt32]] = [:]
+  /// The losses of each task, by task index.
   private var records: [UInt32: TaskLosses] = [:]
-  /// Suspects that wait to be tried.
+  /// The indexes of the suspects that wait for a trial.
   private(set) var waiting = FIFO<UInt32>()
-  /// How many suspects with early losses are tried together: more while there are very many.
+  /// How many suspects with early losses share one trial. The size grows when very many suspects are waiting.
   private var trialSize = 1
 
   subscript(index: Int) -> TaskLosses? { records[UInt32(index)] }
@@ -54,7 +58,8 @@ struct LossHistory: Sendable {
 
   /// Records that a task's node went down.
   ///
-  /// - Parameter trialSize: how many suspects were on trial there, this one included; nil if it was not on trial.
+  /// - Parameter trialSize: the number of suspects in the trial, including this task; nil if the task was not in a
+  ///   trial.
   mutating func record(_ index: Int, _ loss: NodeLoss, survived: UInt32, trialSize: Int?) {
     let process = Process(node: loss.node, tag: ProcessTag(life: loss.life))
     let offset = standing[process]?.last { losses[Int($0)].life == loss.life } ?? UInt32(losses.count)
@@ -65,7 +70,7 @@ struct LossHistory: Sendable {
     records[UInt32(index), default: TaskLosses()].add(.init(loss: offset, survived: survived), trialSize: trialSize)
   }
 
-  /// The process is alive, so it did not go down with any task. The queue of suspects is the caller's to update.
+  /// Removes the losses of a node process that turned out to be alive. The caller must update the queue of suspects.
   ///
   /// - Returns: the tasks that have fewer losses now, in ascending order.
   mutating func retract(_ node: String, _ tag: ProcessTag) -> [Int] {
@@ -92,17 +97,19 @@ struct LossHistory: Sendable {
     return waiting.popFirst()
   }
 
-  /// The first suspect cannot be tried now: it goes to the back.
+  /// Moves the first suspect to the back of the queue. Call this when that suspect cannot be sent now.
   mutating func rotate() { if let first = waiting.popFirst() { waiting.append(first) } }
 
-  /// How many suspects may be in this one's trial.
+  /// Returns the maximum number of suspects in this task's trial.
+  ///
+  /// - Parameter share: the trial size at which all waiting suspects would get a trial immediately.
   func company(of index: Int, share: Int) -> Int { self[index]?.company(strict: trialSize, share: share) ?? 1 }
 
   mutating func clearQueue() { waiting = FIFO() }
 
-  /// Suspects have ended, or were cleared, while they waited.
+  /// Removes tasks from the queue, because they have ended or are no longer suspects.
   ///
-  /// - Returns: those of them that were in the queue.
+  /// - Returns: the given indexes that were in the queue.
   @discardableResult
   mutating func dequeue(_ indexes: Set<UInt32>) -> Set<UInt32> {
     var found: Set<UInt32> = []
@@ -114,7 +121,7 @@ struct LossHistory: Sendable {
     return found
   }
 
-  /// The nodes that went down with a task, and when, as a sentence's end.
+  /// Lists the last three nodes that went down with a task, and when, for use in an error message.
   func evidence(against index: Int, at now: Instant) -> String {
     guard let record = self[index] else { return "" }
     return record.entries.suffix(3).map { entry in

@@ -1,19 +1,23 @@
 import Clockwork
 import Messages
 
-/// Finds tasks that take their nodes down.
+/// Finds and rejects tasks that crash their nodes.
 ///
-/// - A task has a **loss** when its exchange breaks for good, or its node is given up, before its result arrives. Each
-///   life of a node counts once (`CrashHistory`).
-/// - A task with two early losses or four late ones (`TaskLosses`) is a **suspect**, and so is every bystander: a node
-///   may have ten thousand tasks. A node has one **trial** at a time, a shard of suspects only.
-/// - A trial is over when its suspects have ended, or have outlived their losses; then they just keep running.
-/// - A suspect that was alone on trial at its third early or sixth late loss, or at any after that, ends with
-///   `rejected` and the evidence. If other tasks with losses were on that node, that has to happen twice.
-/// - A node that reports as the same process after a loss was only unreachable, so the loss is **retracted**.
+/// - A task has a **loss** when its shard's connection breaks permanently, or its node is declared dead, before its
+///   result arrives. Each incarnation of a node counts once (`CrashHistory`). A loss is early if the node went down
+///   within a few seconds of the task's start, and late otherwise.
+/// - A task with two early losses or four late ones (`TaskLosses`) is a **suspect**. This includes harmless tasks that
+///   were on the same nodes, and a node may have ten thousand tasks.
+/// - Suspects run in a **trial**, which is a shard that contains only suspects. A node has one trial at a time.
+/// - A trial is over when its suspects have ended, or have run much longer than they did before their losses. In the
+///   second case, they keep running.
+/// - A suspect ends with the error `rejected`, which lists its losses, if it is alone in a trial at its third early or
+///   sixth late loss, or at any later loss. If other tasks with losses were on that node, this has to happen twice.
+/// - If a node reports the same process ID after a loss, it was only unreachable, so the loss is **retracted**.
 ///
-/// So a task that crashes its node at once takes three nodes down among up to 64 suspects, and one more for every
-/// further factor of 64. A bystander is rejected only if a node fails by itself while it is alone on trial there.
+/// So a task that crashes its node at once takes down three nodes if there are up to 64 suspects, and one more node for
+/// every further factor of 64. A harmless task is rejected only if a node fails for another reason while that task is
+/// alone in a trial on it.
 struct Quarantine: Sendable {
   /// Batches with suspects that wait for a trial.
   private var batches: [BatchID] = []
@@ -25,7 +29,7 @@ struct Quarantine: Sendable {
 
   mutating func watchLosses(of batch: BatchID) { if !affected.contains(batch) { affected.append(batch) } }
 
-  /// Retracts the losses of a process that has just reported.
+  /// Retracts the losses of a node process that has just sent a report, and so is alive.
   mutating func clear(_ node: String, _ process: ProcessTag, _ ledger: inout Ledger) {
     affected.removeAll { !ledger.batches.isActive($0) || ledger.batches[$0].losses.isEmpty }
     for batch in affected {
@@ -46,7 +50,7 @@ struct Quarantine: Sendable {
     }
   }
 
-  /// Whether the loss of this shard could get its task rejected.
+  /// Whether losing this shard could cause a rejection, because the shard is a trial with one remaining task.
   static func isDecisive(_ shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
     ledger.shards.contains(shard) && ledger.shards[shard].remaining == 1
       && ledger.nodes[ledger.shards[shard].node].crashes.trial == shard
@@ -65,7 +69,7 @@ struct Quarantine: Sendable {
     }
   }
 
-  /// Gives a trial to each node that has none.
+  /// Sends a trial to each node that is not running one.
   mutating func sendTrials(_ ledger: inout Ledger) {
     guard !batches.isEmpty else { return }
     batches.removeAll { !ledger.batches.contains($0) || ledger.batches[$0].losses.waiting.isEmpty }
@@ -122,15 +126,16 @@ struct Quarantine: Sendable {
   }
 }
 
-/// One shard that went down with its node, as evidence against its tasks.
+/// A shard that was lost because its node went down. It records the loss for each of the shard's tasks.
 struct Crash {
   private let shard: ShardID
   private let loss: NodeLoss
-  /// Nil unless the shard was a trial.
+  /// The number of remaining tasks if the shard was a trial; otherwise nil.
   private let trialSize: Int?
-  /// False if another task with losses was on the node, or if the coordinator itself may be the one that is cut off.
+  /// Whether the loss can be blamed on the shard. False if another task with losses was on the node, or if the
+  /// coordinator itself may be cut off from the network.
   private let isConclusive: Bool
-  /// By the seconds for which the node survived their start.
+  /// The indexes of the lost tasks, grouped by how many seconds the node stayed alive after they started.
   private var tasks: [UInt32: [UInt32]] = [:]
 
   /// - Parameter isConfirmed: whether the node's process is known to be gone.
@@ -145,9 +150,9 @@ struct Crash {
     isConclusive = crashes.markedAtCrash <= 1 && isNodesFault
   }
 
-  /// Records the loss of a task that was released from the shard.
+  /// Records the loss for a task that was removed from the shard, and rejects the task if the evidence is sufficient.
   ///
-  /// - Returns: whether that ends the task.
+  /// - Returns: whether the task was rejected.
   mutating func convicts(_ index: Int, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]
@@ -156,7 +161,7 @@ struct Crash {
     let survived = task.stage == .started ? survival(of: index, ledger) : 0
     ledger.batches[batch].recordLoss(of: index, loss, survived: survived, trialSize: trialSize)
     tasks[survived, default: []].append(UInt32(index))
-    // The other copy of a straggler keeps running.
+    // The task was hedged, and its other copy keeps running. Count it as a task with losses on that copy's node.
     if task.shardSlot != shard.slot, !task.hasLosses {
       ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(1)
     }
@@ -173,7 +178,7 @@ struct Crash {
     return true
   }
 
-  /// Has the losses written to the journal.
+  /// Emits the effects that write the losses to the journal.
   func report(_ ledger: inout Ledger) {
     guard !tasks.isEmpty else { return }
     for (survived, indexes) in tasks.sorted(by: { $0.key < $1.key }) {
@@ -185,7 +190,8 @@ struct Crash {
     ledger.agenda.add(.hasLosses(ledger.shards[shard].batch))
   }
 
-  /// Counts up to the node's last report, because a host that is gone is noticed only many seconds later.
+  /// Returns how many seconds the node stayed alive after the task started. The time ends at the node's last report,
+  /// because a dead host is noticed only many seconds later.
   private func survival(of index: Int, _ ledger: borrowing Ledger) -> UInt32 {
     let crashes = ledger.nodes[ledger.shards[shard].node].crashes
     let time = crashes.survival(of: ledger.shards[shard].process, since: ledger.shards[shard].start(of: index))

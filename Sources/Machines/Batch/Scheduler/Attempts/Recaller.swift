@@ -1,14 +1,21 @@
 import Clockwork
 import Messages
 
-/// Asks nodes to hand back tasks that they hold:
-/// - at once, if they are to be cancelled, their batch is paused, or their key is and the node's gate does not know it;
-/// - at once, if their host has moved from the node, their store has failed there, or the node is ejected or
-///   suspended;
-/// - if far more wait for a worker or a connection than will start soon, because tasks turned out slower than before;
-/// - if they wait for a worker that is idle on another node, unless they have a key.
+/// Recalls held tasks (tasks that a node has accepted but not started), which means asking the node to return them.
 ///
-/// Other tasks that wait for DNS or for their limit stay, because they would wait just as long elsewhere.
+/// A held task is recalled in these cases:
+/// - The task is being canceled, or its batch is paused.
+/// - Its key (the host or custom name by which it is rate-limited) is paused by a `Retry-After` that the node's gate
+///   (its rate and concurrency limiter) does not know about.
+/// - Its host was routed away from the node, its download store has failed on the node, or the node was taken out of
+///   service (ejected or suspended).
+/// - Far more tasks wait for a worker process or a connection than can start soon, because tasks have become slower.
+/// - The task has no key, and waits for a worker process while another node has an idle one.
+///
+/// The first three cases apply at once, and the last two in a delayed review.
+///
+/// Other tasks that wait for DNS or for their limit are not recalled, because they would wait just as long on another
+/// node.
 struct Recaller: Sendable {
   /// Shards with tasks that wait for a worker or a connection.
   private var queued: Set<ShardID> = []
@@ -16,7 +23,8 @@ struct Recaller: Sendable {
 
   // MARK: Pauses
 
-  /// After a start report.
+  /// Recalls the tasks in a node's report of held tasks that must not stay on the node, and schedules a review if
+  /// needed.
   mutating func inspect(_ held: [HeldTask], of shard: ShardID, _ ledger: inout Ledger) {
     guard !held.isEmpty, ledger.shards[shard].remaining > 0 else { return }
     let batch = ledger.shards[shard].batch
@@ -39,7 +47,7 @@ struct Recaller: Sendable {
     for shard in ledger.shards.running(of: batch) { recall(ledger.outstanding(in: shard), from: shard, &ledger) }
   }
 
-  /// - Parameter source: the node that got the `Retry-After`, whose gate holds HTTP tasks by itself.
+  /// - Parameter source: the node that received the `Retry-After`. Its gate delays HTTP tasks without a recall.
   func keyPaused(_ key: TaskKey, by source: NodeID, _ ledger: inout Ledger) {
     guard let id = ledger.keys.id(of: key), ledger.keys.activity(of: id).occupancy.held > 0 else { return }
     let isLocal = ledger.keys[id].isConfined(
@@ -57,7 +65,8 @@ struct Recaller: Sendable {
 
   // MARK: Broken nodes
 
-  /// Tasks that wait at a node's gate also use up the credit that their next node needs.
+  /// Recalls the held tasks that must leave these nodes. This includes tasks that wait at a gate, because they count
+  /// against the limit that another node needs in order to run them.
   func evacuate(_ nodes: Set<NodeID>, _ ledger: inout Ledger) {
     for shard in ledger.shards.ids where ledger.shards[shard].unstarted > 0 && nodes.contains(ledger.shards[shard].node)
     {
@@ -65,7 +74,8 @@ struct Recaller: Sendable {
     }
   }
 
-  /// A DNS lookup stays unless its node is ejected, or a silent name would time out on one node after another.
+  /// Whether a held task must move to another node. A task that waits for DNS does not move along with its host,
+  /// because an unresponsive name would then time out on one node after another.
   @inline(__always) private func mustLeave(_ index: Int, _ shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     let task = ledger.batches[batch].tasks[index]
@@ -82,20 +92,21 @@ struct Recaller: Sendable {
 
   // MARK: Queues on nodes
 
-  /// Call it when slots may have become free. One review covers all such events within its delay.
+  /// Call this when slots may have become free. One review covers all calls that are made before its timer fires.
   mutating func scheduleReview(_ ledger: inout Ledger) {
     guard !isReviewPending, !queued.isEmpty else { return }
     isReviewPending = true
     ledger.timers.add(ledger.now + SchedulerLimits.heldTooLong, .review)
   }
 
-  /// Runs after dispatch, so no queued task needs the free slots.
+  /// Recalls tasks from overlong queues on nodes. If `mayMove` is true, it also recalls tasks that another node could
+  /// start at once. It runs after dispatch, so no queued task needs the free slots.
   mutating func review(mayMove: Bool, _ ledger: inout Ledger) {
     isReviewPending = false
     var (surplus, free) = ([Resource: Int](), [Demand: Int]())
     let shards = queued.filter { ledger.shards.contains($0) && ledger.shards[$0].unstarted > 0 }
     queued = shards
-    // The newest first, because its tasks are the last to start.
+    // Visit the newest shard first, because its tasks would be the last to start.
     for shard in shards.sorted(by: { (ledger.shards[$0].sentAt, $0.slot) > (ledger.shards[$1].sentAt, $1.slot) }) {
       let batch = ledger.shards[shard].batch
       let waiting = ledger.outstanding(in: shard).filter {
@@ -113,19 +124,23 @@ struct Recaller: Sendable {
     }
   }
 
+  /// Something that tasks queue for on a node: the processes of one worker type, or the connections to one host and
+  /// port.
   private struct Resource: Hashable {
     let node: NodeID
     let name: TaskKey
     let port: UInt16
   }
 
-  /// Tasks that the same nodes may run.
+  /// Identifies a class of tasks that can run on the same set of nodes.
   private struct Demand: Hashable {
     let type: TypeID
-    /// `.none` unless a node has declined the batch.
+    /// `.none` unless a node has failed to load the batch's uploaded code.
     let batch: BatchID
   }
 
+  /// Returns the waiting tasks that exceed the target length of their queue on the node, chosen from the end of the
+  /// queue.
   private func shed(_ waiting: [Int], of shard: ShardID, _ surplus: inout [Resource: Int], _ ledger: inout Ledger)
     -> [Int]
   {
@@ -152,7 +167,7 @@ struct Recaller: Sendable {
     }
   }
 
-  /// Worker tasks that another node would start at once.
+  /// Returns the tasks that wait for a worker process and that another node could start at once.
   private func movable(_ waiting: [Int], of shard: ShardID, _ free: inout [Demand: Int], _ ledger: inout Ledger)
     -> [Int]
   {
@@ -177,7 +192,7 @@ struct Recaller: Sendable {
     }
   }
 
-  /// Only tasks that are reported as held, and that were not asked for yet.
+  /// Recalls the candidates that the node has reported as held and that have not been recalled yet.
   func recall(_ candidates: [Int], from shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     guard !candidates.isEmpty, !ledger.batches[batch].isCancelled else { return }
@@ -186,7 +201,7 @@ struct Recaller: Sendable {
     }
     guard !tasks.isEmpty else { return }
     ledger.shards[shard].recall(tasks)
-    // The last one first, because each goes to the front of its lane.
+    // Reverse the order, because each returned task is inserted at the front of its queue.
     ledger.effects.append(.recall(shard, node: ledger.nodes[ledger.shards[shard].node].name, tasks.reversed()))
   }
 }

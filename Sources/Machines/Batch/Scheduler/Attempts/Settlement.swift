@@ -1,12 +1,19 @@
 import Clockwork
 import Messages
 
-/// Decides what follows from the end of an attempt or of a shard: a result, a retry after backoff, or another node.
+/// Decides what happens to a task when its attempt or its shard ends: the task gets its result, is retried after a
+/// backoff, or moves to another node.
 ///
-/// A lost attempt is repeated at once if the task is repeatable or certainly did not act. Otherwise it ends `unknown`.
+/// A lost attempt is retried at once if the task is repeatable (safe to run more than once) or certainly had no side
+/// effects. Any other lost task ends with the status `unknown`.
+///
+/// The `Ledger` holds the scheduler's tables. A task is overdue if its deadline expired, or a client canceled it, while
+/// it was on a node. A hedged task has a second copy on another node. A store is a destination for downloads.
 struct Settlement: Sendable {
+  /// The outlier detector's decision on whether a failure counts as an attempt.
   private typealias Ruling = OutlierDetector.Ruling
 
+  /// The reason why an attempt was lost. `inherited` means that an earlier coordinator sent the attempt.
   private enum Loss {
     case connection, inherited, cancelledByNode, nodeLeft
 
@@ -25,7 +32,7 @@ struct Settlement: Sendable {
   private var workerDetours = WorkerDetours()
   private var storeDetours = StoreDetours()
   private var stopRules = StopRules()
-  /// The `ConflictBackoff` of the attempt that is being settled.
+  /// The extra backoff for the attempt that is being settled, if it got an HTTP 409 on a retry (see `ConflictBackoff`).
   private var conflictDelay: Duration?
 
   init(seed: UInt64) { random = SplitMix64(seed: seed) }
@@ -43,7 +50,9 @@ struct Settlement: Sendable {
 
   // MARK: Attempts
 
-  /// - Returns: the reason, if the shard's batch has to be paused.
+  /// Handles the attempt results that a node has sent for a shard.
+  ///
+  /// - Returns: the reason to pause the shard's batch; nil if the batch continues.
   mutating func settle(_ ends: [AttemptResult], of shard: ShardID, _ suspender: inout Suspender, _ ledger: inout Ledger)
     -> String?
   {
@@ -55,6 +64,7 @@ struct Settlement: Sendable {
         ledger.effects.append(.ignored(isOwn ? .lateResult(index: end.index) : .foreignIndex(end.index)))
         continue
       }
+      // `evidence` is what the result shows about the node's health. The `Suspender` uses it to suspend broken nodes.
       let (isComplete, evidence) = (end.isComplete, suspender.evidence(in: end, of: shard, ledger))
       let isSample = isComplete && evidence.map { suspender.distrusts($0, ledger) } != true
       ledger.release(
@@ -107,7 +117,7 @@ struct Settlement: Sendable {
         }
         ledger.finish(end.index, of: shard, .cancelled, .none, end)
       } else if !Deadlines.finishIfOverdue(end.index, of: shard, mayHaveActed: mayHaveActed, end, &ledger) {
-        // The coordinator did not ask for it, so the node is going down.
+        // The coordinator did not request the cancellation, so the node must be shutting down.
         lose(end.index, of: shard, .cancelledByNode, mayHaveActed: mayHaveActed, &ledger)
       }
     }
@@ -125,7 +135,7 @@ struct Settlement: Sendable {
     let mayRepeat =
       (error.isRetryable || error.isExcused || conflictDelay != nil)
       && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
-    // While its host is down under an adaptive limit, a task uses no attempts.
+    // For a task with an adaptive limit, failures during an outage of its host do not count as attempts.
     let isOutage = ruling == .hostOutage || (error.isExcused && ruling != .excuseSpent)
     let isExcused =
       mayRepeat && (isOutage || ruling == .ejectedNode && ledger.batches[batch].claimRefund(for: index, upTo: 1))
@@ -141,7 +151,10 @@ struct Settlement: Sendable {
     backOff(index, in: batch, after: error.retryAfter ?? conflictDelay ?? .zero, &ledger)
   }
 
-  /// - Returns: whether the failure is the node's or the whole batch's, and the task is kept without using an attempt.
+  /// Keeps a task for another run, without counting an attempt, if its failure was caused by the node or affects the
+  /// whole batch.
+  ///
+  /// - Returns: whether the task was kept.
   private mutating func spares(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
     -> Bool
   {
@@ -155,8 +168,8 @@ struct Settlement: Sendable {
 
   // MARK: Backoff
 
-  /// Full jitter (Brooker, "Exponential backoff and jitter", 2015), which also spreads the tasks that one
-  /// `Retry-After` holds.
+  /// Schedules a retry with full jitter (Brooker, "Exponential backoff and jitter", 2015). The jitter also spreads out
+  /// the tasks that wait for the same `Retry-After`.
   private mutating func backOff(_ index: Int, in batch: BatchID, after pause: Duration = .zero, _ ledger: inout Ledger)
   {
     let doublings = min(max(0, Int(ledger.batches[batch].tasks[index].attempts) - 1), 16)
@@ -166,7 +179,7 @@ struct Settlement: Sendable {
     ledger.arm(.retry, of: batch)
   }
 
-  /// A `Retry-After` pauses all tasks with the same declared key.
+  /// Applies a `Retry-After`, which pauses all tasks that declare the same rate limit key as this task.
   private func obey(_ retryAfter: Duration?, of index: Int, in shard: ShardID, _ ledger: inout Ledger) {
     guard let retryAfter, retryAfter > .zero else { return }
     let (batch, until) = (ledger.shards[shard].batch, ledger.now + min(retryAfter, SchedulerLimits.pauseCap))
@@ -178,10 +191,12 @@ struct Settlement: Sendable {
 
   // MARK: Tasks that did not start
 
+  /// Handles a task that the node refused or returned without starting it.
   private func refuse(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     guard !ledger.batches[batch].isCancelled else { return giveBack(end.index, of: shard, nil, &ledger) }
-    // A node also hands tasks back by itself at their deadline, and when they get their first limit.
+    // Apart from returning tasks on request, a node returns them on its own at their deadline, and when they get their
+    // first limit.
     let isExpected =
       ledger.shards[shard].endRecall(of: end.index) || !ledger.batches[batch].schedule.deadlinesByIndex.isEmpty
       || ledger.batches[batch].hasChangedLimits && ledger.shards[shard].hasGate
@@ -192,6 +207,8 @@ struct Settlement: Sendable {
     giveBack(end.index, of: shard, end, &ledger)
   }
 
+  /// Queues a task again after its node failed to load the task's uploaded code.
+  ///
   /// - Returns: false if the task has to fail with the node's error.
   private func requeueDeclined(_ end: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
@@ -204,7 +221,8 @@ struct Settlement: Sendable {
     return true
   }
 
-  /// The node does not know the type, or has to back off.
+  /// Stops sending the task's type to the node if the node does not know that type. For other errors, backs off from
+  /// the node.
   private func blameNode(for error: AttemptError, _ index: Int, of shard: ShardID, _ ledger: inout Ledger) {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     if error.code == .unknownTask {
@@ -214,6 +232,7 @@ struct Settlement: Sendable {
     }
   }
 
+  /// Queues a task that did not start again, unless it is canceled or overdue, and refunds its rate limit charge.
   private func giveBack(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.refund(index, of: shard)
@@ -226,7 +245,9 @@ struct Settlement: Sendable {
 
   // MARK: Copies of stragglers
 
-  /// - Returns: whether this copy's end is the end of the task's attempt.
+  /// Handles the end of one copy of a hedged task.
+  ///
+  /// - Returns: whether the copy's outcome is the outcome of the task's attempt.
   private func settleCopy(_ end: AttemptResult, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
     ledger.batches[batch].dropCopy(of: end.index, in: shard)
@@ -255,7 +276,7 @@ struct Settlement: Sendable {
 
   // MARK: Shards
 
-  /// Forgets a shard. Its tasks without an end are lost, or never started.
+  /// Removes a shard that has ended. Depending on `end`, its unfinished tasks count as lost or as never started.
   mutating func close(_ shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     if ledger.shards[shard].remaining > 0 { release(ledger.outstanding(in: shard), from: shard, end, &ledger) }
@@ -265,8 +286,9 @@ struct Settlement: Sendable {
     ledger.endIfDone(batch)
   }
 
-  /// Gives up the repeatable tasks of a shard whose node may return, and has the node cancel them if it does. A trial
-  /// that could get its task rejected waits, as non-repeatable tasks do.
+  /// Handles a shard whose node was declared dead but may return. The repeatable tasks count as lost, and are canceled
+  /// on the node if it returns. Non-repeatable tasks keep waiting. So does a task that runs in isolation because it is
+  /// suspected of crashing nodes, since a loss could get it rejected (see `Quarantine`).
   mutating func strand(_ shard: ShardID, _ ledger: inout Ledger) {
     ledger.shards[shard].strand()
     ledger.nodes[ledger.shards[shard].node].crashes.exchangeBroke()
@@ -281,7 +303,7 @@ struct Settlement: Sendable {
   private mutating func release(_ tasks: [Int], from shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     var crash = end == .broken || end == .died ? Crash(of: shard, isConfirmed: end == .died, ledger) : nil
-    // Backwards, so that the tasks keep their order at the front of their lanes.
+    // Iterate backward, so that the tasks keep their order when each is inserted at the front of its queue.
     for index in tasks.reversed() {
       ledger.release(index, from: shard)
       let isHedged = ledger.batches[batch].tasks[index].isHedged
@@ -299,7 +321,7 @@ struct Settlement: Sendable {
     crash?.report(&ledger)
   }
 
-  /// An attempt without an end, or with one that does not count.
+  /// Handles an attempt that has no result, or that the node canceled on its own.
   private func lose(_ index: Int, of shard: ShardID, _ loss: Loss, mayHaveActed: Bool, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]
@@ -318,7 +340,8 @@ struct Settlement: Sendable {
     }
   }
 
-  /// The attempt counts, so that a task which garbles every response eventually ends.
+  /// Handles a task whose node sent a response that could not be parsed. The attempt counts, so that a task that
+  /// corrupts every response eventually ends.
   private mutating func loseGarbled(_ index: Int, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]

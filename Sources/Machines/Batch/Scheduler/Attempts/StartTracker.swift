@@ -1,16 +1,19 @@
 import Clockwork
 import Messages
 
-/// Applies the start reports of nodes. For older nodes, which report only tasks that they hold for a while, silence
-/// means that the tasks have started.
+/// Tracks which tasks have started on their nodes, from the nodes' start reports. A start report lists the held tasks
+/// of a shard (accepted but not started), and acknowledges the shard.
+///
+/// Nodes of older releases send a report only if they hold tasks for a while. For these nodes, tasks count as started
+/// if no report arrives within a timeout. The `Ledger` holds the scheduler's tables.
 struct StartTracker: Sendable {
-  /// Shards on older nodes, in the order in which they were sent.
+  /// Shards that were sent to older nodes and await the timeout, in the order in which they were sent.
   private var silent = FIFO<ShardID>()
   private var timerDue: Instant?
-  /// Whether anything waits for those shards to count as started.
+  /// Whether any scheduling decision depends on the timeout of the shards in `silent`.
   private var needsTimer = false
 
-  /// All tasks of the shard that are not listed have started.
+  /// Applies a start report. All outstanding tasks of the shard that are not in `held` have started.
   func apply(_ held: [HeldTask], to shard: ShardID, _ ledger: inout Ledger) {
     let node = ledger.shards[shard].node
     if let backlog = ledger.shards[shard].windowUse {
@@ -28,6 +31,7 @@ struct StartTracker: Sendable {
     ledger.agenda.touch(node)
   }
 
+  /// Starts the timeout for a shard that was sent to an older node.
   mutating func awaitSilence(of shard: ShardID, _ ledger: borrowing Ledger) {
     guard ledger.shards.contains(shard) else { return }
     silent.append(shard)
@@ -36,7 +40,9 @@ struct StartTracker: Sendable {
     needsTimer = needsTimer || fillsWindow || ledger.shards[shard].unstarted > 0
   }
 
-  /// - Returns: the batches whose tasks now count as started.
+  /// Marks the tasks of all shards whose timeout has expired as started.
+  ///
+  /// - Returns: the batches of those shards.
   mutating func expireSilence(_ ledger: inout Ledger) -> [BatchID] {
     var batches: [BatchID] = []
     while let shard = silent.first {
@@ -51,6 +57,7 @@ struct StartTracker: Sendable {
     return batches
   }
 
+  /// Sets a timer for the oldest shard's timeout, if a timer is needed and none is pending.
   mutating func arm(_ ledger: inout Ledger) {
     guard needsTimer, timerDue.map({ $0 <= ledger.now }) ?? true, let shard = silent.first else { return }
     let sentAt = ledger.shards.contains(shard) ? ledger.shards[shard].sentAt : ledger.now

@@ -1,17 +1,21 @@
 import Messages
 
-/// Decides when a failure pauses its whole batch: at once if no task can succeed, as with a lost login or a store
-/// that no node can write to, and after `stop_after` consecutive denials.
+/// Decides when a task's failure pauses its whole batch.
+///
+/// The batch pauses at once if no task can succeed, for example after a login was lost or when no node can write to the
+/// download store. It also pauses after `stop_after` consecutive denials (responses that deny access, such as HTTP
+/// 401). Until that count is reached, the results of the denied tasks are withheld.
 struct StopRules: Sendable {
-  /// Why the batch whose attempts are being settled has to be paused.
+  /// The reason to pause the batch whose results are being handled; nil if the batch continues.
   private var reason: String?
 
   mutating func takeReason() -> String? { reason.take() }
 
-  /// Keeps a task whose failure may be the whole batch's for another run, without using up an attempt.
+  /// Keeps a failed task for another run, without counting an attempt, if the cause of the failure may affect the whole
+  /// batch.
   ///
-  /// - Parameter text: the reason for a pause, if the error's message does not say all.
-  /// - Returns: false if it has to fail like any other.
+  /// - Parameter text: the reason to report for a pause, if the error's message is not sufficient.
+  /// - Returns: false if the caller has to handle the failure as usual.
   mutating func holdBack(
     _ end: AttemptResult, _ error: AttemptError, text: String? = nil, of shard: ShardID, _ ledger: inout Ledger
   ) -> Bool {
@@ -34,7 +38,8 @@ struct StopRules: Sendable {
     return true
   }
 
-  /// The server has accepted the credentials, so the denials before were the tasks' own errors.
+  /// Ends a streak of denials, and releases the withheld errors as results. Call this when the server has accepted the
+  /// credentials, which shows that the denials were specific to their tasks.
   func endDenials(in batch: BatchID, _ ledger: inout Ledger) {
     guard ledger.batches[batch].denials.isUnderWay else { return }
     ledger.batches[batch].denials.end()

@@ -1,34 +1,36 @@
 import Clockwork
 import Messages
 
-/// Sends downloads to other nodes when a node's directory store fails. That is no fault of the task, and uses no
-/// attempt.
+/// Reroutes downloads to other nodes when a node cannot write to a directory store (a directory that downloads are
+/// saved to). The task did not cause such a failure, so it does not count as an attempt.
 ///
-/// Placement knows only `FailedStores`. So that a task tries each node once, those that it has tried stay in there
-/// for as long as it waits.
+/// A task should try each node only once, but routing consults only `FailedStores`, whose entries expire. So this type
+/// renews the entries of the nodes that a task has tried for as long as the task is queued.
 struct StoreDetours: Sendable {
   enum Verdict {
     /// The task is queued for another node.
     case requeued
-    /// Other nodes can run the rest of the batch, but this task is overdue or cancelled.
+    /// Other nodes can run the batch's other tasks, but this task is canceled or past its deadline.
     case failed
     /// No other node can run the task, so its batch has to pause for this reason.
     case exhausted(String)
   }
 
+  /// The maximum number of other nodes that the reason for a pause lists by name.
   private static let nodesNamed = 10
 
   private var tried = TriedNodes()
 
   mutating func forget(_ batch: BatchID) { tried.forget(batch) }
 
-  /// Call it for every failure, including that of a straggler's copy.
+  /// Excludes the node from downloads to the store. Call this for every failure, including that of a hedged copy of a
+  /// task.
   func recordFailure(of store: String, _ error: AttemptError, on node: NodeID, _ ledger: inout Ledger) {
     guard exclude(node, from: store, message: error.message, &ledger) else { return }
     ledger.effects.append(.nodeImpaired(ImpairedNode(node, ledger)))
   }
 
-  /// Follows `recordFailure`.
+  /// Queues the task for another node if possible. Call `recordFailure` first.
   mutating func detour(
     _ end: AttemptResult, _ error: AttemptError, from store: String, of shard: ShardID, _ ledger: inout Ledger
   ) -> Verdict {
@@ -38,8 +40,9 @@ struct StoreDetours: Sendable {
     for name in tried.add(node, for: end.index, in: batch, ledger).sorted() {
       if let id = ledger.nodes.id(of: name) { renew(store, on: id, &ledger) }
     }
-    // Without a pause, the node would lose more POSTs each minute. And placement cannot avoid a store that the task's
-    // constraint does not name.
+    // Pause the batch if the task may have had side effects and must not run twice, because the node would otherwise
+    // lose more such POSTs each time its exclusion expires. Also pause if the task's node constraint does not name the
+    // store, because routing then cannot avoid the node, or if no working node is left.
     guard task.isRepeatable || !error.mayHaveActed, ledger.nodes[profile.type].stores.contains(store),
       NodePreference(profile.type, of: batch, target: profile.target, needsGate: profile.needsGate, ledger)
         .hasWorkingNode
@@ -50,7 +53,7 @@ struct StoreDetours: Sendable {
     return .requeued
   }
 
-  /// A resume says that the batch's stores are repaired.
+  /// Clears the failures of the batch's stores, because resuming a batch implies that its stores were repaired.
   mutating func resume(_ batch: BatchID, _ ledger: inout Ledger) {
     tried.forget(batch)
     let stores = Set(ledger.batches[batch].types.flatMap { ledger.nodes[$0.type].stores })
@@ -73,7 +76,7 @@ struct StoreDetours: Sendable {
     _ = exclude(node, from: store, message: entry.message, &ledger)
   }
 
-  /// - Returns: false if the node was excluded already, and only stays so for longer.
+  /// - Returns: false if the node was already excluded, in which case the exclusion is only extended.
   private func exclude(_ node: NodeID, from store: String, message: String, _ ledger: inout Ledger) -> Bool {
     let isNew = !ledger.failedStores.contains(anyOf: [store], on: node, at: ledger.now)
     let until = ledger.now + SchedulerLimits.failedStore

@@ -1,18 +1,20 @@
 import Clockwork
 import Messages
 
-/// How long a batch's attempts take, and which of its tasks run twice.
+/// Per-batch state for hedging, which starts a second copy of a straggler (an unusually slow task) on another node. It
+/// tracks how long the batch's attempts take, and which tasks have a second copy.
 struct StragglerWatch: Sendable {
-  /// Microseconds that attempts were on their nodes.
+  /// The times that attempts spent on their nodes, in microseconds.
   private var times = Histogram()
-  /// By index, the shard with the second copy.
+  /// The shard that runs each task's second copy, by task index.
   private(set) var copies: [Int: ShardID] = [:]
-  /// Copies that were ever sent.
+  /// The total number of copies sent.
   private(set) var hedged = 0
+  /// Whether a timer is set for the next scan for stragglers.
   private(set) var isArmed = false
   private var scannedAt: Instant?
 
-  /// How long an attempt may be outstanding before it is a straggler; nil while too few have ended.
+  /// How long an attempt may be outstanding before it is a straggler; nil until enough attempts have completed.
   var patience: Duration? {
     guard times.count >= SchedulerLimits.hedgeSamples, let most = times.quantile(0.99) else { return nil }
     return max(SchedulerLimits.hedgeFloor, .microseconds(Int64(most)) * SchedulerLimits.hedgeFactor)
@@ -22,12 +24,12 @@ struct StragglerWatch: Sendable {
     times.record(UInt64(max(0, min((end.startedMilliseconds + end.durationMilliseconds) * 1_000, 1e15))))
   }
 
-  /// - Returns: when to set a timer; nil if one is set.
+  /// - Returns: the time for which the caller must set a timer; nil if a timer is already set.
   mutating func arm(for due: Instant, at now: Instant) -> Instant? {
     guard !isArmed else { return nil }
     isArmed = true
     let earliest = scannedAt.map { $0 + SchedulerLimits.hedgeScanGap } ?? now
-    // The timer outlives a batch that ends before it fires.
+    // Cap the delay, because the timer cannot be canceled and stays queued even after the batch has ended.
     return max(min(due, now + SchedulerLimits.longestHedgeWait), earliest)
   }
 

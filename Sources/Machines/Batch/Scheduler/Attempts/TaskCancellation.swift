@@ -1,11 +1,13 @@
-/// A client's request to cancel single tasks of a batch.
+/// A client's request to cancel individual tasks of a batch.
 ///
-/// A task that no node has ends at once. Any other ends with its node's response, so its result says what happened.
-/// The request is not journaled: it holds once the task's result is durable.
+/// A task that is not on a node ends at once. A task on a node ends when the node responds, so that its result shows
+/// what happened. The request is not written to the journal, so a cancellation survives a restart only once the task's
+/// result is durable.
 package struct TaskCancellation: Sendable {
   package enum Condition: Sendable {
+    /// Cancel the task even if it is running.
     case always
-    /// A task that has started, in this attempt or an earlier one, is left alone.
+    /// Cancel the task only if none of its attempts has started.
     case ifQueued
   }
 
@@ -28,7 +30,8 @@ package struct TaskCancellation: Sendable {
         held[ledger.shard(of: task), default: []].append(index)
       }
     }
-    // Those that the node has not reported on yet are recalled after its start report.
+    // Ask the nodes to return the tasks that they have not started. If a node has not yet reported which tasks it has
+    // started, the request is sent after that report.
     for (shard, tasks) in held.sorted(by: { $0.key.slot < $1.key.slot }) {
       recaller.recall(tasks, from: shard, &ledger)
     }
@@ -45,7 +48,8 @@ package struct TaskCancellation: Sendable {
 }
 
 extension Ledger {
-  /// Ends a task that is queued or in backoff, and takes it out of its queue.
+  /// Cancels a task that is queued or in backoff. A queued task is also removed from its queue, which is either its
+  /// lane (a queue of similar tasks) or the queue of tasks that are suspected of crashing nodes.
   fileprivate mutating func cancelQueued(_ index: Int, in batch: BatchID) {
     let (task, isSuspect) = (batches[batch].tasks[index], batches[batch].isSuspect(index))
     cancelWaiting(index, in: batch, .none)

@@ -1,16 +1,20 @@
 import Clockwork
 
-/// The nodes that went down with one task, weighed as evidence that the task is the cause.
+/// The losses of one task, weighted as evidence that the task crashes nodes. A loss means that a node went down while
+/// it had the task. With enough weight, the task becomes a suspect and runs in a trial (a shard that contains only
+/// suspects).
 ///
-/// A node that is replaced at a random moment rarely has a task that just began, so such an **early** loss is strong
-/// evidence. Any long task meets **late** losses, which count half. Every loss counts less once the task has run much
-/// longer on another node: a task that exhausts a node's memory does so after about the same time everywhere.
+/// A node that goes down for an unrelated reason rarely does so just after the task has started, so such an **early**
+/// loss is strong evidence. Any long task has **late** losses by chance, so they count half. Every loss counts less
+/// once the task has run much longer on another node, because a task that exhausts a node's memory does so after about
+/// the same time on every node.
 struct TaskLosses: Sendable {
   struct Entry: Sendable {
-    /// An offset in the `LossHistory`.
+    /// The offset of the loss in the batch's `LossHistory`.
     let loss: UInt32
-    /// The seconds for which the node is known to have survived the task's start.
+    /// The number of seconds for which the node is known to have stayed alive after the task started.
     let survived: UInt32
+    /// Whether the task has since run much longer than `survived` on another node.
     fileprivate var isOutlived = false
 
     init(loss: UInt32, survived: UInt32) { (self.loss, self.survived) = (loss, survived) }
@@ -19,17 +23,17 @@ struct TaskLosses: Sendable {
     fileprivate var weight: Int { (isLate ? 1 : 2) - (isOutlived ? 1 : 0) }
   }
 
-  /// The latest last.
+  /// The losses, oldest first.
   private(set) var entries: [Entry] = []
-  /// Whether a node went down while the task was alone on trial there.
+  /// Whether a node went down while the task was the only suspect in its trial.
   private(set) var wasTriedAlone = false
-  /// The size of its next trial at most, after one has failed.
+  /// The maximum size of the task's next trial. It is set when a node goes down during a trial.
   private var companyLimit = UInt32.max
 
   var isSuspect: Bool { weight >= SchedulerLimits.weightOfSuspect }
   var sufficesToConvict: Bool { weight >= SchedulerLimits.weightOfConvict }
 
-  /// A node that survives the task's start for so long has shown that the task did not cause these losses.
+  /// How long a node must stay alive after the task has started to show that the task did not cause these losses.
   var trialLength: Duration {
     .seconds(entries.lazy.map(\.survived).max() ?? 0) * SchedulerLimits.survivalFactor
       + .seconds(SchedulerLimits.lateLossSeconds)
@@ -37,20 +41,21 @@ struct TaskLosses: Sendable {
 
   private var weight: Int { entries.reduce(0) { $0 + $1.weight } }
 
-  /// How many suspects may be in its trial. Late losses are mostly chance and their trials are long, so such suspects
-  /// do not wait for each other.
+  /// Returns the maximum number of suspects in this task's trial. Late losses are mostly coincidence and need long
+  /// trials, so suspects with such losses share trials instead of waiting for each other.
   ///
   /// - Parameters:
-  ///   - strict: the size of a trial for early losses.
-  ///   - share: the size at which all waiting suspects get a trial now.
+  ///   - strict: the trial size for suspects with early losses.
+  ///   - share: the trial size at which all waiting suspects would get a trial immediately.
   func company(strict: Int, share: Int) -> Int {
     let isLikelyGuilty = entries.count { $0.weight > 1 } * 2 >= SchedulerLimits.weightOfSuspect
     return min(isLikelyGuilty ? strict : share, Int(companyLimit))
   }
 
-  /// Ignores a loss that is counted already.
+  /// Adds a loss, unless it is already recorded.
   ///
-  /// - Parameter trialSize: how many suspects were on trial there, this one included; nil if it was not on trial.
+  /// - Parameter trialSize: the number of suspects in the trial, including this task; nil if the task was not in a
+  ///   trial.
   mutating func add(_ entry: Entry, trialSize: Int?) {
     guard !entries.contains(where: { $0.loss == entry.loss }) else { return }
     for index in entries.indices
@@ -64,11 +69,13 @@ struct TaskLosses: Sendable {
     wasTriedAlone = wasTriedAlone || trialSize == 1
   }
 
-  /// - Returns: false if it has none of these losses.
+  /// Removes losses whose node turned out to be alive.
+  ///
+  /// - Returns: false if the task has none of these losses.
   mutating func remove(_ retracted: [UInt32]) -> Bool {
     guard let last = entries.last, entries.contains(where: { retracted.contains($0.loss) }) else { return false }
     entries.removeAll { retracted.contains($0.loss) }
-    // A trial that ended with a retracted loss has shown nothing.
+    // A trial that ended with a retracted loss proves nothing, so discard its outcome.
     if retracted.contains(last.loss) { (companyLimit, wasTriedAlone) = (.max, false) }
     return true
   }

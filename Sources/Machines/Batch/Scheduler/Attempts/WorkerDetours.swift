@@ -1,12 +1,16 @@
 import Messages
 
-/// Sends a task to another node if its node's worker does not start. That is no fault of the task, and uses no attempt.
+/// Reroutes a task to another node when its node cannot start a worker process for the task's type. The task did not
+/// cause such a failure, so it does not count as an attempt.
 struct WorkerDetours: Sendable {
   private var tried = TriedNodes()
 
   mutating func forget(_ batch: BatchID) { tried.forget(batch) }
 
-  /// - Returns: false if the task has to fail, as it does once it has tried every node with its type.
+  /// Queues the task again, and stops sending its type to this node until the node's next status report.
+  ///
+  /// - Returns: false if the task has to fail instead, for example because it has tried every node that supports its
+  ///   type.
   mutating func requeue(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) -> Bool
   {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)

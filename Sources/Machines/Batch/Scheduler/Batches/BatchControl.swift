@@ -1,8 +1,14 @@
 import Clockwork
 import Messages
 
-/// Carries out what a submitter does to a batch: add it, add tasks, change it, cancel it.
+/// Applies a client's operations on a batch to the scheduler's tables (the `Ledger`): adding the batch, adding tasks,
+/// changing its settings and canceling it.
+///
+/// Queued tasks wait in lanes, which are queues of tasks with the same target, type, priority and limit. A key is the
+/// host or custom name by which tasks are rate-limited.
 enum BatchControl {
+  /// Adds a new or recovered batch. For a recovered batch, this also restores the state from the journal: shards that
+  /// may still be running, node crashes (losses), `Retry-After` pauses and the intervals of slow rate limits (paces).
   static func add(_ uuid: UUIDv7, _ table: consuming TaskTable, _ ledger: inout Ledger) -> BatchID {
     precondition(table.count <= SchedulerLimits.tasksInBatch, "a batch of \(table.count) tasks")
     let (adopted, losses, pauses, paces) = (table.adopted, table.losses, table.pauses, table.paces)
@@ -26,11 +32,11 @@ enum BatchControl {
     return batch
   }
 
-  /// Resumes a shard that an earlier coordinator sent. A node that has not been seen yet gets a placeholder.
+  /// Reconnects to a shard that an earlier coordinator sent. If its node is not known yet, a placeholder node is added.
   private static func adopt(_ adopted: AdoptedShard, of batch: BatchID, _ ledger: inout Ledger) {
     let unseen = NodeReport(name: adopted.node, availability: .suspect, capacity: 0, taskTypes: [])
     let shard = ledger.openShard(of: batch, on: ledger.nodes.id(of: adopted.node) ?? ledger.addNode(unseen))
-    // Both ids contain the time at which they were made.
+    // Both IDs are UUIDv7 values, which contain their creation time.
     let age = Duration.milliseconds(adopted.wireID.time.milliseconds - ledger.batches[batch].id.time.milliseconds)
     ledger.shards[shard].adopt(sentAt: min(ledger.now, ledger.batches[batch].addedAt + max(.zero, age)))
     let entries = adopted.indexes.compactMap { ledger.assign(adopted: Int($0), to: shard) }
@@ -45,7 +51,8 @@ enum BatchControl {
       return ledger.nodes.retain(constraint)
     }
     ledger.batches[batch].append(part, types: types, at: ledger.now)
-    // The children of a result that came before the cancellation: they get results, so that a retry can run them.
+    // A canceled batch can still get children from a task that finished before the cancellation. Cancel the children
+    // too, so that they have results and a retry of the batch can run them.
     guard !ledger.batches[batch].isCancelled else { return cancelSlice(of: batch, &ledger) }
     for kind in BatchSchedule.Kind.allCases { ledger.arm(kind, of: batch) }
     for index in first..<ledger.batches[batch].tasks.count where ledger.batches[batch].tasks[index].state == .queued {
@@ -55,7 +62,8 @@ enum BatchControl {
 
   // MARK: Changes
 
-  /// Nothing here visits every lane, because there may be millions.
+  /// Changes the batch's priority, limits or `stop_after` threshold. This never iterates over all lanes, because there
+  /// may be millions.
   static func change(_ batch: BatchID, _ change: BatchChange, _ ledger: inout Ledger) {
     if let priority = change.priority {
       ledger.batches[batch].setPriority(priority)
@@ -68,7 +76,7 @@ enum BatchControl {
     ledger.agenda.touchAllNodes()
     guard !change.limits.isEmpty else { return }
     let limits = Dictionary(change.limits.map { (TaskKey($0.key.utf8), $0.value) }) { first, _ in first }
-    // Outstanding tasks count against the limit that their lane has now.
+    // Move the outstanding tasks from the counts of their old limits to those of their new limits.
     recount(limits, of: batch, by: -1, &ledger)
     ledger.batches[batch].setLimits(limits)
     recount(limits, of: batch, by: 1, &ledger)
@@ -107,7 +115,8 @@ enum BatchControl {
     cancelSlice(of: batch, &ledger)
   }
 
-  /// Ends the next waiting tasks of a cancelled batch, so that a large one does not block the loop.
+  /// Cancels the next slice of a canceled batch's waiting tasks. Working in slices keeps a large batch from blocking
+  /// the event loop.
   static func cancelSlice(of batch: BatchID, _ ledger: inout Ledger) {
     let slice = ledger.batches[batch].nextCancelSlice()
     for index in slice {

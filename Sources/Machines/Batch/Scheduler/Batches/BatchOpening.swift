@@ -1,11 +1,15 @@
-/// The indexes that a growing batch keeps, so that added tasks join the lanes of earlier ones.
+/// Lookup tables for a batch that can still receive tasks, so that new tasks reuse the batch's existing types, lane
+/// kinds and lanes.
+///
+/// A lane is a queue of tasks with the same target and kind. A kind is a combination of type, priority and limit. The
+/// "number" of each is its offset in the corresponding array of `BatchState`.
 struct BatchOpening: Sendable {
   private var laneIndex: NumberIndex
   private var kindNumbers: [LaneKind: UInt32]
   private var typeNumbers: [TypeID: UInt32]
 
-  /// For a closed batch whose results begin to add tasks. They get lanes of their own: indexing the earlier ones, of
-  /// which there may be millions, would block the loop.
+  /// Creates the tables for a closed batch whose tasks have begun to add children. The children get new lanes, because
+  /// indexing the existing lanes, of which there may be millions, would block the event loop.
   init(types: [TypeID]) { self.init(TaskTable(), types: types) }
 
   init(_ table: borrowing TaskTable, types: [TypeID]) {

@@ -1,15 +1,22 @@
 import Clockwork
 import Messages
 
-/// One running batch: its tasks, their lanes, and counts that always match both.
+/// The scheduler's state for one running batch: its tasks, their lanes, and counts that are kept consistent with both.
+///
+/// Terms used below:
+/// - Lane: a FIFO queue of tasks with the same target, type, priority and limit, linked through `tasks`.
+/// - Repeatable: safe to run more than once. A slow repeatable task may be hedged (copied to a second node).
+/// - Loss: a node went down while it had the task. A task with repeated losses is a suspect, and is queued in `losses`
+///   instead of its lane.
 struct BatchState: Sendable {
+  /// The batch's task counts for one task type.
   struct TypeUse: Sendable {
     let type: TypeID
-    /// Queued or in backoff.
+    /// Tasks that are queued or in backoff.
     fileprivate(set) var waiting = 0
     /// The waiting tasks that lack only a node with a free slot.
     fileprivate(set) var runnable = 0
-    /// Sent to a node.
+    /// Tasks that are on a node.
     fileprivate(set) var dispatched = 0
 
     init(type: TypeID) { self.type = type }
@@ -18,32 +25,36 @@ struct BatchState: Sendable {
   let id: UUIDv7
   let addedAt: Instant
   private(set) var tasks: Pieces<TaskSlot>
+  /// When each task was added, in milliseconds after `addedAt`.
   private(set) var arrivals: Arrivals
   private(set) var lanes: [Lane]
   private(set) var kinds: [LaneKind]
   private(set) var types: [TypeUse]
-  /// Whether clients or pools may add tasks.
+  /// Whether clients or task pools may still add tasks.
   private(set) var isOpen: Bool
-  /// Results whose additions are not tasks yet.
+  /// The number of results whose child tasks have not been added yet.
   private(set) var pendingParents: Int
-  /// Nil for a closed batch, until a result adds tasks.
+  /// The lookup tables for adding tasks. Nil for a closed batch until one of its results adds child tasks.
   private var opening: BatchOpening?
   private(set) var counts = TaskCounts()
   private(set) var queued = LaneTally()
   /// The running tasks that their nodes have reported as not started.
   private(set) var held = ReasonCounts()
+  /// The number of retries so far.
   private(set) var retried = 0
   private var hasRepeatable = false
 
   private(set) var isPaused = false
-  /// Its tasks could not be read from the journal a moment ago.
+  /// Whether sending is on hold because the batch's tasks recently could not be read from the journal.
   private var isWithheld = false
   /// The next index to cancel; nil unless the batch is cancelled.
   private var cancelCursor: Int?
   /// Running tasks that a client has asked to cancel.
   private var cancellations: [Int: TaskCancellation.Condition] = [:]
-  /// How many attempts unfinished tasks got back, because their node was ejected or declined them.
+  /// By task index, how many failed attempts were not counted because the node was ejected or could not load the task's
+  /// code. Only unfinished tasks have entries.
   private var refunds: [Int: Int] = [:]
+  /// Overrides from a client's changes to the running batch.
   private var changedPriority: Int8?
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
@@ -51,12 +62,16 @@ struct BatchState: Sendable {
   var waitingMark = WaitingMark()
   var stragglers = StragglerWatch()
   var losses = LossHistory()
+  /// Consecutive responses that denied access, and their withheld results.
   var denials = DenialStreak()
+  /// Set if an operator chose to abandon the non-repeatable tasks that another coordinator may have run.
   var abandonment: Abandonment?
-  /// The one host of the lanes examined so far; see `targetsOneHost`.
+  /// The progress of `targetsOneHost`: the only host found so far, and the number of lanes examined. Nil once a second
+  /// host was found.
   private var soleHost: (key: TaskKey?, lanes: Int)? = (nil, 0)
 
-  /// Call `activate` next, after the table is gone: while it lives, any change would copy its tasks.
+  /// Call `activate` next, but only after `table` is released. While the table is alive, any mutation would copy its
+  /// tasks (copy-on-write).
   init(id: UUIDv7, addedAt: Instant, table: consuming TaskTable, types: [TypeID]) {
     (self.id, self.addedAt, self.types) = (id, addedAt, types.map(TypeUse.init))
     (isOpen, pendingParents) = (table.isOpen, table.pendingParents)
@@ -65,8 +80,10 @@ struct BatchState: Sendable {
     schedule.add(table, from: 0, later: 0)
   }
 
+  /// The wildcard entry of `changedLimits`, which applies to every host or custom key without an entry of its own.
   static let everyKey = TaskKey(BatchOverride.wildcardKey.utf8)
 
+  /// The placeholder for unused slots in the table of batches.
   static let vacant: BatchState = {
     var generator = SplitMix64(seed: 0)
     let id = UUIDv7(at: Timestamp(milliseconds: 0), using: &generator)
@@ -77,7 +94,7 @@ struct BatchState: Sendable {
 
   var mayGrow: Bool { isOpen || pendingParents > 0 }
   var isCancelled: Bool { cancelCursor != nil }
-  /// Whether nothing new may be sent for now.
+  /// Whether sending the batch's tasks is temporarily stopped.
   var isSuspended: Bool { isPaused || isWithheld || abandonment?.isUnderWay(tasks: tasks.count) == true }
   var hasEnded: Bool { !mayGrow && counts.ended == tasks.count }
   var hasOnlyDeniedTasksLeft: Bool {
@@ -86,7 +103,7 @@ struct BatchState: Sendable {
   var hasChangedLimits: Bool { !changedLimits.isEmpty }
   var hasQueuedRefund: Bool { refunds.keys.contains { tasks[$0].state == .queued } }
 
-  /// Whether second copies would delay no first attempt.
+  /// Whether the batch has tasks to hedge, and the copies would not delay any queued task.
   var mayHedge: Bool {
     queued.ready == 0 && queued.parked[.connection] == 0 && !isCancelled && counts.running > 0 && hasRepeatable
   }
@@ -97,12 +114,14 @@ struct BatchState: Sendable {
 
   func priority(of lane: LaneID) -> Int8 { changedPriority ?? kinds[Int(lanes[lane.offset].kind)].priority }
 
-  /// Inlined, like `firstTask`, because a call on an element of a table would copy the whole batch.
+  /// Returns the properties that decide where and when a lane's tasks may be sent. This is inlined, like `firstTask`,
+  /// because calling a method on an element of a table would copy the whole batch.
   @inline(__always)
   func profile(of id: LaneID) -> LaneProfile {
     let lane = lanes[id.offset]
     let kind = kinds[Int(lane.kind)]
-    // All fields are read before the first call, across which the compiler would keep a copy of the batch.
+    // Read all fields before the first call, because the compiler would otherwise keep a copy of the batch across that
+    // call.
     let (type, changedLimits) = (types[Int(kind.type)].type, changedLimits)
     var limit = kind.limit
     if !changedLimits.isEmpty, let subject = lane.target.subject {
@@ -113,7 +132,7 @@ struct BatchState: Sendable {
       needsGate: limit?.isAuto == true || kind.limit?.isAuto == true)
   }
 
-  /// The task that a lane sends next; nil if it is empty.
+  /// Returns the index of the next task to send from a lane; nil if the lane is empty.
   @inline(__always)
   func firstTask(in lane: LaneID) -> Int? {
     guard lanes[lane.offset].count > 0 else { return nil }
@@ -126,12 +145,13 @@ struct BatchState: Sendable {
 
   func isSuspect(_ index: Int) -> Bool { tasks[index].hasLosses && losses.isSuspect(index) }
 
+  /// Converts milliseconds after `addedAt` to an instant.
   func moment(_ milliseconds: Int64) -> Instant { addedAt + .milliseconds(milliseconds) }
 
-  /// In milliseconds.
+  /// Returns the time since `addedAt`, in milliseconds.
   func age(at now: Instant) -> Int64 { max(0, (now - addedAt).inNanoseconds) / 1_000_000 }
 
-  /// Examines each lane once, and none after a second host.
+  /// Whether the batch's tasks request at most one host. Each lane is examined only once over all calls.
   mutating func targetsOneHost() -> Bool {
     guard var (key, next) = soleHost.take() else { return false }
     for host in lanes[next...].lazy.compactMap(\.target.host) {
@@ -145,12 +165,12 @@ struct BatchState: Sendable {
 
   // MARK: Adding tasks
 
-  /// Before `activate`: marks a task as running in a shard that an earlier coordinator sent.
+  /// Marks a task as running in a shard that an earlier coordinator sent. Call this only before `activate`.
   ///
   /// - Returns: false for a task that does not exist, has a result, or runs in another shard.
   mutating func adopt(_ index: Int, in shard: ShardID, typeIsRepeatable: Bool) -> Bool {
     guard tasks[index].state == .queued || tasks[index].state == .backoff else {
-      // Two shards have it, so it was already hedged.
+      // The task is in two shards, so it was already hedged.
       if tasks[index].state == .running { tasks[index].wasCopied = true }
       return false
     }
@@ -170,9 +190,9 @@ struct BatchState: Sendable {
     }
   }
 
-  /// Adds tasks. The queued ones are not linked yet.
+  /// Adds tasks. The caller must link the queued ones into their lanes.
   ///
-  /// - Parameter partTypes: the part's constraints, in its own order.
+  /// - Parameter partTypes: the type IDs of `part.constraints`, in the same order.
   mutating func append(_ part: borrowing TaskTable, types partTypes: [TypeID], at now: Instant) {
     var opening = opening.take() ?? BatchOpening(types: types.map(\.type))
     let typeNumbers = partTypes.map { opening.number(of: $0, in: &types) }
@@ -205,7 +225,7 @@ struct BatchState: Sendable {
     if state == .running { types[type].dispatched += number } else { types[type].waiting += number }
   }
 
-  /// Counts tasks that have entered or left a lane in its current state.
+  /// Updates the counts after tasks were added to a lane, or removed if `number` is negative.
   private mutating func countLinked(_ number: Int, in offset: Int) {
     let lane = lanes[offset]
     queued.add(number, in: lane.state)
@@ -220,7 +240,8 @@ struct BatchState: Sendable {
 
   // MARK: Task states
 
-  /// The only function that changes the state of a counted task.
+  /// Changes a task's state and updates the counts. No other function changes the state of a task once it has been
+  /// counted.
   mutating func move(_ index: Int, to state: TaskState) {
     let task = tasks[index]
     if task.state == .running, let reason = task.stage.holdReason { held[reason] -= 1 }
@@ -236,11 +257,11 @@ struct BatchState: Sendable {
     losses.forget(index)
   }
 
-  /// Marks a task that is in no lane as running.
+  /// Marks a task as running. The task must not be queued in a lane.
   mutating func start(_ index: Int, in shard: ShardID, _ stage: Stage, typeIsRepeatable: Bool) -> Shard.Entry {
     move(index, to: .running)
     var task = tasks[index]
-    // The nodes that have the type may have changed since the last attempt.
+    // The set of nodes that support the type, and so the type's repeatability, may have changed since the last attempt.
     task.follow(typeIsRepeatable: typeIsRepeatable)
     task.assign(to: shard, stage)
     tasks[index] = task
@@ -262,7 +283,7 @@ struct BatchState: Sendable {
     schedule[.retry].insert(DueRanges.Part(due: milliseconds, first: UInt32(index), end: UInt32(index + 1)))
   }
 
-  /// A backoff that no timer ends.
+  /// Puts a task in backoff without a timer, while its result is withheld (see `denials`).
   mutating func withhold(_ index: Int) {
     move(index, to: .backoff)
     (tasks[index].waitsUntil, tasks[index].hasFailed) = (.max, true)
@@ -275,7 +296,9 @@ struct BatchState: Sendable {
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
   mutating func allowCopy(of index: Int) { tasks[index].wasCopied = false }
 
-  /// - Returns: false if the task has had all its refunds.
+  /// Records that a failed attempt is not counted.
+  ///
+  /// - Returns: false if the task has already had `limit` such refunds.
   mutating func claimRefund(for index: Int, upTo limit: Int) -> Bool {
     guard refunds[index] ?? 0 < limit else { return false }
     refunds[index, default: 0] += 1
@@ -291,7 +314,9 @@ struct BatchState: Sendable {
     losses.record(index, loss, survived: survived, trialSize: trialSize)
   }
 
-  /// - Returns: the tasks that had a loss with this process, in ascending order.
+  /// Removes the losses of a node process that turned out to be alive.
+  ///
+  /// - Returns: the tasks that had such a loss, in ascending order.
   mutating func retractLosses(of node: String, _ process: ProcessTag) -> [Int] {
     let affected = losses.retract(node, process)
     for index in affected where losses[index] == nil { tasks[index].hasLosses = false }
@@ -303,7 +328,7 @@ struct BatchState: Sendable {
     stragglers.addCopy(of: index, in: shard)
   }
 
-  /// Forgets the copy in that shard, which leaves the other one as the task's only attempt.
+  /// Removes a hedged task's copy in `shard`, which leaves the other copy as the task's only attempt.
   mutating func dropCopy(of index: Int, in shard: ShardID) {
     guard let second = stragglers.removeCopy(of: index) else { preconditionFailure("task \(index) has no copy") }
     tasks[index].isHedged = false
@@ -312,7 +337,9 @@ struct BatchState: Sendable {
 
   // MARK: Lanes
 
-  /// - Parameter atFront: for a task that was sent before, and so is older than the others.
+  /// Adds a task to its lane.
+  ///
+  /// - Parameter atFront: true for a task that was sent before, and so is older than the others.
   mutating func link(_ index: Int, atFront: Bool) {
     let lane = tasks[index].lane.offset
     if lanes[lane].count == 0 {
@@ -330,7 +357,7 @@ struct BatchState: Sendable {
     countLinked(1, in: lane)
   }
 
-  /// Call it after the task has ended.
+  /// Removes a queued task from its lane. Call this after the task has moved to a terminal state.
   mutating func unlink(_ index: Int) {
     let lane = tasks[index].lane.offset
     lanes[lane].count -= 1
@@ -356,7 +383,7 @@ struct BatchState: Sendable {
     countLinked(-number, in: lane.offset)
   }
 
-  /// - Parameter pauseEnd: for a lane that is parked by a `Retry-After`.
+  /// - Parameter pauseEnd: when the pause ends, if the lane waits for a `Retry-After`.
   mutating func setState(_ state: Lane.State, of id: LaneID, pauseEnd: Instant? = nil) {
     let lane = lanes[id.offset]
     if lane.state == .parked(.backoff) { schedule.laneResumed() }

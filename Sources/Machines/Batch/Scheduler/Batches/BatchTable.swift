@@ -1,6 +1,7 @@
 import Clockwork
 
-/// The batches that have not ended.
+/// The scheduler's table of unfinished batches. A batch can be found by its public UUID, or by its `BatchID`, a compact
+/// handle that is used inside the scheduler.
 struct BatchTable: Sendable {
   private var states = SlotTable<BatchID, BatchState>(vacant: .vacant)
   private var byUUID: [UUIDv7: BatchID] = [:]

@@ -1,20 +1,24 @@
 import Messages
 
-/// What the tasks of a lane share apart from their target. A batch has few kinds, but may have a lane for each task.
+/// The properties that the tasks of a `Lane` share, apart from their target. They are stored separately because a batch
+/// has few kinds, but may have one lane per task.
 struct LaneKind: Hashable, Sendable {
-  /// The offset of the type in its batch.
+  /// The offset of the task type in the batch's `types`.
   let type: UInt32
   var priority: Int8
   let limit: TaskLimit?
 
-  /// How many of a lane's queued tasks its limit would let start within a second, given enough nodes.
+  /// Returns how many of a lane's queued tasks the limit would allow to start within a second, given enough nodes.
   func runnable(of queued: Int) -> Int {
     guard let limit else { return queued }
     return min(queued, limit.concurrency ?? .max, limit.ratePerSecond.map { Int($0.rounded(.up)) } ?? .max)
   }
 }
 
-/// Queued tasks of one batch that the scheduler treats alike, first in first out, linked through their slots.
+/// A FIFO queue of one batch's tasks that the scheduler treats alike, because they have the same kind, port and target.
+/// The target is the host that they request and the key (a host or custom name) by which they are rate-limited.
+///
+/// The queue is a linked list of task indexes, with the links stored in each task's `TaskSlot`.
 struct Lane: Sendable {
   struct Identity: Equatable, Sendable {
     let target: TaskTarget
@@ -22,7 +26,7 @@ struct Lane: Sendable {
     /// The offset in the batch's `kinds`.
     let kind: UInt32
 
-    /// Keys are hashes already, so the other parts only have to differ.
+    /// The key and host are already hashes, so the other fields need only enough mixing to give different values.
     var hash: UInt64 {
       (target.key?.hash ?? 0) &* 3 &+ (target.host?.hash ?? 0) &* 2
         ^ (UInt64(kind) << 16 | UInt64(port)) &* 0x9e37_79b9_7f4a_7c15 >> 16
@@ -30,26 +34,28 @@ struct Lane: Sendable {
   }
 
   enum State: Equatable, Sendable {
+    /// The lane is not scheduled, because it has no queued tasks.
     case idle
-    /// To be routed, usually before the current input ends.
+    /// The lane waits to be routed, which usually happens before the scheduler finishes its current input.
     case pending
-    /// In a run queue, waiting for a node's credit.
+    /// The lane is in a run queue, and waits until a node can accept more tasks.
     case ready
-    /// No open node can run its tasks.
+    /// No available node can run the lane's tasks.
     case unroutable
-    /// In the wait queue of its key or host.
+    /// The lane is blocked for this reason, and is in the wait queue of its key or host.
     case parked(HoldReason)
   }
 
   let target: TaskTarget
   let kind: UInt32
-  /// Tasks that ended while they were queued stay linked until they reach the head.
+  /// The index of the first task. Tasks that ended while they were queued stay linked until they reach the head.
   var head = TaskSlot.none
   var tail = TaskSlot.none
   var count: UInt32 = 0
   let port: UInt16
   var state = State.idle
-  /// Whether it had a limit when it last began to wait for a connection. A change of limits does not visit the lanes.
+  /// Whether the lane had a limit when it last began to wait for a connection. This is stored because changing a
+  /// batch's limits does not update its lanes.
   var wasLimited = false
 
   init(_ identity: Identity) { (target, kind, port) = (identity.target, identity.kind, identity.port) }
@@ -57,7 +63,8 @@ struct Lane: Sendable {
   var identity: Identity { Identity(target: target, port: port, kind: kind) }
   var host: HostAddress? { target.host.map { HostAddress(key: $0, port: port) } }
 
-  /// Whether another node would start its tasks. Each node has its own connections to a host, but all share a limit.
+  /// Whether an additional node could start the lane's tasks. Each node has its own connections to a host, but all
+  /// nodes share a limit.
   var isRunnable: Bool {
     switch state {
     case .pending, .ready, .unroutable, .parked(.capacity): true
@@ -72,13 +79,14 @@ struct LaneProfile: Sendable {
   let type: TypeID
   let target: TaskTarget
   let port: UInt16
-  /// After the submitter's changes; nil for no limit.
+  /// The limit, including any change by the client; nil for no limit.
   let limit: TaskLimit?
-  /// Older nodes reject a task line with an adaptive limit, and cannot enforce one.
+  /// Whether the tasks need a node that enforces limits itself. Tasks with an adaptive limit do, because nodes of older
+  /// releases cannot enforce such a limit and reject the task.
   let needsGate: Bool
 }
 
-/// A batch's queued tasks, by the state of their lanes.
+/// Counts of a batch's queued tasks, by the state of their lanes.
 struct LaneTally: Equatable, Sendable {
   private(set) var ready = 0
   private(set) var unroutable = 0

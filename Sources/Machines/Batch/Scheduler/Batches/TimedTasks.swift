@@ -1,13 +1,14 @@
 import Clockwork
 
-/// Tasks of a batch that each wait for a moment, the earliest first. They share one timer.
+/// A min-heap of a batch's tasks by due time, with one timer for all of them. Each element is a range of consecutive
+/// task indexes that have the same due time.
 struct TimedTasks: Sendable {
   private var parts = MinHeap<DueRanges.Part>()
   private(set) var count = 0
   /// When the current timer is due. Timers cannot be cancelled, so replaced ones still fire.
   private var timer: Instant?
 
-  /// In milliseconds after the batch's acceptance.
+  /// The earliest due time, in milliseconds after the batch was accepted.
   var first: Int64? { parts.first?.due }
 
   mutating func insert(_ part: DueRanges.Part) {
@@ -15,7 +16,8 @@ struct TimedTasks: Sendable {
     count += Int(part.end - part.first)
   }
 
-  /// - Returns: when to set a timer; nil if one fires by then.
+  /// - Returns: the time for which the caller must set a timer; nil if there are no tasks or the current timer fires
+  ///   early enough.
   mutating func arm(origin: Instant, notBefore earliest: Instant) -> Instant? {
     guard let first else { return nil }
     let due = max(earliest, origin + .milliseconds(first))
@@ -24,9 +26,10 @@ struct TimedTasks: Sendable {
     return due
   }
 
-  /// Removes a slice of the tasks that are due, so that a large batch does not block the loop.
+  /// Removes and returns tasks that are due. The number per call is limited, so that a large batch does not block the
+  /// event loop.
   ///
-  /// - Returns: nil for a timer that was replaced.
+  /// - Returns: nil if the timer that fired had been replaced.
   mutating func fire(age: Int64, at now: Instant) -> [DueRanges.Part]? {
     guard let timer, timer <= now else { return nil }
     self.timer = nil
@@ -44,13 +47,13 @@ struct TimedTasks: Sendable {
   }
 }
 
-/// The moments that a batch's tasks wait for.
+/// The due times of a batch's tasks: the ends of initial delays and retry backoffs, and the deadlines.
 struct BatchSchedule: Sendable {
   enum Kind: CaseIterable { case delay, retry, deadline }
 
   private var timed = Kind.allCases.map { _ in TimedTasks() }
   private(set) var deadlinesByIndex = DueRanges()
-  /// When the pauses end that the batch's parked lanes wait for, one for each lane.
+  /// The end time of the `Retry-After` pause for each of the batch's paused lanes (queues of similar tasks).
   private var pauseEnds = MinHeap<Instant>()
 
   subscript(kind: Kind) -> TimedTasks {
@@ -60,7 +63,11 @@ struct BatchSchedule: Sendable {
 
   var firstPauseEnd: Instant? { pauseEnds.first }
 
-  /// - Parameter first: the index in the batch of the table's first task.
+  /// Adds the delays and deadlines of new tasks.
+  ///
+  /// - Parameters:
+  ///   - first: the index in the batch of the table's first task.
+  ///   - milliseconds: how long after the batch the new tasks were accepted.
   mutating func add(_ table: borrowing TaskTable, from first: Int, later milliseconds: Int64) {
     for part in table.delays.parts { self[.delay].insert(part.moved(by: first, later: milliseconds)) }
     for part in table.deadlines.parts {
@@ -72,7 +79,8 @@ struct BatchSchedule: Sendable {
 
   mutating func lanePaused(until end: Instant) { pauseEnds.insert(end) }
 
-  /// Pauses end in the order of their times, so the earliest one stands for the lane's own.
+  /// Removes the earliest end time. Pauses end in chronological order, so there is no need to look up the resumed
+  /// lane's own entry.
   mutating func laneResumed() { _ = pauseEnds.removeFirst() }
 }
 

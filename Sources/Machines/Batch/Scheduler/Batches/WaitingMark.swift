@@ -1,20 +1,22 @@
 import Clockwork
 
-/// Finds the oldest task of a batch that waits for its first attempt. It only moves forward, past tasks that have
-/// started or were given a delay, so all searches together examine each task once.
+/// A cursor that finds the oldest task of a batch that still waits for its first attempt. The cursor only moves
+/// forward, past tasks that have started or were given a delay, so all searches together examine each task once.
 struct WaitingMark: Sendable {
-  /// A search that is cut off returns a task that is too old, and the next one continues there.
+  /// The maximum number of steps in one search. A search that reaches this limit returns a task that is older than the
+  /// correct one, and the next search continues from there.
   static let stepsPerSearch = 250_000
 
   private var index = 0
-  /// Tasks from `index` on whose delay has ended, the lowest index first. Their slots no longer show the delay.
+  /// Ranges of tasks at or after `index` whose delay has ended, lowest index first. They are recorded here because a
+  /// `TaskSlot` does not show that its task had a delay once the delay is over.
   private var delayed = MinHeap<DueRanges.Part>()
 
   mutating func delayEnded(_ part: DueRanges.Part) {
     if part.end > index { delayed.insert(DueRanges.Part(due: 0, first: part.first, end: part.end)) }
   }
 
-  /// - Returns: the index of that task; nil if none waits.
+  /// - Returns: the index of the oldest task that waits for its first attempt; nil if there is none.
   mutating func advance(in tasks: borrowing Pieces<TaskSlot>) -> Int? {
     for _ in 0..<Self.stepsPerSearch {
       guard index < tasks.count else { return nil }
@@ -32,7 +34,7 @@ struct WaitingMark: Sendable {
 }
 
 extension BatchState {
-  /// When the oldest task arrived that waits for its first attempt and never had a delay.
+  /// Returns the arrival time of the oldest task that waits for its first attempt and never had a delay.
   mutating func oldestWaiting() -> Instant? {
     guard counts.queued + held.total > 0, !isCancelled else { return nil }
     return waitingMark.advance(in: tasks).map { moment(arrivals[$0]) }

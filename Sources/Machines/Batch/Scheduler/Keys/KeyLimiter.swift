@@ -1,51 +1,61 @@
 import Clockwork
 import Messages
 
-/// How far ahead of their start the tasks of a limited key are sent.
+/// How far ahead of their start time rate-limited tasks are sent to a node. This depends on whether the node has a
+/// gate, the component that holds tasks until their rate and concurrency limits allow them to start.
 enum Lookahead {
   /// The node has no gate, so a task starts on arrival and the limit must hold at dispatch.
   case none
-  /// The node's gate enforces the limit. The pace at dispatch only bounds how many tasks wait there.
+  /// The node's gate enforces the limit, so dispatch only bounds how many tasks wait there. `pace` is how many seconds
+  /// tasks may be sent ahead of the rate schedule. `queue` is the target length of the gate's queue, in seconds.
   case gate(pace: Double, queue: Double)
 
-  /// Enough for one exchange per second.
+  /// For tasks that are safe to run twice. The lookahead is long enough that one shard per second suffices.
   static let repeatable = Lookahead.gate(pace: 2, queue: 2)
-  /// Starts of repeatable tasks are reported only twice a second, so the queue looks longer than it is.
+  /// For repeatable tasks on a heavily loaded node. `queue` exceeds `pace` because starts of repeatable tasks are
+  /// reported only twice a second, so the queue looks longer than it is.
   static let crowded = Lookahead.gate(pace: 0.1, queue: 0.6)
-  /// These end `unknown` if their node dies.
+  /// For tasks that must not run twice. The lookahead is short because these tasks end with the status `unknown` if
+  /// their node dies.
   static let unrepeatable = Lookahead.gate(pace: 0.25, queue: 0.25)
 }
 
-/// The limits of one key at dispatch. Each holds by itself, and together they stay within the highest.
+/// Enforces, at dispatch, the rate and concurrency limits of one key (a host or custom name by which tasks are
+/// limited). Tasks with the same key may declare different limits. Each limit applies to the tasks that declare it, and
+/// all tasks together stay within the highest limit.
 ///
 /// Rates use the generic cell rate algorithm (ITU-T I.371).
 struct KeyLimiter: Sendable {
-  /// The tasks that have the same limit.
+  /// The state of the tasks that declare the same limit.
   private struct Share: Sendable {
     let limit: TaskLimit
     var occupancy = Occupancy()
     /// The scheduled start of the last task that was sent, which may be in the future.
     var lastStart: Instant?
-    /// The same among tasks for nodes without a gate. Those start on arrival, so no refund can undo it.
+    /// Like `lastStart`, but only for tasks sent to nodes without a gate. Those tasks start on arrival, so a refund
+    /// never moves `lastStart` before this time.
     var ungatedStart: Instant?
-    /// Reported starts, decaying within about a second; roughly the starts per second.
+    /// A count of reported starts that decays within about a second, and so approximates the starts per second.
     var recentStarts = 0.0
+    /// When `recentStarts` was last updated.
     var startedAt = Instant.zero
 
+    /// The earliest time at which the rate allows the next start.
     var due: Instant { KeyLimiter.due(after: lastStart, rate: limit.ratePerSecond) }
 
     func startRate(at now: Instant) -> Double { recentStarts / (1 + (now - startedAt).inSeconds) }
   }
 
   private var shares: [Share] = []
-  /// The same over all limits.
+  /// The scheduled start of the last task that was sent, across all limits.
   private(set) var lastStart: Instant?
-  /// Until when `lastStart` matters although no share says so.
+  /// The time until which `lastStart` still matters because of limits that are no longer in `shares`.
   private var inheritedUntil = Instant.zero
 
-  /// When all rates allow a start again.
+  /// The time from which every rate allows another start.
   var settled: Instant { shares.reduce(inheritedUntil) { max($0, $1.due) } }
 
+  /// Restores the state that was saved when the key became idle.
   mutating func inherit(_ debt: RateDebt) {
     (lastStart, inheritedUntil) = (max(lastStart ?? debt.lastStart, debt.lastStart), max(inheritedUntil, debt.settled))
     for index in shares.indices where shares[index].lastStart == nil { shares[index].lastStart = lastStart }
@@ -53,9 +63,10 @@ struct KeyLimiter: Sendable {
 
   // MARK: Credit
 
-  /// Tasks are released in groups, unless the last `waiting` ones fit or a concurrency slot is free.
+  /// Computes how many tasks may be sent now under a limit. To avoid tiny shards, tasks are released in groups, unless
+  /// all `waiting` tasks fit or a concurrency slot is free.
   ///
-  /// - Returns: how many tasks may be sent; if none, also when time alone changes that.
+  /// - Returns: the number of tasks. If it is 0 only because of the rate, `retryAt` is when to try again.
   func credit(_ limit: TaskLimit, waiting: Int, _ lookahead: Lookahead, at now: Instant) -> (Int, retryAt: Instant?) {
     let share = shares.first { $0.limit == limit } ?? Share(limit: limit, lastStart: lastStart)
     var (credit, horizon, group) = (Int.max, 0.0, 1)
@@ -83,7 +94,7 @@ struct KeyLimiter: Sendable {
     return retryAt == nil ? (credit, nil) : (0, retryAt)
   }
 
-  /// Whether the gate has tasks for that long under each limit, even at its full rate.
+  /// Whether, under each limit, the gate has enough queued tasks to last for `time` at the full rate.
   func hasQueue(for time: Duration) -> Bool {
     !shares.isEmpty
       && shares.allSatisfy { Double($0.occupancy.gated) >= ($0.limit.ratePerSecond ?? .infinity) * time.inSeconds }
@@ -99,8 +110,9 @@ struct KeyLimiter: Sendable {
     return min(own - share.occupancy.outstanding, highest - outstanding)
   }
 
-  /// The queue at the gate follows the reported starts, because a slow host, an adaptive limit or a flow's later
-  /// requests can keep them far below the nominal limit.
+  /// Returns how many more tasks fit in the gate's queue. The queue is sized by the reported start rate, which can be
+  /// far below the nominal limit because of a slow host, an adaptive limit, or the later requests of a multi-request
+  /// task (a flow).
   private static func queueCredit(of share: Share, seconds: Double, waiting: Int, at now: Instant) -> Int {
     let limit = share.limit
     let floor =
@@ -120,8 +132,8 @@ struct KeyLimiter: Sendable {
 
   // MARK: Accounting
 
-  /// A new limit begins one interval after the key's last start. Tracking it fixes that moment, which the starts under
-  /// other limits would otherwise postpone forever.
+  /// Registers a limit. The first start under a new limit is allowed one interval after the key's last start.
+  /// Registering the limit pins that time, which starts under other limits could otherwise postpone forever.
   mutating func track(_ limit: TaskLimit, at now: Instant) { _ = index(of: limit, at: now) }
 
   mutating func apply(_ transition: Transition, _ limit: TaskLimit, at now: Instant) {
@@ -132,6 +144,7 @@ struct KeyLimiter: Sendable {
     shares[index].startedAt = now
   }
 
+  /// Advances the rate schedule for tasks that are being sent.
   mutating func charge(_ tasks: Int, _ limit: TaskLimit, hasGate: Bool, at now: Instant) {
     guard let rate = limit.ratePerSecond else { return lastStart = max(lastStart ?? now, now) }
     let (index, highest) = (index(of: limit, at: now), highestRate(besides: rate, at: now))
@@ -140,7 +153,8 @@ struct KeyLimiter: Sendable {
     if !hasGate { shares[index].ungatedStart = shares[index].lastStart }
   }
 
-  /// For tasks that an earlier coordinator paid for, and that may have started just now.
+  /// Records a start at `now`, for tasks that an earlier coordinator charged to the limit and that may have just
+  /// started.
   mutating func assumeStart(_ limit: TaskLimit, hasGate: Bool, at now: Instant) {
     let index = index(of: limit, at: now)
     shares[index].lastStart = max(shares[index].lastStart ?? now, now)
@@ -148,7 +162,7 @@ struct KeyLimiter: Sendable {
     if !hasGate { shares[index].ungatedStart = shares[index].lastStart }
   }
 
-  /// For a task that came back from a gate without having started.
+  /// Undoes the charge for a task that a gate returned without starting it.
   mutating func refund(_ limit: TaskLimit, at now: Instant) {
     guard let rate = limit.ratePerSecond, let index = shares.firstIndex(where: { $0.limit == limit }) else { return }
     shares[index].lastStart = refunded(shares[index].lastStart, rate: rate)
@@ -159,7 +173,7 @@ struct KeyLimiter: Sendable {
     guard let start else { return nil }
     let earlier = start + Self.seconds(-1 / rate)
     guard let floor = shares.compactMap(\.ungatedStart).max() else { return earlier }
-    // The floor may come from another limit, and a refund never delays anything.
+    // The floor may come from another limit and be later than `start`, but a refund must never delay a start.
     return min(start, max(earlier, floor))
   }
 
@@ -173,7 +187,7 @@ struct KeyLimiter: Sendable {
     return shares.count - 1
   }
 
-  /// Of the rates that are in use, or that made the last start.
+  /// Returns the maximum of `rate`, the rates that are in use, and the rate under which the last task was sent.
   private func highestRate(besides rate: Double, at now: Instant) -> Double {
     shares.reduce(rate) { highest, share in
       guard let other = share.limit.ratePerSecond, other > highest else { return highest }
@@ -191,8 +205,9 @@ struct KeyLimiter: Sendable {
   }
 }
 
-/// All that has to be remembered of a key that is unused but still within an interval of its rate.
+/// The rate limit state that is kept for an idle key until its rate allows the next start.
 struct RateDebt: Sendable {
   let lastStart: Instant
+  /// The time from which this state can be discarded.
   let settled: Instant
 }

@@ -1,31 +1,40 @@
 import Clockwork
 import Messages
 
-/// Everything the coordinator knows about one host or custom key, over all batches.
+/// The scheduler's state for one key, across all batches. A key is a host or a custom name by which tasks are
+/// rate-limited and routed.
+///
+/// A gate is the component of a node that holds tasks until their limits allow them to start. A lane is a queue of one
+/// batch's similar tasks. A `Transition` describes tasks that enter a node, change their stage on it, or leave it.
 struct KeyState: Sendable {
   /// One node's tasks for one port of the host.
   private struct Connections: Sendable {
+    /// The node's slot in the upper bits, and the port in the lower 16 bits.
     let address: UInt64
     var backlog = Backlog()
   }
 
   var limiter = KeyLimiter()
   var waiters = WaitQueue()
-  /// The end of a `Retry-After`.
+  /// When the current `Retry-After` pause ends.
   private(set) var pausedUntil = Instant.zero
-  /// Why nodes last held tasks of the key, if that was DNS or an outage of the host.
+  /// The latest reason why a node held tasks of this key, if it was a DNS lookup or an outage of the host; otherwise
+  /// nil.
   private(set) var health: HoldReason?
-  /// Ascending by address.
+  /// Sorted by `address`.
   private var connections: [Connections] = []
-  /// Tasks that count against the connections.
+  /// The number of outstanding tasks that request this host, across all of `connections`.
   private var connecting: Int32 = 0
-  /// Tasks on nodes without a gate, which the gates of other nodes know nothing about.
+  /// The number of tasks on nodes without a gate. The gates of other nodes cannot account for these tasks.
   private(set) var ungated: Int32 = 0
-  /// The node that was last sent limited tasks, and so has the lease.
+  /// The node that was most recently sent tasks with a limit. Its gate is the one that currently enforces the key's
+  /// limit.
   private(set) var holder = NodeID.none
+  /// When the key's wakeup timer is due.
   private var alarm = Instant.distantFuture
   private var isChanged = false
-  /// The period of `refillGrid` in which a refill was postponed, truncated to fit into the padding.
+  /// The number of the `SchedulerLimits.refillGrid` period in which a refill of the gate's queue was postponed. It is
+  /// truncated to 16 bits to fit into the struct's padding.
   private var refillPeriod: UInt16?
 
   func isUnused(at now: Instant) -> Bool { connecting == 0 && waiters.isEmpty && pausedUntil <= now }
@@ -36,7 +45,8 @@ struct KeyState: Sendable {
     return end > pausedUntil
   }
 
-  /// Counts tasks whose subject is this key.
+  /// Updates the counts for tasks that are limited by this key: tasks that declare it, or that declare no key and
+  /// request this host.
   mutating func apply(_ transition: Transition, _ limit: TaskLimit?, on node: NodeID, hasGate: Bool, at now: Instant) {
     if !hasGate, transition.from == nil { ungated += Int32(transition.tasks) }
     if !hasGate, transition.to == nil { ungated -= Int32(transition.tasks) }
@@ -61,13 +71,13 @@ struct KeyState: Sendable {
     return index < connections.count && connections[index].address == address ? connections[index].backlog : Backlog()
   }
 
-  /// Whether all of the key's outstanding tasks request this host from that node.
+  /// Whether all of the key's outstanding tasks are on `node` and request this host.
   func isConfined(to node: NodeID, outstanding: Int) -> Bool {
     connections.lazy.filter { $0.address >> 16 == node.slot }.reduce(0) { $0 + $1.backlog.occupancy.outstanding }
       == outstanding
   }
 
-  /// Counts tasks whose host is this key.
+  /// Updates the connection counts for tasks that request this host.
   mutating func apply(_ transition: Transition, on node: NodeID, port: UInt16) {
     if transition.from == nil { connecting += Int32(transition.tasks) }
     if transition.to == nil { connecting -= Int32(transition.tasks) }
@@ -99,14 +109,15 @@ struct KeyState: Sendable {
 
   // MARK: Wakeups
 
-  /// - Returns: whether the key was unchanged so far.
+  /// - Returns: true if the key was not already marked as changed.
   mutating func markChanged() -> Bool { !exchange(&isChanged, with: true) }
 
   mutating func clearChanged() { isChanged = false }
 
-  /// A refill is postponed only within one period, so the wakeup at its end always goes through.
+  /// Postpones refilling the gate's queue until the end of the current period, if the gate has enough tasks. A refill
+  /// is never postponed into a second period, so the wakeup at the end of the period always refills the queue.
   ///
-  /// - Returns: until when lanes with a rate limit can wait while the gate has tasks; nil to wake them now.
+  /// - Returns: the time until which rate-limited lanes can wait; nil if they must be woken now.
   mutating func postponeRefill(at now: Instant) -> Instant? {
     let grid = SchedulerLimits.refillGrid.inNanoseconds
     let period = UInt16(truncatingIfNeeded: now.nanoseconds / grid)
@@ -118,7 +129,7 @@ struct KeyState: Sendable {
     return waits ? due : nil
   }
 
-  /// - Returns: whether a timer is needed, because none fires by then.
+  /// - Returns: whether the caller must set a timer, because no pending timer fires by `due`.
   mutating func setAlarm(_ due: Instant, at now: Instant) -> Bool {
     guard due < alarm || alarm <= now else { return false }
     alarm = due
@@ -126,7 +137,8 @@ struct KeyState: Sendable {
   }
 }
 
-/// The lanes that wait for one key, grouped so that no batch, priority or limit waits behind another one's lanes.
+/// The lanes that wait for one key. They are grouped by batch, kind (type, priority and limit) and port, so that one
+/// group's lanes cannot block those of another group.
 struct WaitQueue: Sendable {
   struct Group: Sendable {
     let batch: BatchID
@@ -146,7 +158,7 @@ struct WaitQueue: Sendable {
   }
 
   mutating func append(_ ref: LaneRef, kind: UInt32, port: UInt16) {
-    // A group that is missed here is only split in two.
+    // Search only the most recent groups. Missing an older match is harmless, because it only splits a group in two.
     let known = groups.indices.suffix(SchedulerLimits.groupsPerWake).last {
       groups[$0].batch == ref.batch && groups[$0].kind == kind && groups[$0].port == port
     }

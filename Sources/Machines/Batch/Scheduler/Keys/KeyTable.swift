@@ -1,16 +1,17 @@
 import Clockwork
 package import Messages
 
-/// How many tasks of one host or custom key run and wait. Plain data, so that copying all of them is one `memcpy`.
+/// The numbers of running and waiting tasks for one key (a host or a custom name by which tasks are rate-limited). This
+/// is a trivial type, so that an array of them is copied with one `memcpy`.
 package struct KeyActivity: Sendable {
   package let key: TaskKey
   fileprivate(set) var occupancy = Occupancy()
   fileprivate(set) var queued: Int32 = 0
-  /// A task with the key, from which its name can be read.
+  /// The index of one task with this key. `TaskKey` is only a hash, so the key's name has to be read from a task.
   fileprivate(set) var exampleIndex = TaskSlot.none
   fileprivate(set) var exampleBatch = BatchID.none
 
-  /// Attempts; a straggler may have two.
+  /// The number of running attempts. A hedged task, which runs on two nodes, counts twice.
   package var running: Int { occupancy.outstanding - occupancy.held }
   package var waiting: Int { Int(queued) + occupancy.held }
   package var isIdle: Bool { queued == 0 && occupancy.outstanding == 0 }
@@ -18,20 +19,22 @@ package struct KeyActivity: Sendable {
   fileprivate static let vacant = KeyActivity(key: TaskKey(hash: 0))
 }
 
-/// The state of the hosts and custom keys that are in use. A key is forgotten as soon as nothing depends on it, because
-/// a batch may have millions.
+/// The state of all keys that are in use. A key is removed as soon as nothing depends on it, because a batch may have
+/// millions of keys. If a removed key's rate limit does not allow another start yet, a small `RateDebt` is kept for it.
 struct KeyTable: Sendable {
   private var states = SlotTable<KeyID, KeyState>(vacant: KeyState())
   private var byKey: [TaskKey: KeyID] = [:]
-  /// By slot. Unused slots are idle.
+  /// Indexed by `KeyID.slot`. The entries of unused slots are idle.
   private(set) var activity: [KeyActivity] = []
-  /// Keys whose waiters may be able to go, or that may be unused.
+  /// Keys whose waiting tasks may have become sendable, or that may have become unused.
   private var changed: [KeyID] = []
   private var debts: [TaskKey: RateDebt] = [:]
+  /// The time by which all of `debts` have expired.
   private var debtsSettled = Instant.zero
+  /// The size of `debts` at which expired entries are next removed.
   private var nextSweep = SchedulerLimits.debtsPerSweep
 
-  /// Keys of which anything is remembered.
+  /// The number of keys that have any state, including those that have only a debt.
   var count: Int { byKey.count + debts.count }
 
   func id(of key: TaskKey) -> KeyID? { byKey[key] }
@@ -54,7 +57,8 @@ struct KeyTable: Sendable {
     return limiter
   }
 
-  /// The caller must use the key, or mark it as changed.
+  /// Returns the key's ID, and creates its state if needed. The caller must use the key or mark it as changed, or the
+  /// state is never removed.
   mutating func open(_ key: TaskKey) -> KeyID {
     if let id = byKey[key] { return id }
     let id = states.insert(KeyState())
@@ -67,7 +71,10 @@ struct KeyTable: Sendable {
 
   // MARK: Counting
 
-  /// - Returns: the id of the tasks' subject.
+  /// Updates the counts for tasks that enter a node, change their stage on it, or leave it.
+  ///
+  /// - Returns: the ID of the key that limits the tasks, which is their declared key or else their host; nil if they
+  ///   have neither.
   @discardableResult
   mutating func apply(
     _ transition: Transition, _ profile: LaneProfile, on node: NodeID, hasGate: Bool, at now: Instant
@@ -98,7 +105,7 @@ struct KeyTable: Sendable {
 
   mutating func markAllWithWaiters() { for id in states.ids where !states[id].waiters.isEmpty { markChanged(id) } }
 
-  /// The caller passes each of them to `forgetIfUnused`.
+  /// Returns the changed keys and clears their marks. The caller must pass each of them to `forgetIfUnused`.
   mutating func drainChanged() -> [KeyID] {
     guard !changed.isEmpty else { return [] }
     let ids = exchange(&changed, with: []).filter { states.contains($0) }
@@ -121,7 +128,8 @@ struct KeyTable: Sendable {
 
   mutating func expireDebts(at now: Instant) { if !debts.isEmpty, debtsSettled <= now { debts = [:] } }
 
-  /// Sweeping when the table has doubled is cheaper than a timer for each key.
+  /// Adds a debt, and removes expired debts whenever their number has doubled. That is cheaper than a timer for each
+  /// key.
   private mutating func addDebt(_ debt: RateDebt, of key: TaskKey, at now: Instant) {
     if debts.count >= nextSweep {
       debts = debts.filter { $0.value.settled > now }

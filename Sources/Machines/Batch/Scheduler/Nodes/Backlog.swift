@@ -1,20 +1,22 @@
 import Clockwork
 
-/// A node's tasks for a resource of which it reports a fixed number of slots: the processes of a worker, or its
-/// connections to one host.
+/// Tracks and limits the tasks on one node that need a resource with a fixed number of slots: the processes of one
+/// worker type, or the connections to one host.
 ///
-/// The node gets enough to keep the slots busy and little more. The other tasks stay with the coordinator, where they
-/// can be overtaken or go to another node, and are not lost with this one.
+/// The node gets enough tasks to keep the slots busy, plus a short queue. The other tasks stay on the coordinator,
+/// where more urgent tasks can overtake them, they can go to another node, and they are not lost if this node fails.
 struct Backlog: Sendable {
   private(set) var occupancy = Occupancy()
-  /// The moving average of an attempt's duration; negative until one has ended.
+  /// The moving average of attempt durations; negative until an attempt has ended.
   private var seconds: Float = -1
-  /// Whether the latest of those attempts has failed.
+  /// Whether the most recent attempt failed.
   private var endsWithFailure = false
-  /// False after queued tasks were moved to a node with free slots, until an attempt ends here.
+  /// Whether tasks may queue on the node. False from when queued tasks are moved to a node with free slots until an
+  /// attempt ends on this node.
   private var acceptsQueue = true
 
-  /// Tasks that use a slot or wait for one.
+  /// The number of tasks that use a slot or wait for one. Tasks that wait at the node's rate limiter (`gated`) are
+  /// excluded.
   var active: Int { occupancy.outstanding - occupancy.gated }
 
   mutating func apply(_ transition: Transition) {
@@ -25,6 +27,8 @@ struct Backlog: Sendable {
     endsWithFailure = transition.isFailure
   }
 
+  /// Returns how many more tasks may be sent to the node.
+  ///
   /// - Parameters:
   ///   - initialQueue: how many tasks may queue before any has ended.
   ///   - trustsReports: also allow a queue if the slots should be full but the node reports that nothing waits.
@@ -32,13 +36,14 @@ struct Backlog: Sendable {
     guard acceptsQueue else { return max(0, slots - active) }
     let queue = Self.queue(slots: slots, seconds: seconds, initial: initialQueue)
     let credit = max(slots + queue - active, trustsReports ? queue - (occupancy.unstarted - occupancy.gated) : 0)
-    // Refilling one by one would cost an exchange for each task.
+    // Wait until half of the queue is free, because refilling it task by task would cost one HTTP request per task.
     return credit * 2 >= queue ? credit : 0
   }
 
-  /// Tasks have queued far longer than intended, so they are slower than the ones that set the average.
+  /// Shrinks the queue after tasks have waited far longer than intended, which shows that they are slower than the
+  /// average suggests.
   ///
-  /// - Returns: how many to recall. A few are not worth an exchange.
+  /// - Returns: how many tasks to take back from the node; 0 if there are too few to justify a request.
   mutating func shedSurplus(slots: Int, initialQueue: Int, after wait: Duration) -> Int {
     let revised = max(seconds, Float(wait.inSeconds))
     let wanted = max(Self.queue(slots: slots, seconds: revised, initial: 0), initialQueue)
@@ -47,7 +52,8 @@ struct Backlog: Sendable {
     return active - slots - wanted
   }
 
-  /// An average from an earlier job's quick failures would give a broken node a long queue.
+  /// Call this when the resource gets new work after an idle period. It discards an average that ended with a failure,
+  /// because quick failures would give a broken node a long queue.
   mutating func jobBegan() { if endsWithFailure, occupancy.outstanding == 0 { seconds = -1 } }
 
   mutating func refuseQueue() { acceptsQueue = false }

@@ -1,21 +1,27 @@
 import Clockwork
 
-/// What the `Quarantine` knows about one node.
+/// Per-node state for the `Quarantine`, which finds tasks that crash their nodes.
+///
+/// A task that was repeatedly on nodes that went down is a suspect. Suspects run in a trial, which is a shard that
+/// contains only suspects.
 struct CrashHistory: Sendable {
-  /// Identifies the process under the node's name, as far as the scheduler can tell.
+  /// The node's incarnation number. It changes when the scheduler detects that a new process has taken over the node's
+  /// name.
   private(set) var life: UInt64
-  /// When a shard first showed that its latest process had died.
+  /// When a shard first showed that the node's latest process had died.
   private var diedAt: Instant?
-  /// The last shard of suspects that it was sent.
+  /// The most recent trial that was sent to the node.
   private(set) var trial: ShardID?
-  /// How long the node has to survive the start of those suspects.
+  /// How long the node must stay alive after those suspects have started for the trial to be over.
   private(set) var trialLength = Duration.zero
-  /// The last report of its process, and of the one before, whose shards may not be known to be lost yet.
+  /// The latest report from the node's current process.
   private var lastReport: (process: ProcessTag, at: Instant)?
+  /// The latest report from the previous process, whose shards may not be known to be lost yet.
   private var predecessorsReport: (process: ProcessTag, at: Instant)?
-  /// Its outstanding tasks that were on another node when that went down.
+  /// The number of the node's outstanding tasks that are marked, which means that they were on a node when it went
+  /// down.
   private(set) var marked = 0
-  /// Their number when an exchange broke; nil once one has finished again.
+  /// The value of `marked` when a shard's connection broke; nil again once a shard has finished normally.
   private var markedWhenBroken: Int?
 
   init(life: UInt64) { self.life = life }
@@ -23,6 +29,7 @@ struct CrashHistory: Sendable {
   /// How many marked tasks the node had when it went down.
   var markedAtCrash: Int { markedWhenBroken ?? marked }
 
+  /// Adds to the number of marked tasks. `tasks` may be negative.
   mutating func mark(_ tasks: Int) { marked += tasks }
 
   mutating func beginTrial(_ shard: ShardID, lasting length: Duration) { (trial, trialLength) = (shard, length) }
@@ -32,7 +39,7 @@ struct CrashHistory: Sendable {
     lastReport = (process, now)
   }
 
-  /// For how long after that moment the process is known to have been alive.
+  /// Returns how long after `start` the process is known to have been alive.
   func survival(of process: ProcessTag?, since start: Instant) -> Duration {
     guard let report = lastReport?.process == process ? lastReport : predecessorsReport, report.process == process
     else { return .zero }
@@ -41,6 +48,9 @@ struct CrashHistory: Sendable {
 
   mutating func exchangeBroke() { markedWhenBroken = markedAtCrash }
 
+  /// Records how a shard ended, which may reveal a crash or a restart.
+  ///
+  /// - Parameter lastLife: the last incarnation number that was assigned to any node.
   mutating func record(_ end: ShardEnd, sentAt: Instant, at now: Instant, lastLife: inout UInt64) {
     switch end {
     case .died:

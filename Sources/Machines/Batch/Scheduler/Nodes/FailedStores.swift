@@ -1,14 +1,15 @@
 import Clockwork
 
-/// The directory stores that nodes could not write to. A node gets no tasks for such a store while another node can
-/// run them.
+/// Records which directory stores (directories that downloads are saved to) each node failed to write to. Until its
+/// entry expires, a node gets no tasks for that store, as long as another node can run them.
 ///
-/// An expired entry stays, so that it can be renewed. There is at most one for each store of each node.
+/// An expired entry is kept, so that it can be renewed. There is at most one entry per store and node.
 struct FailedStores: Sendable {
   struct Entry: Sendable {
     let store: String
-    /// The cause and the fix, from the node.
+    /// The node's error message, which gives the cause and the fix.
     let message: String
+    /// When the entry expires.
     let until: Instant
   }
 

@@ -1,10 +1,12 @@
 import Messages
 
-/// The nodes that can run a task type, ranked for a key by rendezvous hashing.
+/// The nodes that can run a task type, ranked by rendezvous hashing of a task's key (a host or custom name), so that
+/// tasks with the same key prefer the same node.
 struct NodeRanking: Sendable {
-  /// In the order of their appearance.
+  /// The nodes, in the order in which they were added.
   private(set) var nodes: [NodeID] = []
-  /// Apart from the nodes' states, so that ranking a thousand nodes reads only 8 KiB.
+  /// The hash seed of each element of `nodes`. The seeds are stored separately from the other node state, so that
+  /// ranking a thousand nodes reads only 8 KiB.
   private var seeds: [UInt64] = []
 
   mutating func append(_ node: NodeID, seed: UInt64) {
@@ -18,7 +20,9 @@ struct NodeRanking: Sendable {
     seeds.remove(at: offset)
   }
 
-  /// - Parameter isWanted: asked only about nodes that outrank the best one so far.
+  /// Returns the highest-ranked node that satisfies `isWanted`.
+  ///
+  /// - Parameter isWanted: called only for nodes that outrank the best match so far.
   @inline(__always)
   func highest(for key: TaskKey, where isWanted: (NodeID) -> Bool) -> NodeID? {
     var best: NodeID?
@@ -30,7 +34,8 @@ struct NodeRanking: Sendable {
     return best
   }
 
-  /// The inner loop, which must not share its registers with the caller's predicate.
+  /// Returns the last node before offset `end` whose rank is at least `least`. This inner loop is never inlined, so
+  /// that it does not compete for registers with the caller's predicate.
   @inline(never)
   private func lastRanking(atLeast least: UInt64, for key: TaskKey, before end: Int) -> (offset: Int, rank: UInt64)? {
     seeds.withUnsafeBufferPointer { seeds in

@@ -1,4 +1,5 @@
-/// A set of node slots, one bit each. A slot may be in it after its node is gone, and then stands for its successor.
+/// A bit set of nodes, indexed by their slot in the `NodeTable`. Slots are reused, so a bit that stays set after its
+/// node is removed refers to the next node that gets the slot.
 struct NodeSet: Sendable {
   /// The last word is never zero.
   private var words: [UInt64] = []
@@ -26,14 +27,14 @@ struct NodeSet: Sendable {
     for word in other.words.indices { words[word] |= other.words[word] }
   }
 
-  /// Ascending by slot.
+  /// Returns the members in ascending order of slot.
   func members(in table: borrowing NodeTable) -> [NodeID] {
     var members: [NodeID] = []
     while let next = member(after: members.last, in: table) { members.append(next) }
     return members
   }
 
-  /// The member with the next higher slot; the first one after nil.
+  /// Returns the member with the next higher slot than `previous`, or the first member if `previous` is nil.
   func member(after previous: NodeID?, in table: borrowing NodeTable) -> NodeID? {
     var slot = previous.map { Int($0.slot) + 1 } ?? 0
     while slot / 64 < words.count {

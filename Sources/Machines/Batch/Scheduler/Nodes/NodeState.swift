@@ -1,8 +1,13 @@
 import Clockwork
 import Messages
 
-/// One node: its credit, its speed, and whether it accepts shards.
+/// The scheduler's state for one node: its load, its throughput, and how many tasks it may be sent right now (its
+/// credit).
+///
+/// Credit is limited by the node's free capacity and by its send window, which bounds the tasks that the node has not
+/// acknowledged yet.
 struct NodeState: Sendable {
+  /// The node's worker processes for one task type.
   private struct Worker: Sendable {
     let type: TaskKey
     var slots: Int
@@ -10,20 +15,23 @@ struct NodeState: Sendable {
   }
 
   let name: String
-  /// Ranks the node in rendezvous hashing; the same in every process.
+  /// The node's seed for rendezvous hashing. It is derived from the name, so it is the same in every process.
   let seed: UInt64
   private(set) var report: NodeReport
-  /// The process that has reported itself last.
+  /// The node process that reported most recently.
   private(set) var process: ProcessTag?
-  /// Types that it rejected although it had reported them. Its next report restores them.
+  /// Task types that the node rejected although it had advertised them. The node's next report restores them.
   private(set) var withdrawnTypes: Set<String> = []
   private var workers: [Worker] = []
   private(set) var window = SendWindow()
   /// Tasks that were sent and have not ended.
   private(set) var outstanding = 0
+  /// The number of open shards, each of which is one HTTP request.
   private(set) var exchanges = 0
-  /// Tasks from other senders, seen in two consecutive reports: one report may include ours that have since ended.
+  /// The number of tasks on the node from other senders. It is the minimum over the last two reports, because a single
+  /// report may include tasks of this coordinator that have since ended.
   private var foreign = 0
+  /// The same count from the latest report alone.
   private var latestForeign = 0
   private var otherCoordinators = 0
 
@@ -32,7 +40,9 @@ struct NodeState: Sendable {
 
   /// Attempts per second; nil before the first measurement.
   private var rate: Double?
+  /// The start of the current throughput measurement.
   private var measuredSince = Instant.zero
+  /// The number of attempts that have ended since `measuredSince`.
   private var endedSince = 0
 
   var crashes: CrashHistory
@@ -44,24 +54,27 @@ struct NodeState: Sendable {
     updateWorkers()
   }
 
+  /// The placeholder for unused slots in the table of nodes.
   static let vacant = NodeState(NodeReport(name: "", capacity: 0, taskTypes: []), life: 0)
 
   // MARK: Credit
 
   var load: Int { outstanding + foreign }
   var windowSize: Int { min(window.size, report.capacity) }
-  /// How many tasks it may be sent now.
+  /// How many tasks the node may be sent now.
   var credit: Int { min(freeCapacity, windowSize - window.unacknowledged) }
-  /// The part of its credit that large batches leave to small ones.
+  /// The part of the credit that is reserved for small batches.
   var reserve: Int { windowSize / SchedulerLimits.reserveDivisor }
 
-  /// Each coordinator may use its share even if the others have filled the node, which serves them in turns.
+  /// How many more tasks the node can take. Each coordinator may use its equal share of the capacity even if the others
+  /// have filled the node, because the node serves coordinators in turn.
   var freeCapacity: Int {
     let share = otherCoordinators > 0 ? max(1, report.capacity / (otherCoordinators + 1)) - outstanding : .min
     return max(report.capacity - load, share)
   }
 
-  /// Tasks that wait on a node use its capacity, so a crowded node gets few of them in advance.
+  /// Whether more than half of the capacity is in use. Such a node gets few tasks in advance, because waiting tasks
+  /// also use capacity.
   var isCrowded: Bool { load * 2 > report.capacity }
 
   /// Whether a large batch has to wait for more credit.
@@ -73,7 +86,7 @@ struct NodeState: Sendable {
     isOpen(at: now) && exchanges < SchedulerLimits.exchangesPerNode && credit > 0
   }
 
-  /// How many tasks a shard should hold while the queue is long.
+  /// How many tasks a shard should hold while many tasks are queued.
   var shardSize: Int {
     let capacity = report.capacity
     let bySpeed =
@@ -84,8 +97,9 @@ struct NodeState: Sendable {
     return max(1, min(wanted, SchedulerLimits.shardTasks, pipelined))
   }
 
-  /// The least credit that is worth an exchange at once, while the queue is long. If only the window is short, the node
-  /// has shards to pick up, and their acknowledgement soon makes room for a larger one.
+  /// The smallest shard that is worth sending immediately while many tasks are queued. The minimum is higher when the
+  /// send window rather than the capacity limits the credit, because the node will soon acknowledge its pending shards,
+  /// which frees credit for a larger shard.
   var smallestShard: Int {
     let size = shardSize
     let awaited = credit < freeCapacity ? min(size - size / 4, SchedulerLimits.efficientShardTasks) : 1
@@ -107,7 +121,7 @@ struct NodeState: Sendable {
     if hasOtherWorkers { updateWorkers() }
   }
 
-  /// Whether it has reported the type, including a type that is withdrawn.
+  /// Whether the node has advertised the type, even if the type is currently withdrawn.
   func hasType(_ type: String) -> Bool { report.taskTypes.contains(type) || withdrawnTypes.contains(type) }
 
   mutating func withdraw(_ type: String) {
@@ -115,7 +129,7 @@ struct NodeState: Sendable {
     withdrawnTypes.insert(type)
   }
 
-  /// After a broken or refused exchange; twice as long each time.
+  /// Stops sending to the node for a while after a shard broke or was refused. The delay doubles each time.
   mutating func backOff(atLeast least: Duration, at now: Instant) {
     backoff = min(SchedulerLimits.nodeBackoffCap, max(SchedulerLimits.nodeBackoffBase, backoff * 2))
     backoffUntil = max(backoffUntil, now + max(backoff, min(least, SchedulerLimits.retryAfterCap)))
@@ -162,7 +176,9 @@ struct NodeState: Sendable {
 
   func isWorker(_ type: TaskKey) -> Bool { worker(type) != nil }
 
-  /// Unbounded for a type that is not a worker's. Inlined, because a call would copy the node for every lane.
+  /// Returns how many more tasks of the type the worker processes may be sent; `Int.max` if the type does not run in
+  /// worker processes. This is inlined, because a call would copy the node's state for every queue of tasks that is
+  /// examined.
   @inline(__always)
   func workerCredit(for type: TaskKey) -> Int {
     worker(type).map { workers[$0].backlog.credit(slots: workers[$0].slots, initialQueue: workers[$0].slots) } ?? .max
@@ -203,10 +219,11 @@ struct NodeState: Sendable {
   }
 }
 
-/// A node's wait for enough credit to fill a shard.
+/// The state of waiting for a node to have enough credit for a full shard, instead of sending it a small one.
 struct Linger: Sendable {
-  /// With less credit than this, serving the node need not be tried.
+  /// The scheduler need not try to fill a shard for the node until its credit reaches this value.
   private(set) var awaitedCredit = 0
+  /// When the wait began; nil if the scheduler is not waiting.
   private(set) var since: Instant?
 
   /// - Returns: whether the wait begins now, and so needs a timer.
@@ -215,7 +232,7 @@ struct Linger: Sendable {
     return since == nil
   }
 
-  /// Something other than its credit has changed.
+  /// Makes the scheduler try the node again, because something other than the node's credit has changed.
   mutating func recheck() { awaitedCredit = 0 }
 
   mutating func end() { since = nil }

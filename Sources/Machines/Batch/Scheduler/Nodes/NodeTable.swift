@@ -2,19 +2,23 @@ import Clockwork
 import Fetch
 import Messages
 
-/// A task type that a batch uses, and the nodes that satisfy its constraint.
+/// A task type that a batch uses, along with the nodes that satisfy its constraint (they support the type and have the
+/// required tags).
 struct TypeState: Sendable {
   let constraint: NodeConstraint
-  /// The type's name, as nodes look up their workers.
+  /// The hash of the type's name, by which `NodeState` looks up worker processes.
   let name: TaskKey
-  /// A flow needs a connection to start, and afterwards only now and then.
+  /// Whether the type is a flow (a sequence of HTTP requests). A flow needs a connection to start, but only
+  /// intermittently after that.
   let isFlow: Bool
   let isHTTP: Bool
-  /// The stores that its tasks save to.
+  /// The names of the stores (download destinations) that the type's tasks save to.
   let stores: [String]
   fileprivate(set) var ranking = NodeRanking()
-  /// Whether all of these nodes declare it repeatable. Nodes of the first release never do.
+  /// Whether all of the type's nodes declare that its tasks are safe to run more than once. Nodes of the first release
+  /// never declare this.
   fileprivate(set) var isRepeatable = false
+  /// The number of batches that use the type.
   fileprivate var batches = 0
 
   fileprivate init(_ constraint: NodeConstraint) {
@@ -25,23 +29,25 @@ struct TypeState: Sendable {
     stores = constraint.tags.compactMap(\.storeName)
   }
 
-  /// In the order of their appearance.
+  /// The nodes that satisfy the constraint, in the order in which they were added.
   var nodes: [NodeID] { ranking.nodes }
 }
 
-/// The nodes, and which of the task types in use each of them can run.
+/// The scheduler's table of nodes and of the task types in use. It tracks which nodes can run which types.
 struct NodeTable: Sendable {
   private var states = SlotTable<NodeID, NodeState>(vacant: .vacant)
   private var byName: [String: NodeID] = [:]
-  /// In the order of their appearance.
+  /// All nodes, in the order in which they were added.
   private(set) var ids: [NodeID] = []
   private var types = SlotTable<TypeID, TypeState>(vacant: TypeState(NodeConstraint(type: "")))
   private var byConstraint: [NodeConstraint: TypeID] = [:]
-  /// By node slot.
+  /// The types that each node can run, indexed by `NodeID.slot`.
   private var typesOfNode: [[TypeID]] = []
+  /// The last incarnation number that was assigned. A node gets a new number when it joins or is found to have
+  /// restarted.
   private var lastLife: UInt64
 
-  /// Lives start at a random number, so that those in the journal are not mistaken for new ones.
+  /// Incarnation numbers start at a random value, so that new ones do not collide with those in the journal.
   init(seed: UInt64) {
     var lives = SplitMix64(seed: ~seed)
     lastLife = lives.next() >> 1
@@ -95,7 +101,7 @@ struct NodeTable: Sendable {
       || old.connectionsPerHost != report.connectionsPerHost
   }
 
-  /// The node does not get this type again until its next report.
+  /// Stops sending tasks of this type to the node until the node's next report.
   mutating func withdraw(_ type: TypeID, from node: NodeID) {
     states[node].withdraw(types[type].constraint.type)
     match(node)
@@ -111,7 +117,7 @@ struct NodeTable: Sendable {
     states.remove(node)
   }
 
-  /// The end of an exchange may show that another process now has the node's name.
+  /// Records how a shard ended, which may reveal that the node has restarted.
   mutating func record(_ end: ShardEnd, of node: NodeID, sentAt: Instant, at now: Instant) {
     states[node].crashes.record(end, sentAt: sentAt, at: now, lastLife: &lastLife)
   }
@@ -120,14 +126,16 @@ struct NodeTable: Sendable {
 
   func id(of constraint: NodeConstraint) -> TypeID? { byConstraint[constraint] }
 
-  /// For one more batch that uses the type.
+  /// Increments the type's reference count for a batch that uses it, and adds the type if it is new.
   mutating func retain(_ constraint: NodeConstraint) -> TypeID {
     let type = byConstraint[constraint] ?? addType(constraint)
     types[type].batches += 1
     return type
   }
 
-  /// - Returns: the type's constraint, if no batch uses the type any more.
+  /// Decrements the type's reference count, and removes the type if no batch uses it anymore.
+  ///
+  /// - Returns: the type's constraint if the type was removed.
   mutating func release(_ type: TypeID) -> NodeConstraint? {
     types[type].batches -= 1
     guard types[type].batches == 0 else { return nil }
@@ -149,6 +157,7 @@ struct NodeTable: Sendable {
     return type
   }
 
+  /// Recomputes which types the node can run.
   private mutating func match(_ node: NodeID) {
     for type in types.ids {
       let isMet = types[type].constraint.isMet(by: states[node].report)

@@ -1,25 +1,27 @@
 import Clockwork
 
-/// How many tasks may be on their way to a node without its acknowledgement.
+/// An adaptive limit on the number of tasks that may be in flight to a node without being acknowledged.
 ///
-/// Tasks beyond what the node picks up promptly wait in sockets and event loops, where no other batch can overtake
-/// them. By Little's law the acknowledgement delay is proportional to the backlog, so each acknowledgement shows which
-/// backlog would meet the target delay. Tasks that a node holds for DNS or at its gate are acknowledged, and so do not
-/// affect the window.
+/// Tasks that the node does not read promptly wait in sockets and event loops, where no other batch can overtake them.
+/// By Little's law, the acknowledgment delay is proportional to the backlog, so each acknowledgment shows what size of
+/// backlog would meet the target delay. Tasks that wait on the node for DNS or for a rate limit are already
+/// acknowledged, and so do not affect the window.
 struct SendWindow: Sendable {
   private(set) var size = SchedulerLimits.initialWindow
   private(set) var unacknowledged = 0
-  /// The round trip to the node, which no window can shorten.
+  /// The estimated network round-trip time to the node, which a smaller window cannot reduce.
   private var pathDelay: Duration?
 
   mutating func add(_ tasks: Int) { unacknowledged += tasks }
 
-  /// Measurements from before an idle period say nothing about the next batch.
+  /// Restores the initial size after an idle period, because older measurements say nothing about the next batch.
   mutating func reset() { size = SchedulerLimits.initialWindow }
 
   mutating func observe(roundTrip: Duration) { pathDelay = min(pathDelay ?? roundTrip, max(.zero, roundTrip)) }
 
-  /// - Parameter backlog: the unacknowledged tasks right after the shard was sent.
+  /// Adjusts the size after a shard was acknowledged.
+  ///
+  /// - Parameter backlog: the number of unacknowledged tasks right after the shard was sent.
   mutating func adapt(toDelay delay: Duration, backlog: Int, capacity: Int) {
     let target = SchedulerLimits.acknowledgementDelay + min(pathDelay ?? .zero, SchedulerLimits.longestPath) * 2
     let fitting = Int(min(Double(backlog) * target.inSeconds / max(delay.inSeconds, 1e-6), 1e9))
@@ -28,7 +30,7 @@ struct SendWindow: Sendable {
     } else if size > SchedulerLimits.smallestWindow || backlog > size {
       size = max(SchedulerLimits.smallestWindow, min(size, (size + fitting) / 2))
     } else {
-      // The smallest window did not help, so the path has become this slow.
+      // The delay is too long even with the minimum window, so the network itself must have become slower.
       pathDelay = delay / 2
     }
   }

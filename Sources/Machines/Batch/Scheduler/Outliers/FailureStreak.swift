@@ -1,7 +1,8 @@
 import Clockwork
 import Messages
 
-/// A node's connect failures since its last response, and how its peers fared meanwhile.
+/// A node's connection failures since it last got a response from any host, along with the outcomes of its peers (the
+/// other nodes) on the same hosts. The streak decides whether the node is ejected (taken out of service).
 struct FailureStreak: Sendable {
   /// The latest outcome of other nodes on a host.
   enum PeerOutcome { case unknown, failed, succeeded }
@@ -14,7 +15,9 @@ struct FailureStreak: Sendable {
 
   /// The most recent failure is last.
   private var entries: [Entry] = []
+  /// When the earliest failed attempt began.
   private var since = Instant.distantFuture
+  /// Whether a peer has received a response from any host since the streak began.
   private var hasPeerSuccess = false
 
   var isEmpty: Bool { entries.isEmpty }
@@ -25,6 +28,8 @@ struct FailureStreak: Sendable {
   /// Whether peers have failed on every one of these hosts too.
   var blamesOnlyHosts: Bool { entries.allSatisfy { $0.peers == .failed } }
 
+  /// If a peer has reached one of the hosts, enough failures on hosts where no peer failed justify an ejection. Without
+  /// such a peer, the node must have failed on many hosts while a peer succeeded on any host.
   var justifiesEjection: Bool {
     guard hasWitness else { return hasPeerSuccess && spansManyHosts }
     return entries.reduce(0) { $0 + ($1.peers == .failed ? 0 : $1.failures) } >= OutlierLimits.failuresToEject

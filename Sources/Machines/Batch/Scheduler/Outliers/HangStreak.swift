@@ -1,19 +1,25 @@
 import Clockwork
 import Messages
 
-/// A node's hangs since its last response, and the hosts among them that have since responded to another node.
+/// A node's hangs since it last got a response from any host. A hang is a request that was sent, but timed out or lost
+/// its connection without a response.
+///
+/// If a host on which the node hung responds to another node, the node is the likely cause, and may be reported for
+/// suspension.
 struct HangStreak: Sendable {
   private var lastFailure: AttemptError?
+  /// The duration of the longest hang.
   private var longest = Duration.zero
-  /// Since the last accusation.
+  /// The number of hangs since `takeAccusation` last returned a summary.
   private var hangs = 0
+  /// The hosts that hung on this node and have since responded to another node.
   private var witnesses: [HostAddress] = []
 
   var isEmpty: Bool { lastFailure == nil }
 
   var summary: FailureSummary? { lastFailure.map { FailureSummary($0, longest: longest) } }
 
-  /// Whether so many hosts prove the node the cause, even without a probe.
+  /// Whether enough hosts have responded to other nodes to prove, without a test request, that this node is the cause.
   var isConclusive: Bool { witnesses.count >= OutlierLimits.hostsToWarn }
 
   mutating func recordHang(_ failure: AttemptError, lasting duration: Duration) {
@@ -22,6 +28,8 @@ struct HangStreak: Sendable {
     hangs = hangs + 1
   }
 
+  /// Records that a host on which this node hung has responded to another node.
+  ///
   /// - Returns: whether this host makes the streak conclusive.
   mutating func recordWitness(_ host: HostAddress) -> Bool {
     guard !isEmpty, !isConclusive, !witnesses.contains(host) else { return false }
@@ -29,7 +37,8 @@ struct HangStreak: Sendable {
     return isConclusive
   }
 
-  /// Call it when one of the hosts responds to another node. The next accusation needs as many hangs again.
+  /// Returns a summary of the hangs as grounds for suspending the node, and resets the count of hangs. Call this when
+  /// one of the hosts responds to another node.
   ///
   /// - Returns: nil if the hangs are too few to suspend the node.
   mutating func takeAccusation() -> FailureSummary? {

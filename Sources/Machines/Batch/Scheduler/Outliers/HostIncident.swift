@@ -1,8 +1,9 @@
 import Clockwork
 
-/// The recent connect failures on one host over all nodes, and its move.
+/// The recent connection failures on one host, across all nodes. The scheduler uses them to decide whether the host is
+/// down or the nodes are broken.
 struct HostIncident: Sendable {
-  /// How a response bears on the nodes that have failed.
+  /// What a response from the host shows about the nodes that failed to reach it.
   enum Testimony {
     case inconclusive
     /// The host was reachable while these nodes failed.
@@ -11,9 +12,10 @@ struct HostIncident: Sendable {
     case clears([NodeID])
   }
 
+  /// The rerouting of the host's tasks away from a node that failed; nil if the tasks are routed as usual.
   var move: HostMove?
   private(set) var failedNodes: [NodeID] = []
-  /// Whether a node has reached the host since the last of `failedNodes` began to fail.
+  /// Whether another node has reached the host since the last of `failedNodes` began to fail.
   private(set) var hasWitness = false
   /// The start of the first failed attempt on the last of `failedNodes`.
   private var firstFailure = Instant.zero
@@ -28,7 +30,9 @@ struct HostIncident: Sendable {
   /// Whether the attempt belongs to an outage of the host that is over.
   func isStale(_ attempt: RequestAttempt) -> Bool { attempt.beganAt < recoveredAt }
 
-  /// A gate excuses failures only on a host that it has seen working, so the move would cost these attempts.
+  /// Whether a failed attempt is exempt from the task's attempt limit, because the host's tasks were rerouted during an
+  /// outage. A node exempts such failures only for a host that it has seen working, so the new node would otherwise
+  /// count them.
   func excuses(_ attempt: RequestAttempt) -> Bool {
     guard let move, move.isOutage, attempt.node != move.origin else { return false }
     return !move.hasSucceeded || isStale(attempt)
@@ -43,10 +47,13 @@ struct HostIncident: Sendable {
 
   mutating func recordResponse(_ attempt: RequestAttempt, at now: Instant) -> Testimony {
     let hasFailed = failedNodes.contains(attempt.node)
-    // A server that shuts down still completes the requests that it has.
+    // Ignore requests that predate the failure, because a server that is shutting down still completes the requests
+    // that it has accepted.
     guard (hasFailed ? attempt.beganAt : attempt.dispatchedAt) >= firstFailure else { return .inconclusive }
     if move?.avoided == attempt.node { move = nil } else { move?.recordSuccess(at: now) }
     guard !failedNodes.isEmpty else { return .inconclusive }
+    // A first attempt that was sent long after the failures proves nothing, because the host may have been started in
+    // between.
     let isTimely = hasWitness || attempt.isRetry || attempt.dispatchedAt - lastFailure <= OutlierLimits.witnessWindow
     hasWitness = isTimely && !hasFailed
     if hasWitness { return .accuses(failedNodes) }
@@ -55,8 +62,8 @@ struct HostIncident: Sendable {
   }
 }
 
-/// The incidents that have not expired. A batch may have millions of dead hosts, so the older of two generations is
-/// dropped when the newer one is full.
+/// The unexpired incidents, by host. A batch may have millions of dead hosts, so the table keeps two generations, and
+/// drops the older generation when the newer one is full.
 struct HostIncidents: Sendable {
   private var newer: [HostAddress: HostIncident] = [:]
   private var older: [HostAddress: HostIncident] = [:]

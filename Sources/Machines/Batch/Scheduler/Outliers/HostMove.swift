@@ -1,8 +1,13 @@
 import Clockwork
 
-/// The move of a host's tasks away from a node that could not connect, or whose request hung. It tests whether the node
-/// or the host is at fault, so a host that fails on its next node too visits no third one.
+/// The rerouting of a host's tasks away from a node (the origin) that could not connect to the host, or whose request
+/// hung (got no response). The move tests whether the node or the host is the cause. So if the host also fails on the
+/// next node, its tasks do not move to a third node.
+///
+/// A gate is a node's rate and concurrency limiter. When a gate detects an outage of a host, it excuses the failures,
+/// which means that they do not count as attempts.
 struct HostMove: Sendable {
+  /// The outcome on the next node.
   private enum Phase: Equatable {
     case untried
     case failedAgain(at: Instant)
@@ -10,11 +15,13 @@ struct HostMove: Sendable {
   }
 
   let origin: NodeID
+  /// When the move began.
   let since: Instant
-  /// The origin, or the next node once the tasks have returned.
+  /// The node that the host's tasks avoid. This is the origin at first, and the next node if the tasks have returned to
+  /// the origin.
   private(set) var avoided: NodeID
   private(set) var expiry: Instant
-  /// Whether the origin's gate takes the failures for an outage of the host, and so counts no attempts.
+  /// Whether the origin's gate considers the host to be down, and so excuses the failures.
   private(set) var isOutage: Bool
   /// How long the request hung; nil after a connect failure.
   private let hang: Duration?
@@ -32,21 +39,26 @@ struct HostMove: Sendable {
   var isUntried: Bool { phase == .untried }
   var hasSucceeded: Bool { phase == .succeeded }
 
-  /// During an outage the origin's gate sends one request at a time. The next node's gate knows of no outage, and would
-  /// lose a window of POSTs to a host that hangs. So the scheduler sends one task until it knows the outcome.
+  /// Returns the time until which the scheduler sends only one of the host's tasks to the next node; nil if there is no
+  /// such restriction.
+  ///
+  /// During an outage, the origin's gate sends one request at a time. The next node's gate does not know about the
+  /// outage, so it would send many POSTs at once to a hanging host and lose them all.
   func trialEnd(at now: Instant) -> Instant? {
     guard let hang, isOutage, phase == .untried else { return nil }
     let end = since + hang * 2 + OutlierLimits.trialMargin
     return now < end ? end : nil
   }
 
-  /// Whether the next node's gate excuses a hang only because the URL is new to it.
+  /// Whether a hang must count as an attempt although the next node's gate excused it. A gate excuses the first failure
+  /// of any URL, but the host has responded since the move, so the URL is the cause.
   func voidsExcuse(of attempt: RequestAttempt) -> Bool {
     hang != nil && hasSucceeded && attempt.node != origin && attempt.isRetry && !attempt.isHostDown
   }
 
-  /// Whether this failure calls for a new move. When both nodes have failed, one may be broken while the host was only
-  /// restarting. So a new task moves the host again, unless its gate waits for the end of an outage; a retry does not.
+  /// Whether this failure should start a new move. If both nodes have failed, one of them may be broken while the host
+  /// was only restarting. So the failure of a first attempt moves the host again, unless the node's gate is waiting for
+  /// an outage to end. In that phase, the failure of a retry does not move the host.
   func isSuperseded(by attempt: RequestAttempt) -> Bool {
     guard attempt.node != avoided else { return false }
     return switch phase {
@@ -57,8 +69,8 @@ struct HostMove: Sendable {
     }
   }
 
-  /// After a failure on the next node, the tasks return if only the origin's gate can wait for the end of an outage,
-  /// or if the origin is the node that was last seen working.
+  /// Records a failed attempt. After a failure on the next node, the tasks return to the origin if only the origin's
+  /// gate can wait for an outage to end, or if the origin received a response more recently than the next node.
   mutating func recordFailure(_ attempt: RequestAttempt, respondedAt: Instant?, at now: Instant) {
     if attempt.node == origin, attempt.isExcused { isOutage = true }
     guard attempt.node != origin, phase == .untried, attempt.dispatchedAt >= since else { return }
