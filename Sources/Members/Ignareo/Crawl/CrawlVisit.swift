@@ -4,12 +4,18 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// Requests one URL of a crawl, with the crawl's cookies and the page that linked to it.
+/// Runs one task of a crawl: requests its URL with the crawl's cookies, and with the page that linked to it as the
+/// referrer.
+///
+/// The task's `CrawlStep` has a kind, such as start URL, sitemap, external link or probe (a check of whether a page
+/// that is no longer linked was removed). `crawl.row` is set if each row of the job's input is crawled as a separate
+/// site.
 ///
 /// Guarded by: its task.
 final class CrawlVisit {
-  /// A redirect leads back into its own chain after the site has set a cookie, which is how a site tests for cookies.
-  /// The batch would drop a second task for that URL, so this one requests it.
+  /// Thrown when a redirect leads back into its own chain after the site has set a cookie, which is how a site tests
+  /// for cookie support. The batch would drop a second task for `target` as a duplicate, so the current task requests
+  /// it.
   struct CookieTest: Error { let target: CrawlURL }
 
   private let template: HTTPTask.Template
@@ -18,7 +24,7 @@ final class CrawlVisit {
   private let referrer: String?
   @exclusivity(unchecked) private var position: CrawlPosition
 
-  /// Nil unless the plan is a step of a crawl whose rules still allow its URL.
+  /// Returns nil unless the task is a step of a crawl whose rules still allow its URL.
   @inline(never)
   init?(_ template: HTTPTask.Template, _ context: TaskContext) async throws {
     guard case .links(.step(let step, let url), let selectors, let hasCredentials) = template.plan.follower else {
@@ -39,18 +45,23 @@ final class CrawlVisit {
     referrer = context.run.meta?["referrer"]?.string
   }
 
-  /// Whether it is a start URL, a link of `follow`, or where one of them redirects to.
+  /// Whether the user chose this URL: it is a start URL, a link that the `follow` selectors matched, or a redirect
+  /// target of either.
   private var isChosen: Bool { position.step.kind == .start || selectors != nil && position.step.depth > 0 }
 
+  /// How this task treats a `ChoiceMark`, the language or currency cookies that a page inherits from the link that led
+  /// to it.
   private var role: CrawlCookies.Role {
     guard position.crawl.options.marksChoices else { return .neutral }
     if ChoiceMark.isAbsent(in: context.run.meta) { return .unmarked }
     return ChoiceMark(meta: context.run.meta).map { .marked($0) } ?? .neutral
   }
 
-  /// Most sites of a file have no sitemap, so only one that robots.txt names has to exist.
+  /// Whether the task requests a sitemap that robots.txt did not list. Most sites in an input file have no sitemap, so
+  /// a guessed sitemap may be missing without failing the task.
   private var isGuessedSitemap: Bool { position.step.kind == .sitemap && position.crawl.row != nil && referrer == nil }
 
+  /// Runs the task and returns its result value.
   func value() async throws -> JSONValue {
     do { return try await fetch() } catch let failure as TaskFailure where isBrokenProbe(failure) {
       return ProbeStep.value
@@ -63,7 +74,8 @@ final class CrawlVisit {
     }
   }
 
-  /// A page whose body breaks off still exists, and no link asks for it.
+  /// Whether a probe received a 2xx status and then failed to read the body. The page still exists, and no link leads
+  /// to it, so the task can succeed without the body.
   private func isBrokenProbe(_ failure: TaskFailure) -> Bool {
     position.step.kind == .probe && [.timeout, .lost].contains(failure.code)
       && failure.answer.map { $0.status / 100 } == 2
@@ -96,7 +108,8 @@ final class CrawlVisit {
     { jar in
       let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen, role: role)
       var pipeline = try firstPipeline(cookies, jar, site: site, batch)
-      // No pipeline throws the error that it was made for, and the one after a cookie test throws neither.
+      // The loop terminates, because no pipeline throws the error that it was created to handle, and the pipeline that
+      // follows a cookie test throws neither error.
       while true {
         do {
           let value = try await pipeline.value()
@@ -111,6 +124,8 @@ final class CrawlVisit {
     }
   }
 
+  /// Passes changes to the list of start URLs that set cookies on to later tasks, so that other nodes can request those
+  /// URLs to fill their own cookie jars.
   private func updateCookieSources(after pipeline: FetchPipeline, _ cookies: CrawlCookies) throws {
     let members = position.crawl.cookieSources.changes(
       after: position.step, at: position.url, hasCookies: cookies.hasReceived,
@@ -122,7 +137,7 @@ final class CrawlVisit {
     try context.additions().changeChildren { child in child.changeStep { $0.site = row } }
   }
 
-  // These are not inlined, so that a suspended task keeps no copy of the plan in its frames.
+  // The following functions are never inlined, so that a suspended task keeps no copy of the plan in its async frames.
 
   @inline(never)
   private func arrive() async throws { try await position.arrive(with: template.plan.request, context) }
@@ -181,7 +196,8 @@ final class CrawlVisit {
     return pipeline
   }
 
-  /// A start URL is stored with placeholders for its secrets, which this task's own arguments may not have.
+  /// Substitutes the batch's secrets into start URLs, which are stored with placeholders. The task's own arguments may
+  /// not use these secrets, so this also adds the mask that redacts them from the result.
   private func filled(_ urls: [JSONValue], in batch: ShardBatch) -> [String] {
     urls.compactMap { url in
       guard Secrets.areUsed(in: url.bytes) else { return url.string }

@@ -6,12 +6,14 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// Turns a crawled page's links, or its redirect, into tasks.
+/// A page-processing step that turns a crawled page's links, or its redirect, into new tasks. For a link check
+/// (`LinkEvidence`), it also records the page's links and element IDs.
 struct LinkStep: PageStep {
+  /// The most links per selector that are examined to decide whether the selector leads to another page.
   private static let probedLinks = 1_000
 
   let position: CrawlPosition
-  /// Nil follows all links.
+  /// The CSS selectors of the links to follow. If nil, all links are followed.
   let selectors: LinkSelectors?
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
@@ -57,7 +59,8 @@ struct LinkStep: PageStep {
     }
   }
 
-  /// A pager that needs scripts has links such as `#` or `javascript:next()`, which do not count.
+  /// Returns, for each selector, whether it matched a link to another page. Pagination controls that need scripts have
+  /// links such as `#` or `javascript:next()`, which do not count.
   private func leadElsewhere(_ selected: [[PageLinks.Link]], from page: Page) throws -> [Bool] {
     let base = BaseURL(page: page.response.url, baseHref: try page.links().base)
     return selected.map { links in
@@ -85,6 +88,7 @@ struct LinkStep: PageStep {
     let selection = selected.map {
       LinkSelection(links: charset?.encodingQueries(of: $0) ?? $0, itemsHash: output.itemsHash)
     }
+    // Whether the batch is known to have a task with this deduplication key already.
     let isTaken = { position.takenKeys?.contains($0) == true }
     filter.follow(links, only: selection, isNofollow: isNofollow, decoder: charset?.decoder, isTaken: isTaken)
     if let references {
@@ -106,9 +110,11 @@ struct LinkStep: PageStep {
     output.warnings.append((.scriptPage, "\(cause); \(advice)"))
   }
 
+  /// Records the page's element IDs, against which a link check validates `#fragment` links. Sets `doubt` if the list
+  /// may be incomplete.
   private func recordIDs(_ found: PageReferences, of page: Page, _ output: inout PageOutput) throws {
     let response = page.response
-    // A body without a type may be any file, whose fragments need not name ids.
+    // A body without a content type may be any kind of file, in which a URL fragment need not refer to an element ID.
     let isHTML = response.head.isHTML || FileKind(Array(response.body.prefix(StoreLimits.sniffedBytes))) == .html
     guard isHTML, response.status == 200 else { return }
     var evidence = output.evidence ?? LinkEvidence()
@@ -123,7 +129,8 @@ struct LinkStep: PageStep {
     output.evidence = evidence
   }
 
-  /// Nil if it makes no difference.
+  /// Returns the charset in which the page's links encode their queries, or nil if the charset affects none of the
+  /// links.
   private func queryCharset(of page: Page, _ followed: some Sequence<String>, _ checked: PageReferences?) throws
     -> QueryCharset?
   {

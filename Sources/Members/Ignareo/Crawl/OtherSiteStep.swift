@@ -3,15 +3,19 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
-/// Judges the status with which another site responds to a link check.
+/// A page-processing step that evaluates the status with which an external site responds to a link check.
+///
+/// A status that only refuses the crawler (`ExpectedStatus.refusals`, such as 403 or 429) does not show that the link
+/// is dead. It is recorded as an `obstacle` to the check. Any other unexpected status fails the task.
 struct OtherSiteStep: PageStep {
-  /// The task's own `expect_status`, which overrules the refusals.
+  /// The task's own `expect_status`. These statuses count as success, even if they are also refusals.
   let accepted: ExpectedStatus
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     guard !accepted.contains(response.status) else { return }
-    // An error with `Retry-After` is temporary, and a retry would wait for it.
+    // An error with `Retry-After` is temporary. It does not fail the task, because the retry would have to wait that
+    // long.
     guard ExpectedStatus.refusals.contains(response.status) || response.headers.contains("retry-after") else {
       var request = page.request
       request.expected = accepted

@@ -5,8 +5,11 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// Adds the ordinary task for a `Probe`'s page if that was withdrawn. The batch takes it once, even if other pages
-/// still link to it, so the change has one row.
+/// The page-processing step of a `Probe`, a crawl task that checks whether a page was removed after a link to it
+/// disappeared. It compares the response with the baseline, the version that was cached before this job.
+///
+/// If the page was removed, the step adds an ordinary crawl task for it. The batch deduplicates that task, even if
+/// other pages still link to the page, so the removal produces exactly one output row.
 struct ProbeStep: PageStep {
   static let value = JSONValue.object { $0.member("crawl", "probe") }
 
@@ -18,19 +21,21 @@ struct ProbeStep: PageStep {
       try page.leaveLoop()
       guard let reader = page.baseline, let baseline = try reader.version(), try Self.hasReplaced(baseline, page)
       else { return }
-      // This may be how the site denies one account the page of another.
+      // The baseline was fetched with other secrets or through another proxy, so the difference may only mean that this
+      // account may not read the page.
       guard baseline.sources.admits(reader.source) else {
         return output.warnings.append((.otherSource, Self.doubt(about: page)))
       }
     }
     var filter = position.filter(for: page, steps: .max)
     filter.judgeAgain()
-    // Without a quota, so that it displaces no page that exists.
+    // The task is exempt from the crawl's page quota, so that it does not displace a page that exists.
     output.children = filter.children.tasks.map { ChildTask($0.source, once: $0.once) }
   }
 
-  /// A site may also redirect a withdrawn page, or show a notice with status 200. Other differences do not count: a
-  /// page that has merely left a list has a new sidebar too.
+  /// Returns whether the site has replaced the page. Instead of a 404, a site may redirect a removed page, or show a
+  /// notice with status 200, which is detected by its different headings. Other differences do not count, because a
+  /// page that was merely dropped from a list has a different sidebar too.
   private static func hasReplaced(_ baseline: CacheEntry.Version, _ page: Page) throws -> Bool {
     let response = page.response
     guard baseline.response.kind == .content else { return false }

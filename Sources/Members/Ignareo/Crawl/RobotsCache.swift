@@ -1,21 +1,24 @@
 internal import Clockwork
 internal import Loop
 
-/// The robots.txt files of crawls with separate sites on this node. Only one task at a time requests a file, and the
-/// others share its outcome.
+/// A node's cache of robots.txt files, for crawls that treat each input row as a separate site. Only one task at a time
+/// requests a given file, and the other tasks wait for its outcome.
 final class RobotsCache: Sendable {
   /// The files of one batch.
   struct Scope: Sendable {
     fileprivate let cache: RobotsCache
     fileprivate let batch: String
 
+    /// Looks up the origin's file. If the file is neither cached nor being fetched, the caller must fetch it.
     func claim(_ origin: String) -> Claim { cache.claim(Key(batch: batch, origin: origin)) }
 
-    /// - Parameter outcome: nil if the task was cancelled, which grants the next claim. A failure is not kept, so
-    ///   only the tasks that are waiting get it.
+    /// Ends a granted claim and passes the outcome to the waiting tasks.
+    ///
+    /// - Parameter outcome: nil if the task was cancelled, in which case the next claim is granted. A failure is not
+    ///   cached, so only the tasks that are already waiting receive it.
     func release(_ origin: String, with outcome: Outcome?) { cache.release(Key(batch: batch, origin: origin), outcome) }
 
-    /// For the origin to which another one's file has redirected.
+    /// Caches the file under a second origin, the one to which the robots.txt request was redirected.
     func insert(_ fetch: RobotsFetch, for origin: String) {
       cache.state.withLock { $0.files.insert(fetch, bytes: fetch.byteCount, for: Key(batch: batch, origin: origin)) }
     }
@@ -25,7 +28,7 @@ final class RobotsCache: Sendable {
 
   enum Claim {
     case known(RobotsFetch)
-    /// The caller requests the file, and then calls `release`.
+    /// The caller must request the file, and then call `release`.
     case granted
     case taken(Flight)
   }
@@ -49,7 +52,8 @@ final class RobotsCache: Sendable {
   }
 
   private struct State {
-    // With `depth`, a site's next pages wait for those of all other sites.
+    // Entries live long because a crawl with `depth` is breadth-first, so a site's next pages wait for the current
+    // pages of all other sites.
     var files = GenerationalCache<Key, RobotsFetch>(generationBytes: 64 << 20, generationAge: .seconds(3_600))
     var flights: [Key: Flight] = [:]
   }
@@ -58,7 +62,7 @@ final class RobotsCache: Sendable {
 
   func scope(batch: String?) -> Scope { Scope(cache: self, batch: batch ?? "") }
 
-  /// Call it regularly, so that the files of a finished batch leave the memory.
+  /// Evicts old entries. Call this regularly to free the files of finished batches.
   func expire(at now: Instant) { state.withLock { $0.files.expire(at: now) } }
 
   private func claim(_ key: Key) -> Claim {

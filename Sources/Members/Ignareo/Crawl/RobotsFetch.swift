@@ -8,23 +8,28 @@ internal import Net
 
 /// The outcome of the request for a site's robots.txt.
 struct RobotsFetch: Sendable {
-  /// Less than an attempt's default, so that one silent origin does not fail the others.
+  /// Shorter than an attempt's default timeout, so that one unresponsive origin does not fail the crawl of the other
+  /// origins.
   private static let timeout = Duration.seconds(30)
+  /// A larger file is parsed off the event loop.
   private static let bytesParsedOnLoop = 2 << 10
 
-  /// Nil if the site has none, which allows everything.
+  /// Nil if the site has no robots.txt, in which case all URLs are allowed.
   private(set) var file: RobotsFile?
-  /// The robots.txt of another origin, if the site's has redirected there.
+  /// The robots.txt URL of another origin, if the request was redirected there.
   private(set) var movedTo: CrawlURL?
-  /// True unless all its addresses are known to be private.
+  /// True unless all of the site's IP addresses are known to be private.
   private(set) var isPublic = true
-  /// No request goes to the site, so its `Crawl-delay` does not apply.
+  /// Whether the crawl reads only from the cache. It then sends no requests, so the site's `Crawl-delay` does not
+  /// apply.
   private var isOffline = false
 
-  /// For a site that was not asked, or has not responded.
+  /// Creates an empty outcome, for a site whose robots.txt was not requested or could not be fetched.
   init() {}
 
-  /// - Parameter request: that of the crawl's pages.
+  /// Fetches and parses the site's robots.txt, unless the crawl needs neither its rules nor its sitemaps.
+  ///
+  /// - Parameter request: the request for the crawl's pages, whose settings are copied.
   init(of site: CrawlSite, like request: FetchRequest, _ options: CrawlOptions, _ context: TaskContext) async throws {
     guard !options.ignoresRobots || options.readsSitemaps else { return }
     var request = request
@@ -38,7 +43,8 @@ struct RobotsFetch: Sendable {
     request.staysPublic = true
     request.timeout = request.timeout ?? Self.timeout
     let addresses = AddressLog()
-    // A login page in place of the file says nothing about the login.
+    // If the site responds with a login page instead of the file, that does not mean that the crawl's login has
+    // expired.
     let visit = request.login.take().map { Visit(cookies: CookieJar($0), acceptsLoginPage: true) }
     let cache = try await CachedFetch(request, context)
     let fetcher = Fetcher(context: context, visit: visit, addressLog: addresses, cache: cache)
@@ -47,7 +53,7 @@ struct RobotsFetch: Sendable {
     do {
       response = try await fetcher.response(to: request, into: BufferSink(reading: .successes))
     } catch is TaskFailure where addresses.hasRefusal {
-      // A public site cannot have its rules at a private address.
+      // The request was blocked because it led to a private address. The site is treated as having no rules.
       return
     } catch let failure as TaskFailure where failure.code == .httpStatus && failure.answer?.status ?? 0 < 400 {
       // Too many redirects (RFC 9309, section 2.3.1.2).
@@ -66,14 +72,15 @@ struct RobotsFetch: Sendable {
     file = body.count <= Self.bytesParsedOnLoop ? parse() : try await context.offLoop(parse)
   }
 
-  /// About the memory that it takes.
+  /// The approximate memory usage of this value, including fixed overheads.
   var byteCount: Int {
     file.map { $0.sitemaps.reduce(384 + $0.rules.memoryBytes) { $0 + 48 + $1.utf8.count } } ?? 256
   }
 
-  /// Gives the site its rules.
+  /// Copies the rules and the crawl delay into `site`.
   ///
-  /// - Parameter bytesLeft: of the batch's context, which the rules of all sites must fit.
+  /// - Parameter bytesLeft: the remaining space in the batch's context, the data that all tasks of the batch share. The
+  ///   rules of all sites must fit there.
   func apply(to site: inout CrawlSite, _ options: CrawlOptions, bytesLeft: inout Int) {
     guard let file, !options.ignoresRobots else { return }
     guard file.rules.byteCount <= bytesLeft else {
@@ -88,14 +95,15 @@ struct RobotsFetch: Sendable {
     filter.start(sitemaps: file?.sitemaps ?? [], of: site.name, isPublic: isPublic)
   }
 
-  /// Whether another attempt may read the file.
+  /// Whether a later attempt might succeed in fetching the file.
   static func isTransient(_ failure: TaskFailure) -> Bool { failure.isRetryable || failure.code == .httpStatus }
 
-  /// The failure of a task that cannot go without the file. It is retryable if another attempt may read that.
+  /// Converts a failure to fetch robots.txt into the failure of a task that needs the file. The result is retryable if
+  /// a later attempt might succeed.
   static func explained(_ failure: TaskFailure) -> TaskFailure {
     var failure = failure
     failure.isRetryable = isTransient(failure)
-    // The fault is in this node's store.
+    // The error came from this node's file store, not from the site, so the message stays unchanged.
     guard failure.failedStore == nil else { return failure }
     let cause = failure.answer.map { "\($0.url) responded with \($0.status)" } ?? failure.message
     failure.message = "robots.txt is unreachable, which forbids the site: \(cause)"

@@ -3,20 +3,21 @@ internal import Crawl
 internal import Fetch
 internal import Messages
 
-/// Makes the plan for one row of a crawl with separate sites, with the rules from the node's `RobotsCache`.
+/// Builds the `CrawlPlan` for one input row, in a crawl that treats each row as a separate site. The site's robots.txt
+/// rules come from the node's `RobotsCache`.
 struct RowPlanner {
   private let options: CrawlOptions
   private let request: FetchRequest
   private let context: TaskContext
 
-  /// - Parameter request: that of the crawl's pages.
+  /// - Parameter request: the request for the crawl's pages, whose settings also apply to robots.txt.
   init(_ options: CrawlOptions, like request: FetchRequest, _ context: TaskContext) {
     self.options = options
     self.request = request
     self.context = context
   }
 
-  /// - Parameter shared: the plan in the batch's context.
+  /// - Parameter shared: the plan that all rows of the batch share.
   func plan(for row: RowSite, from shared: CrawlPlan) async throws -> CrawlPlan {
     var sites = row.sites
     for index in sites.indices { try await addRules(to: &sites[index]) }
@@ -29,7 +30,7 @@ struct RowPlanner {
     try await robots(of: site).apply(to: &site, options, bytesLeft: &bytesLeft)
   }
 
-  /// - Throws: if the file is unreachable, unless the crawl ignores its rules.
+  /// - Throws: if robots.txt is unreachable, unless the crawl ignores its rules.
   func robots(of site: CrawlSite) async throws -> RobotsFetch {
     do { return try await cachedRobots(of: site) } catch let failure as TaskFailure {
       guard options.ignoresRobots else { throw RobotsFetch.explained(failure).withoutLongWait }
@@ -50,7 +51,7 @@ struct RowPlanner {
     }
   }
 
-  /// Not inlined, so that the request is in no frame of the usual path.
+  /// Never inlined, so that the large request value does not enlarge the async frames of the cache-hit path.
   @inline(never)
   private func fetchRobots(of site: CrawlSite, into cache: RobotsCache.Scope) async throws -> RobotsFetch {
     var outcome: RobotsCache.Outcome?
@@ -68,7 +69,8 @@ struct RowPlanner {
 }
 
 extension TaskFailure {
-  /// Among thousands of sites, some turn crawlers away with a long `Retry-After`, and the job would end hours later.
+  /// This failure, made non-retryable if its `Retry-After` is too long. Among thousands of sites, some reject crawlers
+  /// with a long `Retry-After`, which would delay the end of the job by hours.
   var withoutLongWait: TaskFailure {
     guard isRetryable, let retryAfter, retryAfter > CrawlLimits.longestWaitForSite else { return self }
     var failure = self

@@ -3,7 +3,7 @@ internal import HTTP
 internal import JSON
 internal import Net
 
-/// Turns a sitemap's entries, or its redirect, into tasks.
+/// A page-processing step that turns a sitemap's entries, or its redirect, into crawl tasks.
 struct SitemapStep: PageStep {
   let position: CrawlPosition
 
@@ -19,8 +19,9 @@ struct SitemapStep: PageStep {
     }
   }
 
+  /// Adds tasks for the sitemap's entries, and returns the number of entries.
   private func list(_ page: Page, _ output: inout PageOutput) throws -> Int {
-    // A small body may be a compressed file of any size.
+    // Always parse off the event loop, because a small compressed body may expand to any size.
     try page.leaveLoop()
     let sitemap: Sitemap
     do { sitemap = try Sitemap(page.response.body) } catch {

@@ -3,18 +3,18 @@ internal import Fetch
 internal import JSON
 internal import Messages
 
-/// Finds out which links of an offline crawl are in the cache.
+/// Determines which links of an offline crawl (a replay from the response cache) are in the cache.
 ///
-/// A bound takes links in the order in which their pages arrive, which a replay cannot repeat. So a bounded crawl adds
-/// only those that the earlier one took.
+/// A crawl with a page limit accepts links in the order in which their pages arrive, and a replay cannot reproduce that
+/// order. So the replay adds only the links that the original crawl fetched.
 final class StoredPages: Sendable {
   private let cache: ResponseCache
   private let model: FetchRequest
 
-  /// Nil unless the crawl is offline and has a bound. A link check omits nothing: a link that has failed is not stored,
-  /// and must fail again.
+  /// Returns nil unless the crawl is offline and has a page limit. Also returns nil for a link check, which must not
+  /// omit links, because a link that failed is not cached and must be reported again.
   ///
-  /// - Parameter request: with all of the crawl's credentials.
+  /// - Parameter request: the request for the crawl's pages, with all of the crawl's credentials.
   init?(like request: borrowing FetchRequest, _ options: CrawlOptions, _ context: TaskContext) {
     guard let argument = request.cache, argument.isOffline, options.hasMaxPages || options.maxPagesPerSite != nil,
       !options.checksLinks, let store = context.runner.stores[argument.store] as? DirectoryStore
@@ -23,9 +23,10 @@ final class StoredPages: Sendable {
     model = copy request
   }
 
-  /// It blocks, but with a cache all steps run off the event loop.
+  /// Returns whether the cache has a response for the URL. This call blocks, which is safe because a crawl with a cache
+  /// processes all pages off the event loop.
   func contains(_ url: CrawlURL, as kind: CrawlStep.Kind, in crawl: CrawlPlan, masks: [SecretMask]) -> Bool {
-    // The task reports what is wrong with its URL.
+    // Keep an invalid URL, so that its own task reports the error.
     guard let target = try? URLRules.client.target(Argument(.string(url.text))) else { return true }
     var request = model
     request.target = target

@@ -4,9 +4,12 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// What a node keeps for one coordinator's limits: the gate, the lease session and the latest changes to batches.
+/// A node's rate-limiting state for one coordinator: the gate (which enforces rate and concurrency limits), the lease
+/// session, and the latest overrides of each batch's priority and limits.
 ///
-/// Guarded by: the pool's loop.
+/// A lease is this node's exclusive right to start tasks for one rate-limit key, such as a host.
+///
+/// Guarded by: the event loop of the `TaskPool`.
 final class CoordinatorGate {
   private struct Change {
     let version: (epoch: Int, revision: Int)
@@ -14,13 +17,15 @@ final class CoordinatorGate {
     let receivedAt: Instant
   }
 
-  /// Longer than any request can be in transit, and than a lease's term.
+  /// How long overrides, and the session of a silent coordinator, are retained. This is longer than any request can be
+  /// in transit, and longer than a lease lasts.
   private static let memory = GateLimits.term * 2
 
   private let loop: EventLoop
   private let gate: SharedGate
   private let session: LeaseSession
-  /// By batch, for shards that a change has overtaken.
+  /// The latest override of each batch, by batch ID. It is retained for shards that were sent before the override but
+  /// arrive after it.
   private var changes: [String: Change] = [:]
   private var heardAt: Instant
 
@@ -35,7 +40,9 @@ final class CoordinatorGate {
     return heading.batch.flatMap { changes[$0]?.policy } ?? ShardPolicy(gate: gate, enforcesLimits: true)
   }
 
-  /// - Returns: the batch's new policy; nil if the override is not new.
+  /// Records an override of a batch's priority and limits.
+  ///
+  /// - Returns: the batch's new policy, or nil if this override or a newer one is already known.
   func take(_ override: BatchOverride, epoch: Int) -> ShardPolicy? {
     if let known = changes[override.batch], known.version >= (epoch, override.revision) { return nil }
     if changes.count >= Limits.changedBatches,
@@ -48,18 +55,20 @@ final class CoordinatorGate {
     return policy
   }
 
+  /// Handles a long-poll request with which the coordinator grants and renews leases.
   func poll(_ message: LeaseMessage, _ exchange: HTTPExchange) {
     heardAt = loop.now
     session.take(message, exchange)
   }
 
+  /// Checks whether the coordinator is still running.
   func probe(_ then: @escaping (_ isActive: Bool) -> Void) { session.probe(then) }
 
   func drain() { gate.update { $0.drain(at: $1, into: &$2) } }
 
-  /// Drops what has expired.
+  /// Drops expired overrides, and ends the lease session of a coordinator that has been silent for too long.
   ///
-  /// - Returns: whether anything is left.
+  /// - Returns: whether this object is still needed.
   func prune(hasShards: @autoclosure () -> Bool) -> Bool {
     changes = changes.filter { loop.now - $0.value.receivedAt < Self.memory }
     guard loop.now - heardAt > Self.memory, !hasShards() else { return true }

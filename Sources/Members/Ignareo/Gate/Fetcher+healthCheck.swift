@@ -2,12 +2,13 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
+/// Health checks for the gate, the node's per-host rate limiter, which also detects host outages.
 extension Fetcher {
-  /// Requests a URL that has worked, if the gate cannot tell whether `failed` is broken or its host is down. Only the
-  /// gate uses the outcome.
+  /// Requests a URL that worked earlier, if the gate cannot determine whether only the URL of `failed` is broken or its
+  /// whole host is down. The outcome is reported only to the gate.
   @inline(never)
   func checkHealth(after failed: FetchRequest) async {
-    // The check carries the failed request's credentials, so it stays within their origin.
+    // The check carries the failed request's credentials, so it must go to the same origin.
     guard let pass = context.run.shared.pass, let url = pass.healthCheckURL.take(),
       let origin = ParsedURL(failed.url), ParsedURL(url)?.hasSameOrigin(as: origin) == true
     else { return }

@@ -3,35 +3,45 @@ internal import Gate
 internal import Loop
 internal import Messages
 
-/// One claim at a `SharedGate`, as the event loop that waits for it sees it.
+/// A handle through which one event loop waits at a `SharedGate`, the node's rate and concurrency limiter.
+///
+/// The ticket wraps a `Claim`, the gate's entry for one task or request. A claim passes in two steps. Admission gives
+/// it a concurrency slot. The start, which it requests once it has a connection or worker process, lets it proceed.
 ///
 /// Guarded by: the thread of `loop`.
 final class GateTicket: @unchecked Sendable {
   let loop: EventLoop
+  /// The rate-limit key: a host or a custom key.
   let key: TaskKey
+  /// The claim's limit, priority and queue position.
   private(set) var terms: Claim.Terms
   private let gate: SharedGate
   private var claim: Claim?
   private var resume: (() -> Void)?
+  /// Whether the ticket has had to wait for a start, as opposed to admission.
   private var isStarting = false
   private var startGrantedAt: Instant?
-  /// Doubles whenever a start goes stale, so a loop that always lags still makes progress.
+  /// Multiplies the time for which a granted start stays valid. It doubles whenever a grant expires unused, so that an
+  /// event loop that always lags still makes progress.
   private var leniency = 1
 
   init(_ key: TaskKey, _ terms: Claim.Terms, at gate: SharedGate, on loop: EventLoop) {
     (self.key, self.terms, self.gate, self.loop) = (key, terms, gate, loop)
   }
 
+  /// The wait that the host itself currently imposes with `Retry-After` or a quota, if any.
   var hostHold: HostHold? { gate.read { $0.hostHold(key, under: terms.limit, at: MonotonicClock.now) } }
 
-  /// A ticket with which another loop can wait for this claim's start. This one still has to `leave`.
+  /// Returns a ticket with which another event loop can wait for this claim's start. The owner of the original ticket
+  /// must still call `leave`.
   func delegate(to loop: EventLoop) -> GateTicket {
     let ticket = GateTicket(key, terms, at: gate, on: loop)
     ticket.claim = claim
     return ticket
   }
 
-  /// If this returns false, `resume` is called once the claim is admitted.
+  /// Requests admission and returns whether it was granted immediately. If not, `resume` is called once the claim is
+  /// admitted.
   func admit(_ scope: Claim.Scope, orResume resume: @escaping () -> Void) -> Bool {
     let isGranted = gate.step(for: self) {
       let claim = $0.enter(key, scope, terms, at: $1, into: &$2)
@@ -42,9 +52,11 @@ final class GateTicket: @unchecked Sendable {
     return isGranted
   }
 
+  /// Counts a task that is already running toward the limit, without waiting.
   func countRunningTask() { gate.update { claim = $0.enter(key, .task, terms, hasStarted: true, at: $1, into: &$2) } }
 
-  /// Whether the caller may act right now. If not, `retry` is called when it should ask again.
+  /// Requests the start and returns whether the caller may proceed now. If not, `retry` is called when the caller
+  /// should ask again.
   func start(orRetry retry: @escaping () -> Void) -> Bool {
     let validity = HostGate.startValidity(terms.limit)
     guard let claim, validity != nil || terms.limit.isAuto && claim.scope == .request else { return true }
@@ -71,7 +83,10 @@ final class GateTicket: @unchecked Sendable {
     if let claim { gate.update { $0.change(claim, to: terms, at: $1, into: &$2) } }
   }
 
-  /// - Returns: whether a failure is due to an outage of the host.
+  /// Releases the claim and reports its outcome to the gate.
+  ///
+  /// - Parameter url: a hash that identifies the requested URL, so that one broken page is not mistaken for an outage.
+  /// - Returns: whether the outcome is a failure that was caused by an outage of the host.
   @discardableResult
   func leave(_ outcome: HostOutcome = .abandoned, url: UInt64 = 0) -> Bool {
     resume = nil

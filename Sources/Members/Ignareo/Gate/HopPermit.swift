@@ -4,12 +4,16 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// One request of a task at the gate. A task's first request also carries the task's own start.
+/// Takes one hop (a single HTTP request, such as one redirect) of a task through the gate, the node's rate and
+/// concurrency limiter, and reports the outcome to the gate.
+///
+/// Before its first hop is sent, a task also waits for its own rate limit, which its `TaskPass` tracks.
 ///
 /// Guarded by: the thread of the attempt's loop.
 final class HopPermit: RequestPermit {
   private let pass: TaskPass
-  /// Nil if requests are not limited, as under a custom key.
+  /// The hop's entry at the gate. Nil if individual requests are not limited, for example when the task has a custom
+  /// rate-limit key.
   private let ticket: GateTicket?
   private var wasSent = false
   private var isFinished = false
@@ -49,7 +53,8 @@ final class HopPermit: RequestPermit {
     case .response(let status, _, let latency): .response(status: isRateLimit ? 429 : status, latency: latency)
     case .connectionFailed: .connectionFailed
     case .timedOut: .timedOut
-    // The attempt's clock stops in the node's own queues, so an unsent request that timed out was connecting.
+    // Time spent in the node's own queues does not count toward the attempt's timeout, so a request that timed out
+    // before it was sent must have been connecting.
     case .abandoned where pass.hasTimedOut: wasSent ? .timedOut : .connectionFailed
     case .abandoned: .abandoned
     }

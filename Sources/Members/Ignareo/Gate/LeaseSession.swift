@@ -4,22 +4,27 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// The node's end of one coordinator's lease channel. It delays the response to a poll until the gate has a report, or
-/// until the next poll brings orders.
+/// The node's end of the long-polling channel over which one coordinator manages leases. A lease is this node's
+/// exclusive right to start tasks for one rate-limit key, such as a host.
 ///
-/// Guarded by: the pool's loop.
+/// Polls carry orders (such as lease grants) to the gate, the node's rate limiter. Responses carry the gate's reports
+/// (such as lease requests). A poll is held until the gate has a report, the next poll arrives, or a timer expires.
+///
+/// Guarded by: the event loop of the `TaskPool`.
 final class LeaseSession {
-  /// So many orders are acknowledged at once, because the coordinator repeats them until then.
+  /// A poll with at least this many orders gets an immediate response, because the coordinator retransmits orders until
+  /// they are acknowledged.
   private static let manyOrders = 64
 
   private let gate: SharedGate
   private let loop: EventLoop
-  /// 0 while there is no session.
+  /// The session ID, or 0 while there is no session.
   private var id = 0
   private var stream = LeaseStream<LeaseReport>()
   private var poll: (exchange: HTTPExchange, timer: LoopTimer)?
-  /// When a poll was last given a response; nil if the coordinator has closed its connection since.
+  /// When this node last responded to a poll. Nil if the coordinator has closed its connection since then.
   private var respondedAt: Instant?
+  /// The liveness check in progress: the timestamp that the coordinator must echo, the timeout, and the callbacks.
   private var pendingProbe: (stamp: Int, timer: LoopTimer, waiting: [(Bool) -> Void])?
 
   init(_ gate: SharedGate, on loop: EventLoop) {
@@ -31,6 +36,7 @@ final class LeaseSession {
     }
   }
 
+  /// Handles a poll. If the poll continues a session that this node does not know, the response has session ID 0.
   func take(_ message: LeaseMessage, _ exchange: HTTPExchange) {
     guard message.session != 0, message.session == id || message.nodeTimestamp == 0 else {
       return exchange.respond(json: LeaseMessage(session: 0).bytes)
@@ -52,8 +58,8 @@ final class LeaseSession {
     poll = (exchange, loop.schedule(after: GateLimits.poll) { [weak self] in self?.endPoll() })
   }
 
-  /// Finds out whether the coordinator still runs. An open connection does not show that, because it outlives a frozen
-  /// process and a lost machine, so the coordinator has to echo a new stamp.
+  /// Checks whether the coordinator is still running, by waiting for it to echo a new timestamp. An open connection
+  /// proves nothing, because it stays open when the process freezes or its host disappears.
   func probe(_ then: @escaping (_ isActive: Bool) -> Void) {
     guard pendingProbe == nil else {
       pendingProbe?.waiting.append(then)
@@ -73,7 +79,7 @@ final class LeaseSession {
     for then in probe.waiting { then(isActive) }
   }
 
-  /// Stops waiting for a coordinator that is gone, so that the gate can forget its keys.
+  /// Ends the session of a coordinator that is gone, so that the gate can discard the state of its rate-limit keys.
   func abandon() { reset(to: 0) }
 
   private func reset(to session: Int) {
@@ -100,5 +106,6 @@ final class LeaseSession {
     exchange.respond(json: message.bytes)
   }
 
+  /// The monotonic time in milliseconds. It is never 0, because 0 means "no timestamp" in a `LeaseMessage`.
   private static var stamp: Int { max(1, Int(MonotonicClock.now.nanoseconds / 1_000_000)) }
 }

@@ -1,6 +1,10 @@
 internal import Messages
 
-/// The gate that a shard's tasks pass, and the changes to their batch that replace what their lines say.
+/// Determines the effective limits and priority of a shard's tasks, and holds the gate (the node's rate and concurrency
+/// limiter) that enforces them.
+///
+/// A `BatchOverride`, which a user sets after submitting the batch, replaces the values in the tasks. Limits apply per
+/// key, which is either a host or a custom string.
 final class ShardPolicy: Sendable {
   let gate: SharedGate
   /// False for an older coordinator, which paces tasks itself and grants no leases.
@@ -8,6 +12,7 @@ final class ShardPolicy: Sendable {
   private let priority: Int8?
   private let customLimits: [TaskKey: TaskLimit]
   private let hostLimits: [TaskKey: TaskLimit]
+  /// The override's limit for all keys that it does not name.
   private let commonLimit: TaskLimit?
 
   init(gate: SharedGate, enforcesLimits: Bool, override: BatchOverride? = nil) {
@@ -23,16 +28,17 @@ final class ShardPolicy: Sendable {
 
   func priority(of task: TaskPolicy) -> Int { Int(priority ?? task.priority) }
 
-  /// Whether no request of the task can be limited or paused.
+  /// Whether the task's requests can bypass the gate, because no limit or pause can apply to them.
   func ignores(_ task: TaskPolicy) -> Bool { !task.isKeyed && hostLimits.isEmpty && commonLimit == nil }
 
-  /// The limit on the task's start; empty if there is none.
+  /// The limit on starting the task. It is empty if the task is unlimited.
   func limit(of task: TaskPolicy) -> TaskLimit {
     guard enforcesLimits, let key = task.key else { return TaskLimit() }
     return (task.hasCustomKey ? customLimits[key] : hostLimits[key]) ?? commonLimit ?? task.limit
   }
 
-  /// The limit on a request. A custom key counts only tasks, but an adaptive one has to observe their requests.
+  /// The limit on one request of the task. A limit on a custom key counts only tasks, but if that limit is adaptive
+  /// (`isAuto`), it must still observe the responses to their requests.
   func limit(of task: TaskPolicy, at host: TaskKey) -> TaskLimit {
     guard enforcesLimits else { return TaskLimit() }
     guard task.hasCustomKey else { return hostLimits[host] ?? commonLimit ?? task.limit }
@@ -40,7 +46,8 @@ final class ShardPolicy: Sendable {
     return own.isAuto ? TaskLimit(isAuto: true, outageTimeout: own.outageTimeout) : TaskLimit()
   }
 
-  /// The limit on a request that a worker sends itself. A change of the batch replaces the worker's own limit.
+  /// The limit on a request that a worker process sends itself. A batch override replaces `own`, the limit that the
+  /// worker asked for.
   func limit(of task: TaskPolicy, at host: TaskKey, within own: TaskLimit) -> TaskLimit {
     if task.hasCustomKey { return hostLimits[host] ?? own }
     return hostLimits[host] ?? commonLimit ?? own.intersection(task.limit)

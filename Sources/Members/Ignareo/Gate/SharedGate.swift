@@ -3,10 +3,14 @@ internal import Gate
 internal import Loop
 internal import Messages
 
-/// The shell of one coordinator's `HostGate`, shared by all event loops.
+/// The thread-safe shell around the `HostGate` state machine, which enforces one coordinator's rate and concurrency
+/// limits on this node. All event loops share it.
 ///
-/// A step that need not wait costs a lock and no wakeup. Timers run on the first loop; they fire on a coarse grid, so
-/// one wakeup of another loop serves many requests.
+/// A claim is the gate's entry for one task or request. It passes in two steps, admission and start. A lease is the
+/// coordinator's permission to start tasks for one rate-limit key, such as a host.
+///
+/// A step that need not wait costs one lock acquisition and no wakeup. Timers run on the first event loop. Their
+/// deadlines are coarsely rounded, so one wakeup of another loop serves many requests.
 /// Guarded by: the lock for `state`, and the first loop for everything else.
 final class SharedGate: @unchecked Sendable {
   typealias Effects = [HostGate.Effect]
@@ -14,12 +18,13 @@ final class SharedGate: @unchecked Sendable {
   private struct State {
     var gate = HostGate()
     var effects = Effects()
-    /// By claim.
+    /// The tickets that wait for a step, by claim ID.
     var waiting: [Int: GateTicket] = [:]
+    /// Messages for the coordinator, such as lease requests, that `takeReports` has not returned yet.
     var reports: [LeaseReport] = []
   }
 
-  /// What a call leaves to do outside the lock.
+  /// The work that a call must do after it releases the lock.
   private struct Work {
     var isGranted = false
     var resumed: [GateTicket] = []
@@ -57,13 +62,17 @@ final class SharedGate: @unchecked Sendable {
     }
   }
 
-  /// - Parameter body: asks for one step of the claim that it returns.
-  /// - Returns: whether the step is granted. If not, the ticket is resumed later, on its loop.
+  /// Requests one step, admission or start, for a ticket's claim.
+  ///
+  /// - Parameter body: requests the step from the state machine, and returns the claim.
+  /// - Returns: whether the step was granted immediately. If not, the ticket is resumed later, on its own event loop.
   func step(for ticket: GateTicket, _ body: (inout HostGate, Instant, inout Effects) -> Claim) -> Bool {
     perform { state, now in (body(&state.gate, now, &state.effects), ticket) }
   }
 
-  /// - Returns: whether a failure is due to an outage of the host.
+  /// Releases a claim and records its outcome.
+  ///
+  /// - Returns: whether the outcome is a failure that was caused by an outage of the host.
   func leave(_ claim: Claim, _ outcome: HostOutcome, url: UInt64) -> Bool {
     var isExcused = false
     perform { state, now in
@@ -74,7 +83,7 @@ final class SharedGate: @unchecked Sendable {
     return isExcused
   }
 
-  /// Replaces the pending reports with a report of all state.
+  /// Replaces the pending reports with reports of the gate's complete state.
   func resync() {
     perform { state, now in
       state.reports = []
@@ -89,7 +98,7 @@ final class SharedGate: @unchecked Sendable {
   private func perform(_ body: (inout State, Instant) -> (claim: Claim, ticket: GateTicket)?) -> Bool {
     var work = Work()
     let now = state.withLock { state in
-      // Read under the lock, so the machine's time never runs backwards.
+      // Read the clock under the lock, so that the state machine never sees time run backward.
       let now = MonotonicClock.now
       let asking = body(&state, now)
       for effect in state.effects {
@@ -113,7 +122,8 @@ final class SharedGate: @unchecked Sendable {
     return work.isGranted
   }
 
-  /// Requests from different loops may arrive out of order, so the earliest wins.
+  /// Schedules the state machine's timer. Wakeup requests from different loops may arrive out of order, so the earliest
+  /// deadline wins.
   private func wake(at due: Instant) {
     guard due < timerDue else { return }
     timer?.cancel()

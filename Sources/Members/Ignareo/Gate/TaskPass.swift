@@ -7,28 +7,37 @@ internal import Messages
 internal import Net
 internal import Synchronization
 
-/// Takes one attempt of a shard's task, and each of its requests, through the gate.
+/// Takes one attempt of a shard's task, and each of its HTTP requests (hops), through the gate, the node's rate and
+/// concurrency limiter.
+///
+/// Limits apply per key, which is a host or a custom string. The task and each hop get a `GateTicket`, which passes in
+/// two steps: admission to a concurrency slot, and then the start. An adaptive limit also detects host outages, for
+/// which it may ask for a health check (a request for a URL that worked earlier).
 ///
 /// Guarded by: the thread of the attempt's loop. The pool's loop reads only `holdReason`.
 final class TaskPass: RequestGate, @unchecked Sendable {
-  /// Puts the requests of running tasks before those of any task that has sent nothing.
+  /// The priority increase that puts the requests of running tasks ahead of those of any task that has not sent a
+  /// request yet.
   static let runningBoost = 1_000
   private static let reasons = HoldReason.allCases
 
   let task: TaskPolicy
   private let loop: EventLoop
+  /// The queue position among tasks of equal priority. Lower values go first.
   private let order: Int
   /// Identifies the batch.
   let group: Int
-  /// The same for all attempts of the task.
+  /// Identifies the task, and is the same for all of its attempts.
   let identity: UInt64
   private let timeoutSeconds: Float
-  /// False for a flow, whose requests depend on each other.
+  /// Whether the task's requests are safe to repeat. Always false for a flow (a multi-request task), whose requests
+  /// depend on each other.
   private let hasRepeatableRequests: Bool
-  /// A task with one attempt must not be delivered twice, even if it is a GET.
+  /// Whether the task has more than one attempt. If not, its request must never be sent twice, even if it is a GET.
   private let allowsRetries: Bool
-  /// The URL of the current request, if that is safe to repeat.
+  /// The current request as a potential health check. Nil unless the request is safe to repeat.
   private var repeatable: HealthCheck?
+  /// Whether the current request is for a page of a paginated listing, which may advance a cursor on the server.
   private var isPage = false
   private var policy: ShardPolicy
   private var ticket: GateTicket?
@@ -36,22 +45,25 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private var hasStarted = false
   private var hasLeft = false
   private var hasSent = false
-  /// An index into `reasons`; negative once the attempt has begun.
+  /// The reason why the attempt is waiting, as an index into `reasons`. Negative once the attempt has begun.
   private let hold = Atomic<Int>(0)
 
-  /// False while the task expects 429 or 503, and for library sessions, whose own code handles statuses.
+  /// Whether a `Retry-After` response pauses the task's key. False while the task expects status 429 or 503, and for
+  /// library sessions, whose own code handles statuses.
   var obeysRetryAfter = false
-  /// False keeps an adaptive limit on the task's custom key from pausing it after a 429 or an outage.
+  /// Whether responses are reported to an adaptive limit on the task's custom key. If not, a 429 or an outage does not
+  /// pause that key.
   var feedsAdaptiveLimit = true
-  /// The current request is being cancelled to wait for a pause without a connection slot.
+  /// Whether the current request is being cancelled, so that it does not occupy a connection slot while its key is
+  /// paused.
   var isWithdrawn = false
   var hasTimedOut = false
-  /// Whether the last request failed because of an outage of its host.
+  /// Whether the last request failed because of an outage of its host. Such a failure does not use up an attempt.
   private(set) var isExcused = false
-  /// Set if the gate wants a `HealthCheck` after the last request.
+  /// The URL to request as a health check, if the gate asked for one after the last request.
   var healthCheckURL: String?
   var isCheckingHealth = false
-  /// Called with the new `context` after a change of the batch.
+  /// Called with the new `context` after a user changes the batch's limits or priority.
   var onChange: ((GateContext) -> Void)?
 
   init(_ task: CheckedTask, _ policy: ShardPolicy, group: Int, index: Int, order: Int, on loop: EventLoop) {
@@ -64,7 +76,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   // MARK: The task
 
-  /// Nil once the attempt has begun. Any thread.
+  /// The reason why the attempt is still waiting, or nil once it has begun. Safe to read from any thread.
   var holdReason: HoldReason? {
     let index = hold.load(ordering: .sequentiallyConsistent)
     return index < 0 ? nil : Self.reasons[index]
@@ -78,7 +90,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   var isLimited: Bool { policy.limit(of: task) != TaskLimit() }
 
-  /// If this returns false, `resume` is called once the task is admitted.
+  /// Requests admission and returns whether it was granted immediately. If not, `resume` is called once the task is
+  /// admitted.
   func admit(orResume resume: @escaping () -> Void) -> Bool {
     guard let key = task.key else { return true }
     let ticket = GateTicket(key, terms, at: policy.gate, on: loop)
@@ -87,20 +100,22 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     return ticket.admit(.task, orResume: resume)
   }
 
-  /// Whether the task may act right now. If not, `retry` is called when it should ask again.
+  /// Requests the start and returns whether the task may proceed now. If not, `retry` is called when the task should
+  /// ask again.
   func start(orRetry retry: @escaping () -> Void) -> Bool {
     if !hasStarted { hasStarted = ticket?.start(orRetry: retry) ?? true }
     return hasStarted
   }
 
-  /// Lets a worker pool pace the start. Nil if the task has no rate limit.
+  /// Returns a ticket with which a worker pool on another event loop can wait for the task's start, or nil if the task
+  /// has no rate limit.
   func delegateStart(to loop: EventLoop) -> GateTicket? {
     ticket?.terms.limit.ratePerSecond == nil ? nil : ticket?.delegate(to: loop)
   }
 
   var context: GateContext { GateContext(task: task, policy: policy) }
 
-  /// The time that is left of a `Retry-After` on the task's key.
+  /// The remaining time of a `Retry-After` pause on the task's key.
   var remainingPause: Duration? { task.isKeyed && obeysRetryAfter ? context.remainingPause : nil }
 
   func change(to policy: ShardPolicy) {
@@ -136,7 +151,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     isPage = request.isPage
   }
 
-  /// The current request as a future health check. Cached pages and robots.txt often survive an outage.
+  /// Returns the current request if it can serve as a later health check. Responses from an HTTP cache and robots.txt
+  /// do not qualify, because they are often still served during an outage.
   func healthCheck(status: Int, headers: HTTPHeaders) -> HealthCheck? {
     guard allowsRetries, let url = repeatable?.url, !isPage, status < 300, !headers.contains("age"),
       !url.hasSuffix("/robots.txt")
@@ -154,7 +170,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     return HopPermit(self, hop)
   }
 
-  /// Pauses the task's key, and also the host that responded, which differs after a redirect.
+  /// Pauses the task's key, and also the host that responded, which may differ after a redirect.
   func pause(for length: Duration, after hop: GateTicket?) {
     policy.gate.update { gate, now, effects in
       let end = now + min(length, Limits.longestKeyPause)

@@ -1,14 +1,16 @@
 internal import Messages
 internal import Net
 
-/// The key, limit and priority in a task's line.
+/// The rate-limit key, limit and priority that a task was submitted with. Tasks with the same key share a limit.
 struct TaskPolicy: Sendable {
-  /// The custom key, or else the first host; nil if the task has neither.
+  /// The custom key if there is one, or else `host`. Nil if the task has neither.
   let key: TaskKey?
-  /// The host of its first request, if that is known.
+  /// The host of the task's first request, if known.
   let host: TaskKey?
-  /// Whether the line has a `key`. Only such tasks obey each other's `Retry-After`.
+  /// Whether the task has a `key` field. Only such tasks pause when another task with the same key receives
+  /// `Retry-After`.
   let isKeyed: Bool
+  /// Whether the `key` field is a custom string, rather than `@host`, which means the task's host.
   let hasCustomKey: Bool
   let limit: TaskLimit
   let priority: Int8
@@ -21,7 +23,8 @@ struct TaskPolicy: Sendable {
 }
 
 extension TaskKey {
-  /// The key of the host in a normalized `host:port`, as `RequestGate` names it.
+  /// Creates the key for the host of a normalized `host:port`. It equals the key for the host name that the HTTP client
+  /// passes to `RequestGate`.
   init(authority: String) {
     var authority = authority
     self = authority.withUTF8 { bytes in

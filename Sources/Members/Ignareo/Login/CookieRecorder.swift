@@ -1,12 +1,12 @@
 internal import HTTP
 internal import Net
 
-/// Passes the cookies of one request through, and remembers those that its hops have sent or received. A shared jar
-/// may have replaced them by the time of the response.
+/// Wraps the cookie source of one request, and records every cookie that the request or its redirects send or receive.
+/// The record is needed because other tasks may replace those cookies in a shared jar before the response arrives.
 ///
 /// Guarded by: the loop of the request's task.
 final class CookieRecorder: CookieSource, @unchecked Sendable {
-  /// Each as `name=value`.
+  /// The recorded cookies, each as `name=value`.
   private(set) var pairs: Set<String> = []
   private let source: (any CookieSource)?
 

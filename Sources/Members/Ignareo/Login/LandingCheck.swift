@@ -3,20 +3,21 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// Requests the page that a login has just ended on a second time. Only a page that opens again can later show, by a
-/// 404, that the login is lost.
+/// Requests the landing page of a login (the page on which the login ended) a second time, to find out whether it can
+/// be opened repeatedly. Only then does a later 404 from that page show that the session has expired.
 ///
 /// Guarded by: the loop of the login's attempt.
 final class LandingCheck {
-  /// Parameters and path segments of single sign-on and of login links. A replay may revoke the session.
+  /// Query parameters and path segments that indicate single sign-on or a one-time login link. Such a URL is not
+  /// requested again, because a replay may revoke the session.
   private static let singleUseNames: Set = [
     "code", "state", "ticket", "callback", "sso", "saml", "oauth", "oauth2", "oidc", "auth", "verify", "magic",
   ]
   private static let attempts = 3
   private static let backoff = Duration.seconds(1)
 
-  /// The login's cookies after the page has opened again, since a site may renew them with each response. Nil if it
-  /// has not: a site that refuses the page may reset the session's cookie too.
+  /// The login's cookies after the page opened a second time, since a site may renew them with each response. Nil if
+  /// the page did not open, because a site that refuses the page may also have reset the session cookie.
   private(set) var renewedCookies: [StoredCookie]?
   private let lastRequest: FetchRequest
 

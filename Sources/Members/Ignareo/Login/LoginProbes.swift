@@ -3,39 +3,42 @@ internal import Fetch
 internal import Loop
 internal import Messages
 
-/// How a site has responded to a page that was requested as a witness of a login.
+/// A site's response to a probe, which is a request for a known page that checks whether a login is still valid.
 struct ProbeOutcome: Equatable, Sendable {
   let status: Int
-  /// Without its query, which may differ for each redirect.
+  /// A hash of the final URL after redirects. It omits the query, which may differ for each redirect.
   let end: OnceKey
+  /// Set if the response suggests that the client is not logged in, such as a 401 or a redirect to a login page.
   let denial: LoginDenial.Kind?
   let wasRedirected: Bool
 
   var isOpen: Bool { status < 300 && denial == nil && !wasRedirected }
-  /// Some sites hide from a visitor that a page exists.
+  /// Whether the site denied access. A 404 counts, because some sites hide from anonymous visitors that a page exists.
   var isTurnedAway: Bool { denial != nil || wasRedirected || status == 404 }
 }
 
-/// Lets the tasks of a node share the requests that check their login.
+/// Lets the tasks of a node share probes, the requests that check whether their login is still valid.
 ///
-/// A login may end at any moment, so a response proves something only to the tasks whose doubt arose before its request
-/// began.
+/// A login may expire at any moment, so a task can reuse a probe's outcome only if the probe began after the task
+/// received its own suspicious response.
 final class LoginProbes: Sendable {
   struct Key: Hashable, Sendable {
+    /// A hash that identifies the login.
     let login: OnceKey
     /// A digest of the URL and the headers.
     let request: OnceKey
+    /// Whether the probe is sent without the login's cookies.
     let isGuest: Bool
   }
 
   typealias Result = (start: Instant, outcome: ProbeOutcome?)
 
   enum Claim: Equatable {
-    /// The caller sends the request, and then calls `release`.
+    /// The caller must send the probe, and then call `release`.
     case granted
-    /// Another task is sending it.
+    /// Another task is sending the probe.
     case taken
-    /// Nil if that request got no usable response.
+    /// The outcome of an earlier probe that the caller can reuse. It is nil if that probe got no usable response.
     case shared(ProbeOutcome?)
   }
 
@@ -44,12 +47,15 @@ final class LoginProbes: Sendable {
     var latest: Result?
   }
 
-  /// A crawl has a referrer for each of its pages.
+  /// Bounds the cache, because a crawl may probe a different referrer for each of its pages.
   private static let keptEntries = 256
 
   private let entries = Lock<[Key: Entry]>([:])
 
-  /// - Parameter doubt: when it arose; nil if a response of any age will do.
+  /// Returns a reusable outcome if there is one, or else whether the caller must send the probe.
+  ///
+  /// - Parameter doubt: when the caller received its suspicious response, or nil if an outcome of any age is
+  ///   acceptable.
   func claim(_ key: Key, since doubt: Instant?) -> Claim {
     entries.withLock { entries in
       if let (start, outcome) = entries[key]?.latest, doubt.map({ start >= $0 }) ?? (outcome != nil) {
@@ -62,7 +68,9 @@ final class LoginProbes: Sendable {
     }
   }
 
-  /// - Parameter result: nil if the task was cancelled, which grants the next claim.
+  /// Ends a granted claim.
+  ///
+  /// - Parameter result: nil if the task was cancelled, in which case the next claim is granted.
   func release(_ key: Key, with result: Result?) {
     entries.withLock { $0[key] = Entry(latest: result ?? $0[key]?.latest) }
   }

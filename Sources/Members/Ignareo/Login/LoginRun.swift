@@ -7,12 +7,14 @@ package import Messages
 internal import Net
 internal import Role
 
-/// Runs the flow of `--login` in this process. As a task of a cluster, its cookies would be a stored result.
+/// Runs the login flow (a sequence of HTTP requests) of `--login` in this process. The flow is not submitted to a
+/// cluster, because the cluster would store its cookies as a task result.
 ///
 /// Guarded by: the loop's thread.
 package final class LoginRun: @unchecked Sendable {
   package struct Outcome: Sendable {
     package let cookies: LoginCookies
+    /// Whether the site appears to have accepted the password.
     package let verdict: LoginTrail.Verdict
     package let warnings: TaskWarnings
   }
@@ -23,10 +25,14 @@ package final class LoginRun: @unchecked Sendable {
 
   package init(on loop: EventLoop) { self.loop = loop }
 
+  /// Runs the flow and returns the cookies of the logged-in session.
+  ///
   /// - Parameters:
   ///   - account: see `LoginCookies.account`.
-  ///   - checksLanding: the job may take a 404 for a success.
-  ///   - node: an embedded node, whose target rules apply.
+  ///   - checksLanding: whether to request the page on which the login ends a second time. A job that may treat a 404
+  ///     as a success needs that page to detect an expired login.
+  ///   - node: the configuration of the embedded node, if any. Its rules on allowed target addresses apply to the
+  ///     login.
   /// - Throws: `TaskFailure` with its secrets masked, or `CancellationError`.
   package func run(
     _ task: JSONValue, as account: String, secrets: Secrets, checksLanding: Bool, like node: NodeConfiguration?
@@ -55,7 +61,8 @@ package final class LoginRun: @unchecked Sendable {
     func texts(_ urls: [ParsedURL?]) -> [String] {
       urls.compactMap { $0?.withoutCredentials.text }.filter { !mask.matches($0) }
     }
-    // A password in the flow itself may be in a URL too.
+    // A password that is written directly in the flow is not masked and may appear in a URL, so drop the query of any
+    // URL that may contain a credential.
     let forms = trail.forms.map { Sensitivity.mayContainAPIKey($0) ? ParsedURL($0.path, base: $0) : $0 }
     let renewed = session.landingCheck?.renewedCookies
     let cookies = LoginCookies(

@@ -6,32 +6,40 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Finds out whether a login still works, by requesting pages that it has opened before.
+/// Determines whether a login is still valid after a suspicious response (a `LoginDenial`), such as a 401 or a redirect
+/// to a login page.
+///
+/// It sends probes, which are requests for pages that opened earlier with this login, such as the landing page on which
+/// the login ended. It compares the responses with the login's cookies (as a member) and without them (as a guest).
 struct LoginWitness {
   enum Finding {
     case lost, alive, unknown
-    /// A page that might have decided it gave no usable response.
+    /// A page that might have settled the question gave no usable response.
     case unavailable
-    /// The only evidence of a loss is one page, which may open only once.
+    /// Only one page suggests that the login is lost, and that page may be a single-use URL.
     case doubtful
   }
 
   private struct Page: Equatable {
     let url: String
-    /// A login may end on a page that opens only once, whose 404 says nothing.
+    /// Whether the page can be opened repeatedly. A login may end on a single-use page, so a 404 from such a page
+    /// proves nothing.
     var opensAgain = true
   }
 
   private static let redirects = 5
 
   let login: LoginCookies
+  /// The task's own request.
   let model: FetchRequest
-  /// A page that this job has read: the one that linked to the request, or the first of its listing.
+  /// A page that this job has already read: either the referrer of the request, or the first page of its paginated
+  /// listing.
   let earlierPage: String?
+  /// Other pages that the crawl has recently read on this node.
   let opened: OpenedPages?
   let context: TaskContext
   let next: any FetchLayer
-  /// When the response in question had arrived.
+  /// When the suspicious response arrived. Probes that began earlier cannot show whether the login is still valid.
   let doubt: Instant
 
   /// Whether a GET of the URL is likely to be harmless.
@@ -45,7 +53,8 @@ struct LoginWitness {
     let others = isMissing ? (opened?.witnesses ?? []).filter { url in !pages.contains { $0.url == url } } : []
     var finding = Finding.unknown
     for page in pages {
-      // Without a proof, a login that works stays `unknown`. After a 404, a proof only spares other requests.
+      // A proof is an extra guest request that shows that the page needs the login. Without a proof, a valid login is
+      // reported as `unknown`. After a 404, the only benefit of a proof is to avoid further probes.
       let needsProof = isMissing ? page != pages.last || opened != nil : denial.kind != .ordinary
       switch try await testimony(of: page, like: request, isMissing: isMissing, needsProof: needsProof) {
       case .alive: return .alive
@@ -54,7 +63,7 @@ struct LoginWitness {
       case .unknown, .doubtful: break
       }
     }
-    // Any one of these may have been deleted, or open only once, so each of the others can overrule it.
+    // Any of these pages may have been deleted or be single-use, so a later page can overrule an earlier one.
     for url in others where Self.mayRequest(url, like: request) {
       switch try await testimony(of: Page(url: url), like: request, isMissing: true, needsProof: true) {
       case .alive: return .alive
@@ -66,6 +75,7 @@ struct LoginWitness {
     return finding
   }
 
+  /// Probes one page and returns what that page shows about the login.
   private func testimony(of page: Page, like request: HTTPClientRequest, isMissing: Bool, needsProof: Bool)
     async throws -> Finding
   {
@@ -88,7 +98,7 @@ struct LoginWitness {
     guard member.isTurnedAway, member.status != 404 || page.opensAgain else { return .unknown }
     // The first page of a listing may always have redirected, as from `?page=1` to the bare path.
     if isMissing, page.url != login.landingURL, member.wasRedirected, member.status < 300 { return .unknown }
-    // A page that has moved may still lead members elsewhere than guests.
+    // A page that has moved also redirects. The login counts as lost only if members and guests get the same response.
     guard let guest = try await guest(since: doubt) else { return .unavailable }
     return guest.isTurnedAway && member.status == guest.status && member.end == guest.end ? .lost : .unknown
   }
@@ -101,14 +111,15 @@ struct LoginWitness {
     return pages.filter { Self.mayRequest($0.url, like: request) }
   }
 
-  /// It gets the request's headers, so it must have its origin.
+  /// Whether the URL is safe to probe. A probe carries the headers of `request`, so it must go to the same origin.
   private static func mayRequest(_ url: String, like request: HTTPClientRequest) -> Bool {
     mayRequest(url) && ParsedURL(url)?.origin == ParsedURL(request.url)?.origin
   }
 
-  /// Nil without a response, and while the site is overloaded or broken.
+  /// Sends a probe, or reuses the probe of another task. Returns nil if there is no response, or if the status is 429
+  /// or 5xx.
   ///
-  /// - Parameter doubt: nil if a response of any age will do.
+  /// - Parameter doubt: the earliest start time of a reusable probe, or nil if a probe of any age is acceptable.
   private func outcome(of page: Page, like request: HTTPClientRequest, asGuest: Bool, since doubt: Instant?)
     async throws -> ProbeOutcome?
   {
@@ -134,7 +145,7 @@ struct LoginWitness {
 
   private func outcome(of response: HTTPClientResponse, to probe: HTTPClientRequest) -> ProbeOutcome? {
     guard !CookieLayer.isTransient(response.status) else { return nil }
-    // The landing page is the only one that is known to have no password field.
+    // A password field is evidence only on the landing page, the only page that is known to have none while logged in.
     let hasForm = probe.url == login.landingURL && PasswordField.isIn(response)
     return ProbeOutcome(
       status: response.status, end: OnceKey(response.url.prefix { $0 != "?" }.utf8),

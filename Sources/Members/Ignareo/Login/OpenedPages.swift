@@ -1,22 +1,27 @@
 internal import Loop
 
-/// The latest pages that a logged-in crawl has read on this node. One of them may show that the login is lost when the
-/// landing page and the referrer are public, as a profile that lists private projects is.
+/// The most recent pages that a logged-in crawl has read on this node. Requesting one of them again can show whether
+/// the login has expired.
+///
+/// They are needed when both the page on which the login ended and the referrer are public, such as a public profile
+/// that lists private projects.
 final class OpenedPages: Sendable {
   private struct State {
     var latest: [String] = []
-    /// A page that has opened with the login, and not without it.
+    /// A page that is known to open with the login, but not without it.
     var membersOnly: String?
+    /// The number of pages that were tested and turned out to be public.
     var publicCount = 0
   }
 
   private static let keptPages = 8
-  /// A site without private pages pays with a request for each that is tried.
+  /// Testing stops after this many public pages, because each test costs a request and the site may have no private
+  /// pages.
   private static let publicLimit = 24
 
   private let state = Lock(State())
 
-  /// The likeliest first.
+  /// The pages to request in order to check the login, with the most promising page first.
   var witnesses: [String] {
     state.withLock { state in
       state.membersOnly.map { [$0] } ?? (state.publicCount < Self.publicLimit ? state.latest.reversed() : [])

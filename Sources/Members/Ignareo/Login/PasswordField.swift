@@ -2,15 +2,17 @@ internal import HTML
 internal import JSON
 internal import Net
 
-/// Finds the field by which a login form is recognized.
+/// Detects a login form by searching a page for a password input.
 enum PasswordField {
   private static let selector = try? Selector("input[type=password]")
+  /// Substrings for a cheap check that avoids parsing most pages.
   private static let signs = [#"type="password"#, "type='password", "type=password"].map { Array($0.utf8) }
-  /// The size of the start of a page that is parsed on the event loop, if it contains one of the `signs`.
+  /// Only this many bytes at the start of a page are searched, because they are parsed on the event loop.
   static let searchedBytes = Limits.answerReadAtOnce
 
   static func isIn(_ response: HTTPClientResponse) -> Bool {
     guard response.head.isPage else { return false }
+    // Convert ASCII to lowercase.
     let start = response.body.prefix(searchedBytes).map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
     guard signs.contains(where: { start[...].firstMatch(of: $0) != nil }) else { return false }
     var work = Limits.pageStepsOnLoop

@@ -8,13 +8,16 @@ internal import Net
 struct BearerToken: Sendable {
   /// The value of the `Authorization` header.
   let header: String
+  /// Redacts the token from task results.
   let mask: SecretMask
   let issuedAt: Instant
-  /// In seconds.
+  /// The token's lifetime in seconds, if the server reported one.
   let expiresIn: Double?
+  /// Whether the client credentials were sent in the request body, rather than in a `Basic` header.
   let hadCredentialsInBody: Bool
 
-  /// Nil unless the response holds a token. Some servers report errors with the status 200.
+  /// Returns nil unless the response contains a token. A 2xx status is not enough, because some servers report errors
+  /// with status 200.
   init?(_ response: HTTPClientResponse, sentAt: Instant, hadCredentialsInBody: Bool) {
     let fields = Self.fields(of: response.body)
     guard (200..<300).contains(response.status), let token = fields["access_token"], !token.isEmpty,

@@ -14,11 +14,12 @@ struct OAuthClient: Hashable, Sendable {
 
   let credentials: OAuthCredentials
 
-  /// Servers want the credentials either in a `Basic` header or in the body, and say which only by refusing the other.
+  /// Requests a token. Some servers expect the credentials in a `Basic` header and others in the body, and a client can
+  /// find out which only by trying both.
   ///
   /// - Parameters:
   ///   - model: a request to the API, whose proxy and TLS settings apply.
-  ///   - inBody: which way worked the last time.
+  ///   - inBody: whether to send the credentials in the body. If nil, the header is tried first, and then the body.
   func requestToken(
     like model: HTTPClientRequest, inBody: Bool?, with client: HTTPClient
   ) async throws(TaskFailure) -> BearerToken {
@@ -36,7 +37,7 @@ struct OAuthClient: Hashable, Sendable {
     let first = refusal(response)
     guard inBody == nil, (400...403).contains(response.status), !first.isRetryable else { throw first }
     do { return try await requestToken(like: model, inBody: true, with: client) } catch {
-      // A server that takes only `Basic` has named the real cause first, such as a missing audience.
+      // If the server accepts only `Basic`, its first response named the real cause, such as a missing audience.
       throw error.isAccessDenied && error.message.contains("invalid_client") ? first : error
     }
   }
@@ -61,7 +62,8 @@ struct OAuthClient: Hashable, Sendable {
     return request
   }
 
-  /// Quotes only the standard error fields: the rest of such a body may hold tokens.
+  /// Describes a response that has no token. The message quotes only the standard error fields, because other parts of
+  /// the body may contain tokens.
   private func refusal(_ response: HTTPClientResponse) -> TaskFailure {
     let url = credentials.url
     let advice = RetryAdvice(status: response.status, headers: response.headers, now: WallClock.now)

@@ -1,6 +1,7 @@
 internal import Synchronization
 
-/// A node's OAuth 2 tokens. All tasks of a client, on all loops, share one token and one request for it.
+/// A node's cache of OAuth 2 tokens. All tasks that use the same OAuth client, on any event loop, share one token and
+/// one token request.
 final class TokenCache: Sendable {
   private static let capacity = 10_000
 

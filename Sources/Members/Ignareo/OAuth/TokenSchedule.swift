@@ -1,6 +1,6 @@
 internal import Clockwork
 
-/// Decides when a token endpoint is asked again, and how long tasks wait for it.
+/// Decides when to send the next request to an OAuth 2 token endpoint, and how long tasks wait for a token.
 struct TokenSchedule {
   enum Step: Equatable {
     case request
@@ -8,27 +8,31 @@ struct TokenSchedule {
     case fail(TaskFailure)
   }
 
-  /// How long tasks wait out an outage. An endpoint that has never responded is more likely a wrong URL.
+  /// How long tasks wait for an outage to end. The wait is shorter if the endpoint has never responded (`unknown`),
+  /// because its URL is then more likely to be wrong.
   private static let patience = (known: Duration.seconds(120), unknown: Duration.seconds(15))
   private static let backoff = Backoff(first: .milliseconds(250), longest: .seconds(4))
-  /// How long tasks share a refusal, such as that of a wrong secret.
+  /// How long a non-retryable failure, such as a wrong secret, is returned to all tasks before the endpoint is asked
+  /// again.
   private static let refusalRetention = Duration.seconds(5)
   /// After this long without a request, a failure counts as a new outage.
   private static let outageGap = Duration.seconds(60)
+  /// The renewal interval while the endpoint keeps issuing tokens with `expires_in: 0`.
   private static let zeroLifetimeBackoff = Backoff(first: .seconds(1), longest: .seconds(3_600), factor: 4)
-  /// Without a lifetime, a token is used until the API refuses it.
+  /// The lifetime of a token that has no expiry, about three years. Such a token is used until the API rejects it.
   private static let unlimitedSeconds = 1e8
 
   private(set) var nextRequestAt = Instant.zero
   private var failure: TaskFailure?
-  /// Consecutive ones, like `zeroLifetimes`.
+  /// The number of consecutive failed requests.
   private var failures = 0
+  /// The number of consecutive tokens with `expires_in: 0`.
   private var zeroLifetimes = 0
-  /// Since when the current outage has kept tasks waiting.
+  /// When tasks began to wait for the current outage to end.
   private var blockedSince: Instant?
   private var hasResponded = false
 
-  /// For a task without a valid token.
+  /// Returns what a task without a valid token should do next.
   mutating func step(at now: Instant) -> Step {
     guard now < nextRequestAt else { return .request }
     guard let failure else { return .wait(nextRequestAt - now) }
@@ -45,10 +49,10 @@ struct TokenSchedule {
     nextRequestAt = now + max(pause, cause.retryAfter ?? .zero)
   }
 
-  /// `expires_in: 0` means either that the token is in its last second, or that it never expires. Asking again a second
-  /// later shows which.
+  /// Records a new token. `expires_in: 0` means either that the token is in its last second, or that it never expires.
+  /// A second request one second later distinguishes the two cases.
   ///
-  /// - Returns: nil if the token must not be used.
+  /// - Returns: when to renew the token and when it expires, or nil if the token must not be used.
   mutating func received(
     expiresIn: Double?, sentAt: Instant, at now: Instant
   ) -> (renewAt: Instant, expiresAt: Instant)? {

@@ -4,7 +4,7 @@ internal import Messages
 internal import Net
 internal import Synchronization
 
-/// The token of one OAuth 2 client. At most one request for a new one is in flight.
+/// Caches and renews the token of one OAuth 2 client. At most one token request is in flight at a time.
 final class TokenSource: Sendable {
   private typealias Renewal = Task<BearerToken?, Never>
 
@@ -17,21 +17,22 @@ final class TokenSource: Sendable {
 
   private struct State {
     var token: BearerToken?
-    /// From here on the token is still used, while its successor is requested.
+    /// When to start requesting the next token. The current token stays in use in the meantime.
     var renewAt = Instant.zero
     var expiresAt = Instant.zero
-    /// The token replaced a refused one, and the API has not accepted it yet.
+    /// Whether the token replaces a rejected token and has not yet been accepted by the API.
     var isOnProbation = false
-    /// When a token was last discarded because it was refused.
+    /// When a token was last discarded because the API rejected it.
     var discardedAt: Instant?
     var renewal: Renewal?
     var schedule = TokenSchedule()
     var sendsCredentialsInBody: Bool?
   }
 
-  /// An API that refuses every token gets a new one only this often, not one per task.
+  /// If the API rejects every token, a new token is requested only this often, instead of once per task.
   private static let probation = Duration.seconds(10)
-  /// An API may refuse single rows with 401. Those wait, so that they share a renewal.
+  /// The minimum time between two discarded tokens. An API may reject individual requests with 401 even though the
+  /// token is valid. Those tasks wait, so that they share one renewal.
   private static let discardInterval = Duration.seconds(1)
 
   private let client: OAuthClient
@@ -39,7 +40,7 @@ final class TokenSource: Sendable {
 
   init(_ client: OAuthClient) { self.client = client }
 
-  /// Nil if there is no valid token. Starts an early renewal when that is due.
+  /// Returns the current token, or nil if there is no valid token. Starts an early renewal if one is due.
   func current(renewingLike model: HTTPClientRequest, on runner: LoopRunner) -> BearerToken? {
     let now = MonotonicClock.now
     return state.withLock { state in
@@ -49,7 +50,8 @@ final class TokenSource: Sendable {
     }
   }
 
-  /// The wait is bounded by the `TokenSchedule`, and does not count toward the attempt's timeout.
+  /// Returns a valid token, waiting for one if necessary. The `TokenSchedule` bounds the wait, which does not count
+  /// toward the attempt's timeout.
   func token(like model: HTTPClientRequest, _ context: TaskContext) async throws -> BearerToken {
     if let token = current(renewingLike: model, on: context.runner) { return token }
     context.run.shared.noteHeld(true)
@@ -78,7 +80,7 @@ final class TokenSource: Sendable {
     }
   }
 
-  /// How long a task whose token was refused waits before it records that.
+  /// Returns how long a task whose token was rejected must wait before it calls `record`, or nil if it need not wait.
   func pause(afterRefusalOf used: BearerToken) -> Duration? {
     state.withLock { state in
       guard state.token?.issuedAt == used.issuedAt, !state.isOnProbation, let last = state.discardedAt else {
@@ -89,7 +91,9 @@ final class TokenSource: Sendable {
     }
   }
 
-  /// Returns whether a refused request is worth sending again with the next token.
+  /// Records whether the API accepted a token, and discards a rejected token unless it is still on probation.
+  ///
+  /// - Returns: whether a rejected request is worth sending again with the next token.
   func record(_ used: BearerToken, isRefused: Bool) -> Bool {
     state.withLock { state in
       guard state.token?.issuedAt == used.issuedAt else { return isRefused }

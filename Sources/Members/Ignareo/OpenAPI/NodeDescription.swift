@@ -2,7 +2,8 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// A node's `GET /openapi.json`: the embedded files, and a schema for each registered task type.
+/// Builds the response to a node's `GET /openapi.json` from the OpenAPI files that are embedded in the binary, plus a
+/// schema for each registered task type.
 enum NodeDescription {
   static func json(of types: TaskTypes) -> [UInt8] {
     var document = OpenAPIDocument(role: "node", version: Release.version)
@@ -17,7 +18,7 @@ enum NodeDescription {
 
   // MARK: Task types
 
-  /// What a task may say, whatever its type, and what its type asks of its arguments.
+  /// The schema of a task of any type: the common fields, combined with the schema of exactly one task type.
   private static func anyTask(_ types: TaskTypes) -> JSONValue {
     .object { schema in
       schema.member("description", "One unit of work: a task type's name and its arguments.")
@@ -39,7 +40,7 @@ enum NodeDescription {
     """#
 
   private static func task(of type: TaskType) -> JSONValue {
-    // Who gives none gives `{}`.
+    // An omitted `args` defaults to `{}`, so it is required only if the type has required arguments.
     let needsArguments = type.schema["required"]?.elements?.isEmpty == false
     return .object { schema in
       schema.member("description", type.summary)
@@ -53,7 +54,7 @@ enum NodeDescription {
 
   private static func argumentsName(_ type: TaskType) -> String { "Arguments.\(type.name)" }
 
-  /// The type's own schema with the pointers in it made to begin at the document's root, as all pointers do here.
+  /// The type's argument schema, with its local `$ref` pointers rewritten to start at the root of the OpenAPI document.
   private static func arguments(of type: TaskType) -> JSONValue {
     let root = "#/components/schemas/\(argumentsName(type))"
     switch type.schema.kind {

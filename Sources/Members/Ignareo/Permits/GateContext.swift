@@ -3,7 +3,10 @@ internal import Gate
 internal import Loop
 internal import Messages
 
-/// The gate and the policies of a task that runs in another process. Unlike a `TaskPass`, any loop can use it.
+/// Gives a task that runs in another process access to the gate (the node's rate and concurrency limiter), together
+/// with the task's limits and priority. The process asks for a permit before each HTTP request that it sends.
+///
+/// Unlike a `TaskPass`, which does this for in-process tasks, this value can be used on any event loop.
 struct GateContext: Sendable {
   let task: TaskPolicy
   let policy: ShardPolicy
@@ -13,7 +16,7 @@ struct GateContext: Sendable {
   /// The same gate, for a request that belongs to no task or batch.
   var withoutTask: GateContext { GateContext(policy: ShardPolicy(gate: gate, enforcesLimits: policy.enforcesLimits)) }
 
-  /// The time that is left of a `Retry-After` on the task's key.
+  /// The remaining time of a `Retry-After` pause on the task's rate-limit key.
   var remainingPause: Duration? {
     guard task.isKeyed, let key = task.key else { return nil }
     let left = gate.read { $0.pausedUntil(key) } - MonotonicClock.now
@@ -26,7 +29,8 @@ struct GateContext: Sendable {
     gate.update { $0.pause(key, until: $1 + min(length, Limits.longestKeyPause), at: $1, into: &$2) }
   }
 
-  /// All tasks have the same `order`, so requests take turns: the oldest pollers must not get every permit.
+  /// Returns the limit and priority with which a request waits at the gate. All requests get the same `order`, so they
+  /// take turns. If older tasks went first, long-running tasks that poll would get every permit.
   func terms(of request: PermitRequest) -> Claim.Terms {
     Claim.Terms(
       limit: policy.limit(of: task, at: request.host, within: request.limit),
@@ -35,7 +39,8 @@ struct GateContext: Sendable {
 }
 
 extension GateContext {
-  /// For requests that belong to no coordinator. Their limits hold among the users of this value.
+  /// Creates a context with its own gate, for requests that belong to no coordinator. Limits are enforced only among
+  /// the users of the returned value.
   static func standalone(on loop: EventLoop) -> GateContext {
     GateContext(policy: ShardPolicy(gate: .standalone(on: loop), enforcesLimits: true))
   }

@@ -2,10 +2,12 @@ internal import Clockwork
 internal import Gate
 internal import Loop
 
-/// Reports once that a host's `Retry-After` or quota has held a waiting request for a while.
+/// Calls `report` once when a waiting request has been delayed for `threshold` by a hold, which is a wait that the host
+/// imposes with `Retry-After` or a quota.
 ///
-/// It samples the gate, because a hold may begin or end while the request waits for its own limit. It ends with its
-/// last reference.
+/// It periodically samples the gate (the node's rate limiter), because a hold may begin or end while the request waits
+/// for its own limit. Sampling stops when this object is deallocated.
+///
 /// Guarded by: the thread of its loop.
 final class HoldWatch {
   private static let samples = 5
@@ -14,6 +16,7 @@ final class HoldWatch {
   private let interval: Duration
   private let report: (HostHold) -> Void
   private var timer: LoopTimer?
+  /// The number of consecutive samples that found a hold.
   private var heldSamples = 0
 
   init(_ ticket: GateTicket, threshold: Duration, report: @escaping (HostHold) -> Void) {

@@ -3,16 +3,21 @@ internal import Gate
 internal import JSON
 internal import Messages
 
-/// A line by which a process that sends HTTP requests itself takes them through the gate. It numbers its permits.
+/// A JSON line from a process that sends HTTP requests itself, such as a worker. Before each request, the process asks
+/// the node's rate limiter for a permit, and afterward it reports the outcome. The process chooses the permit numbers.
 enum PermitMessage: Sendable {
-  /// `{"id":"17","permit":5,"host":"shop.example","limit":{"auto":true}}`. Without `host`, it asks for the batch.
+  /// A permit request, such as `{"id":"17","permit":5,"host":"shop.example","limit":{"auto":true}}`. Without `host`, it
+  /// asks for the ID of the task's batch instead.
   case ask(permit: Int, task: Int?, PermitRequest?)
-  /// `{"outcome":5,"response":{"status":200},"latency_ms":12}` or `{"outcome":5,"failure":"timeout"}`.
+  /// The outcome of a permitted request:
+  /// `{"outcome":5,"response":{"status":200},"latency_ms":12}` or `{"outcome":5,"failure":"timeout"}`. `pause` is how
+  /// long the host asked clients to wait.
   case outcome(permit: Int, HostOutcome, pause: Duration?)
-  /// A permit request that has to be refused, because its sender waits for a reply.
+  /// A malformed permit request, with the error message. It must be refused explicitly, because its sender waits for a
+  /// reply.
   case invalid(permit: Int, String)
 
-  /// Nil for any other line.
+  /// Returns nil if the line is neither a permit request nor an outcome.
   init?(_ line: JSONValue, now: @autoclosure () -> Timestamp) {
     if let permit = line["outcome"]?.int {
       self = Self.outcome(of: permit, line, now: now())
@@ -62,12 +67,12 @@ enum PermitMessage: Sendable {
 /// The HTTP request that a permit is for.
 struct PermitRequest: Sendable {
   let host: TaskKey
-  /// Empty if the process sets none.
+  /// The limit that the process asks for. It is empty if the process sets no limit.
   var limit = TaskLimit()
-  /// Identifies the URL, so that one broken page is not taken for an outage.
+  /// A hash that identifies the URL, so that one broken page is not mistaken for an outage of the host.
   var resource: UInt64 = 0
-  /// 0 if unknown.
+  /// The request's timeout, or 0 if unknown.
   var timeoutSeconds: Float = 0
-  /// Whether the process understands `PermitReply.held`. Any other would take it for a grant.
+  /// Whether the process understands `PermitReply.held`. A process that does not would mistake that reply for a grant.
   var wantsNotice = false
 }

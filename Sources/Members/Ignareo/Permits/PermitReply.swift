@@ -2,13 +2,15 @@ internal import Clockwork
 internal import Gate
 internal import JSON
 
-/// The reply to a `PermitMessage.ask`.
+/// The reply to a `PermitMessage.ask`, with which another process asks the node's rate limiter for permission to send
+/// an HTTP request.
 enum PermitReply: Equatable, Sendable {
-  /// Under a rate limit, a process that cannot send by `expires` asks again. Otherwise the permits that were granted to
-  /// a stalled process would reach the host together.
+  /// The process may send its request. Under a rate limit, a process that cannot send before `expires` must ask again.
+  /// Without an expiry, a stalled process would send all of its permitted requests in one burst.
   case granted(expires: Timestamp?)
-  /// The request still waits, and gets another reply.
+  /// The request is still waiting because of the host's `Retry-After` or quota. Another reply follows.
   case held(HostHold)
+  /// The ID of the task's batch, in reply to a message that names no host.
   case batch(String?)
   case taskEnded
   case refused(String)

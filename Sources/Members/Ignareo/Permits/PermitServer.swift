@@ -4,7 +4,8 @@ package import Loop
 internal import Messages
 internal import Net
 
-/// A gate of its own for a process that is no worker, on two pipes.
+/// A standalone rate limiter for a process that is not a node's worker. The process asks for a permit before each HTTP
+/// request, and then reports the outcome. Messages and replies are JSON lines on two pipes.
 ///
 /// Guarded by: the thread of its loop.
 package final class PermitServer {
@@ -20,7 +21,7 @@ package final class PermitServer {
   private var unread = UnreadReplies()
   private var continuation: UnsafeContinuation<Void, any Error>?
 
-  /// Returns when the other process has closed either pipe.
+  /// Serves permits until the other process closes either pipe.
   package static func serve(input: Int32, output: Int32, on loop: EventLoop) async throws {
     let server = PermitServer(on: loop)
     defer { server.close() }
@@ -43,7 +44,8 @@ package final class PermitServer {
   private func open(_ reading: Int32, _ writing: Int32, on loop: EventLoop) throws {
     for descriptor in [reading, writing] {
       var status = stat()
-      // A terminal would stay non-blocking for the shell.
+      // Accept only pipes. A terminal would remain in non-blocking mode after this process exits, which would affect
+      // the user's shell.
       guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFIFO else {
         throw Failure(description: "standard input and output must be pipes; this command is for programs")
       }

@@ -3,17 +3,20 @@ internal import Gate
 internal import Loop
 internal import Messages
 
-/// The permits of one process, each from its request to its outcome.
+/// Tracks the permits of one external process, from the request for a permit until its outcome is reported.
+///
+/// A permit allows the process to send one HTTP request. It is identified by a number that the process chooses, and is
+/// granted once its `GateTicket` has passed the gate, the node's rate and concurrency limiter.
 ///
 /// Guarded by: the thread of its loop.
 final class PermitTable {
   /// The task that a permit is requested for.
   struct Owner {
-    /// Nil if the permit is held until its outcome or the end of the process.
+    /// The task's ID. If nil, the permit is held until its outcome is reported or the process ends.
     var task: Int?
     var batch: String?
     var context: GateContext
-    /// Called when a permit begins to wait, and when it stops.
+    /// Called with true when a permit begins to wait, and with false when it stops waiting.
     var noteWait: ((Bool) -> Void)?
   }
 
@@ -21,6 +24,7 @@ final class PermitTable {
     let request: PermitRequest
     let owner: Owner
     let ticket: GateTicket
+    /// Notifies the process if the host's `Retry-After` or quota delays the permit for `noticeDelay`.
     var watch: HoldWatch?
     var isWaiting = false {
       didSet { if isWaiting != oldValue { owner.noteWait?(isWaiting) } }
@@ -46,7 +50,9 @@ final class PermitTable {
     (self.loop, self.capacity, self.noticeDelay, self.reply) = (loop, capacity, noticeDelay, reply)
   }
 
-  /// - Parameter owner: looks up a task; nil if it has ended.
+  /// Handles one message from the process.
+  ///
+  /// - Parameter owner: looks up a task, and returns nil if the task has ended.
   func take(_ message: PermitMessage, owner: (_ task: Int?) -> Owner?) {
     switch message {
     case .invalid(let number, let reason): reply(number, .refused(reason))
@@ -62,7 +68,7 @@ final class PermitTable {
     }
   }
 
-  /// Applies a changed batch to the task's permits.
+  /// Updates the task's permits after a user has changed the limits or priority of its batch.
   func change(_ task: Int, to context: GateContext) {
     for number in numbersByTask[task] ?? [] {
       if let permit = permits[number] { permit.ticket.change(to: context.terms(of: permit.request)) }
@@ -77,7 +83,8 @@ final class PermitTable {
 
   func releaseAll() { release(Array(permits.keys)) }
 
-  /// Waiting permits go first. Otherwise they would get the freed slots, and use up the rate.
+  /// Releases waiting permits before granted ones, so that the waiting permits do not take the freed slots and use up
+  /// the rate limit.
   private func release(_ numbers: [Int]) {
     for number in numbers where permits[number]?.isWaiting == true { finish(number, .abandoned) }
     for number in numbers { finish(number, .abandoned) }
@@ -115,7 +122,8 @@ final class PermitTable {
     reply(number, .granted(expires: expiry))
   }
 
-  /// The outcome of a permit that its task's end has released is ignored.
+  /// Releases a permit and reports its outcome to the gate. Does nothing if the permit was already released because its
+  /// task ended.
   private func finish(_ number: Int, _ outcome: HostOutcome, pause: Duration? = nil) {
     guard let permit = permits.removeValue(forKey: number) else { return }
     if let task = permit.owner.task {

@@ -1,12 +1,13 @@
-/// Bounds the replies that pile up for a process which asks for permits and does not read.
+/// Bounds the replies that accumulate for a process that asks for permits (permission to send HTTP requests) but does
+/// not read the replies.
 ///
-/// Backpressure cannot do that: a process that is blocked in a write would never read again.
+/// Backpressure would deadlock, because a process that is blocked in a write never reads again.
 struct UnreadReplies {
   private var count = 0
 
-  /// Counts a reply.
+  /// Counts a reply. The count is reset whenever the pipe is not congested.
   ///
-  /// - Returns: whether there are more than a process with all of its permits could be waiting for.
+  /// - Returns: whether more replies are unread than a process with the maximum number of permits could be waiting for.
   mutating func overflows(isCongested: Bool) -> Bool {
     count = isCongested ? count + 1 : 0
     return count > 2 * Limits.permits

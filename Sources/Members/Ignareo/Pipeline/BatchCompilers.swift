@@ -1,13 +1,15 @@
 internal import Clockwork
 internal import Fetch
 
-/// The `FetchCompiler` of each batch that has recently sent a shard.
+/// An LRU cache with one `FetchCompiler` for each batch from which this node recently received a shard. A compiler
+/// turns the arguments of `http` tasks into requests, and compiles the parts that a batch's tasks share only once.
 struct BatchCompilers {
   private static let capacity = 16
-  /// Short, because compiled headers may hold a batch's secrets.
+  /// How long an unused compiler is retained. The time is short, because compiled headers may contain a batch's
+  /// secrets.
   private static let lifetime = Duration.seconds(10)
 
-  /// The most recently used last.
+  /// Ordered from least to most recently used.
   private var entries: [(batch: String, compiler: FetchCompiler, usedAt: Instant)] = []
 
   mutating func compiler(for batch: String, at now: Instant) -> FetchCompiler {

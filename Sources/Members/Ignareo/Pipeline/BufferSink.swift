@@ -3,31 +3,35 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
-/// Keeps as much of a body in memory as the value and the steps need; otherwise counts or drops it.
+/// Decides how much of a response body to buffer in memory, based on what the task's result value and its
+/// page-processing steps (such as field or link extraction) need. Any other body is only counted or is discarded.
 struct BufferSink: ReplaySink {
-  /// The responses that a step reads, whatever the value needs.
+  /// Which response bodies the processing steps read, regardless of what the result value needs.
   enum Reading {
     case nothing, everything
-    /// A download of any size may be among the URLs, so only what may be markup.
+    /// Only bodies that may be HTML or XML, because the URLs may include downloads of any size.
     case markup
     /// The start of a page that may have links.
     case pages
     /// The start of any response with status 2xx.
     case successes
-    /// The start of a JSON body that would be dropped, because it may report an error. Not for a body that is saved.
+    /// The start of a JSON body that would otherwise be discarded, because it may report an error. Not used when the
+    /// body is saved to a file.
     case errors
-    /// Drops even a body that the value wants.
+    /// No body, even if the result value asks for it.
     case headsOnly
   }
 
+  /// The parts of the response that the task's result value includes.
   var wants: FetchPlan.Wants = []
   var reading = Reading.nothing
-  /// Also keeps a page that nothing else reads, because it may be a login form.
+  /// Whether the request uses a login. If so, a page that nothing else reads is still buffered, because it may be a
+  /// login form.
   var isLoggedIn = false
 
   func bodyDestination(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyDestination {
     var route = BodyDestination(use(of: head))
-    // With a tee, a body is counted to its end although only its start is kept.
+    // A no-op `tee` makes the client read and count the whole body, although only its start is buffered.
     if isLoggedIn, route.use == .truncated, wantedUse == .counted, reading != .pages { route.tee = { _ in } }
     return route
   }
@@ -45,13 +49,14 @@ struct BufferSink: ReplaySink {
     }
   }
 
+  /// Accepts a response from the cache. This sink has nothing to do, because the body is already in memory.
   func replay(_ response: HTTPClientResponse, isWhole: Bool) -> Bool { true }
 
   var wantedUse: HTTPClientRequest.BodyUse { wants.hasContent ? .kept : wants.contains(.bytes) ? .counted : .dropped }
 }
 
 extension HTTPClientResponse.Head {
-  /// In lower case, without parameters.
+  /// The media type of `Content-Type`, in lowercase and without parameters.
   var mediaType: String? {
     guard let value = headers.firstValue("content-type") else { return nil }
     let type = value.prefix { $0 > 0x20 && $0 != UInt8(ascii: ";") && $0 != UInt8(ascii: ",") }
@@ -60,7 +65,7 @@ extension HTTPClientResponse.Head {
     return type.contains { $0 &- 0x41 < 26 || $0 >= 0x80 } ? text.lowercased() : text
   }
 
-  /// Servers also send HTML as plain text, or without a type.
+  /// Whether the body may be markup. Some servers send HTML as plain text, or without a content type.
   fileprivate var mayBeMarkup: Bool { status / 100 != 2 || mediaType?.hasPrefix("text/") != false && fitsPage }
 
   fileprivate var mayBeLoginForm: Bool {
@@ -69,7 +74,8 @@ extension HTTPClientResponse.Head {
 
   private var fitsPage: Bool { headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes }
 
-  /// Whether the body may have links. One without a type may, unless it is too large for a page.
+  /// Whether this is a successful response whose body may have links: either HTML, or a body without a content type
+  /// that is not too large for a page.
   var isPage: Bool { status / 100 == 2 && (mediaType.map(Self.isHTML) ?? fitsPage) }
 
   var isHTML: Bool { mediaType.map(Self.isHTML) == true }

@@ -4,12 +4,15 @@ internal import JSON
 internal import Net
 internal import Pagination
 
-/// `ok_if`: fails a response that lacks what the user expects of a success.
+/// A page-processing step that implements the `ok_if` argument. It fails the task if the response's JSON does not meet
+/// the user's condition for success.
 struct ConditionStep: PageStep {
-  /// More than other errors keep, because the condition may be wrong and the response paid for.
+  /// How much of the body the failure includes. This is more than for other errors, because the condition may be wrong
+  /// and the user may have paid for the response.
   private static let keptBytes = 64 << 10
 
   let condition: SuccessCondition
+  /// How the task continues after this response (by pagination or by crawling links), if at all.
   let follower: FetchPlan.Follower?
 
   func apply(to page: Page, _ output: inout PageOutput) throws {

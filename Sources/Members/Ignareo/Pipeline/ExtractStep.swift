@@ -5,7 +5,8 @@ internal import Messages
 internal import Net
 internal import XML
 
-/// `extract` and `each`: fields by CSS selector.
+/// A page-processing step that implements the `extract` and `each` arguments. It extracts fields from HTML or XML by
+/// CSS selector, either once per page or once for each repeated item.
 struct ExtractStep: PageStep {
   let extraction: PageExtraction
 
@@ -29,12 +30,12 @@ struct ExtractStep: PageStep {
     output.itemsHash = TaskKey(items.bytes).hash
   }
 
-  /// Nil for a page that is left to the HTML parser.
+  /// Parses the page as XML. Returns nil if the page should be parsed as HTML instead.
   private func xmlTrees(of page: Page, _ output: inout PageOutput) throws -> PageTrees? {
     guard let text = try page.xmlText(), PageTrees.isXML(text, mediaType: page.response.head.mediaType) else {
       return nil
     }
-    // XML takes longer than HTML, and may be parsed as both.
+    // XML moves off the event loop at a smaller size, because it is slower to parse and may also be parsed as HTML.
     if text.count > Limits.answerReadAtOnce / 4 { try page.leaveLoop() }
     do { return try HTMLDocument(xml: text).map { PageTrees(xml: $0, source: text) } } catch {
       guard PageTrees.needsXMLParser(text) else { return nil }

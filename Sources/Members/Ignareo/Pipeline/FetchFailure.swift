@@ -7,7 +7,7 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Describes a failed request: the cause, the request, and the fix.
+/// Builds the `TaskFailure` for a failed HTTP request. The message names the cause, the request and, if known, a fix.
 enum FetchFailure {
   /// - Parameter hasTimedOut: whether the attempt's timeout has expired, which cancels its transfers.
   static func of(_ error: HTTPClientError, _ request: FetchRequest, hasTimedOut: Bool) -> any Error {

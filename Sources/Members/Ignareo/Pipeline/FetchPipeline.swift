@@ -3,17 +3,21 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// One attempt at a `FetchPlan`: fetches into the sinks, runs the steps on the page, and publishes the file.
+/// Runs one attempt of a `FetchPlan` (the compiled arguments of an `http` task). It fetches the response into memory or
+/// a file store, runs the `PageStep`s on it (such as field or link extraction), publishes the downloaded file, if any,
+/// and builds the task's result value.
 ///
-/// The file is published last, so a page that a step rejects replaces nothing.
-/// A class, because each call would leave a copy of a struct in the frame of a suspended task.
+/// The file is published last, so a page that a step rejects does not replace an existing file. This is a class because
+/// each call would leave a copy of a struct in the async frame of a suspended task.
+///
 /// Guarded by: its task.
 final class FetchPipeline {
   @exclusivity(unchecked) var plan: FetchPlan
   @exclusivity(unchecked) var fetcher: Fetcher
+  /// Determines the name of a saved file.
   var placement = StoreSink.Placement()
   var cachePurpose = CachedFetch.Purpose.content
-  /// The steps read pages, but do not search them for links, so `extract` may stop parsing early.
+  /// Whether the steps read pages without searching them for links. If so, `extract` may stop parsing early.
   var ignoresLinks = false
   private var reading = BufferSink.Reading.nothing
   @exclusivity(unchecked) private var steps: [any PageStep] = []
@@ -25,7 +29,7 @@ final class FetchPipeline {
       steps.append(ConditionStep(condition: condition, follower: plan.follower))
     }
     if isWrite, plan.save == nil { reading = .errors }
-    // Before `extract`, which might parse only the start of the page.
+    // The Markdown step must run before `extract`, which might parse only the start of the page.
     if let markdown = plan.markdown {
       let isCrawl = if case .links = plan.follower { true } else { false }
       let expectsPage = !isCrawl && plan.save?.isDirectory != true
@@ -36,7 +40,8 @@ final class FetchPipeline {
     add(ExtractStep(extraction: extraction), reading: plan.save == nil ? .everything : .markup)
   }
 
-  /// Unless `ok_if` needs them all, the last step decides which bodies are read.
+  /// Appends a step. The step that is added last decides which bodies are buffered, unless the `ok_if` condition needs
+  /// all of them.
   func add(_ step: some PageStep, reading: BufferSink.Reading) {
     steps.append(step)
     self.reading = reading
@@ -47,10 +52,12 @@ final class FetchPipeline {
     BufferSink(
       wants: plan.wants, reading: plan.condition == nil ? reading : .everything, isLoggedIn: plan.request.login != nil)
   }
-  /// A listing has checks of its own.
+  /// Whether the request may modify data on the server. Pagination and crawl requests are excluded, because they have
+  /// their own checks.
   @inline(__always) private var isWrite: Bool { plan.request.method != "GET" && plan.follower == nil }
 
-  /// For a task: its value counts toward the node's memory budget until it is sent.
+  /// Runs the pipeline and returns the task's result value, which counts toward the node's memory budget until it is
+  /// sent.
   func value() async throws -> JSONValue {
     guard plan.save == nil, plan.request.cache == nil else { return try await storedValue() }
     let response = try await fetcher.response(to: plan.request, into: buffer)
@@ -58,7 +65,7 @@ final class FetchPipeline {
     return try await processedValue(response)
   }
 
-  /// With a file, the cache, or both.
+  /// The slow path of `value()`, for a request that saves a file, uses the cache, or both.
   @inline(never)
   private func storedValue() async throws -> JSONValue {
     fetcher.cache = try await CachedFetch(plan.request, for: cachePurpose, isInCrawl: plan.follower != nil, context)
@@ -67,7 +74,7 @@ final class FetchPipeline {
     return try await processedValue(fetcher.response(to: plan.request, into: buffer))
   }
 
-  /// Nil unless the response is short, and needs no decoding.
+  /// The fast path. Returns nil unless there are no steps and the response is small and needs no decoding.
   @inline(never)
   private func valueWithoutSteps(_ response: HTTPClientResponse) -> JSONValue? {
     guard response.reservation == nil, steps.isEmpty, Page.isSmall(response),
@@ -81,7 +88,8 @@ final class FetchPipeline {
 
   @inline(never)
   private func processedValue(_ response: HTTPClientResponse) async throws -> JSONValue {
-    // JSON writes a control character as six, and the body is still in memory.
+    // Reserve 7 times the body's size, because JSON escapes a control character as 6 bytes and the body itself is still
+    // in memory.
     if let share = response.reservation { try await context.reserve(7 * response.body.count, in: share) }
     return try await retaining(finish(response, store: nil))
   }
@@ -92,7 +100,10 @@ final class FetchPipeline {
     let value: JSONValue
   }
 
-  /// A download reserves no memory for its value: it holds a slot that the bodies which fill the budget may wait for.
+  /// Fetches and processes the response.
+  ///
+  /// A download reserves no memory for its value. Waiting for memory could deadlock, because the download holds a slot
+  /// that the requests which fill the memory budget may be waiting for.
   func run() async throws -> Fetched {
     guard let save = plan.save else {
       return try await finish(fetcher.response(to: plan.request, into: buffer), store: nil)
@@ -108,18 +119,19 @@ final class FetchPipeline {
     let store = try StoreSink(plan.request, save, placement, buffer, fetcher)
     do { return try await finish(store.fetch(), store: store) } catch {
       let failure = error as? TaskFailure
-      // A file that fits nowhere would otherwise leave every node's disk full.
+      // If the store failed and another node can take over the download, delete the partial file. A file that is too
+      // large for every node would otherwise fill all of their disks.
       let isLeaving = failure?.failedStore != nil && context.run.shared.origin?.line.hasStorePeer == true
       await store.abandon(keepingPartial: (failure?.isRetryable ?? true) && !isLeaving)
       throw error
     }
   }
 
-  /// The steps' output, and the value without the file's members.
+  /// The steps' output, and the result value without the members that describe the saved file.
   private typealias Processed = (output: PageOutput, value: JSONValue)
 
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
-    // The cache delivers pages faster than they are parsed.
+    // The cache delivers pages faster than they are parsed, so they must be queued to keep their order.
     let isInOrder = fetcher.cache != nil && !steps.isEmpty
     var (output, value) = try await makePage(response)
       .process(context, isInOrder: isInOrder, makeProcessor(for: response))
@@ -155,7 +167,7 @@ final class FetchPipeline {
     }
   }
 
-  /// - Returns: the whole value.
+  /// Passes the steps' added tasks and warnings to the attempt, and returns the complete result value.
   @inline(never)
   private func commit(_ output: PageOutput, _ response: HTTPClientResponse, _ value: JSONValue, file: JSONValue) throws
     -> JSONValue
@@ -179,6 +191,7 @@ final class FetchPipeline {
       .notExtracted, "\(url) (\(body)) was saved, but not searched for fields; if it is a page, extract without --save")
   }
 
+  /// Returns the value, and transfers the response's memory reservation to the attempt, resized to fit the value.
   private func retaining(_ fetched: Fetched) -> JSONValue {
     if let share = fetched.response.reservation {
       share.resize(fetched.value.bytes.count)

@@ -5,21 +5,26 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Request in, response out. Requests of `http` and `flow` pass the `FetchLayer`s that they need, in a fixed order.
-/// The client then applies the credential scope and the host gate to each hop.
+/// Sends one request of an `http` or `flow` task and returns the response. The request passes through the `FetchLayer`s
+/// (middleware for caching, cookies, authentication and so on) that it needs, in a fixed order.
+///
+/// The HTTP client then applies the credential scope and the per-host rate limits to the request and to each redirect.
 struct Fetcher {
   let context: TaskContext
-  /// Without one, a request keeps cookies only across its own redirects.
+  /// The cookies and other state that related requests share. If nil, a request keeps cookies only across its own
+  /// redirects.
   var visit: Visit?
-  /// The response becomes a file, which a login page must not replace.
+  /// Whether the response is saved as a file. If so, a redirect to a login page fails, so that the login page does not
+  /// replace the file.
   var isSaved = false
   var addressLog: AddressLog?
-  /// Its owner stores the response, once it has accepted that.
+  /// The request's access to the response cache. The owner of this fetcher caches the response after accepting it.
   var cache: CachedFetch?
 
-  /// A response with an expected status.
+  /// Returns the response, or throws if its status is not one that the request expects.
   ///
-  /// A waiting task keeps this function's frame, so all that needs no suspension is in functions that are not inlined.
+  /// A suspended task keeps this function's async frame, so all synchronous work is in functions that are never
+  /// inlined.
   func response(to request: FetchRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     var outgoing = outgoing(for: request)
     let upload = request.fileBody == nil ? nil : try await attachFiles(of: request, to: &outgoing)
@@ -69,7 +74,7 @@ struct Fetcher {
       .report(isSaved: isSaved, to: context.run.shared)
   }
 
-  /// From the innermost layer to the outermost.
+  /// Builds the chain of layers, from the innermost to the outermost.
   @inline(never)
   private func layers(for request: FetchRequest) -> any FetchLayer {
     var layer: any FetchLayer = Transport(context: context)
@@ -98,6 +103,7 @@ struct Fetcher {
     return layer
   }
 
+  /// Detects a redirect that turns a POST into a GET although the server may not have performed the write.
   @inline(never)
   private func checkRedirects(of write: FetchRequest, in outgoing: inout HTTPClientRequest) {
     outgoing.redirectToGetVeto = { [attempt = context.run.shared] status, source, target in

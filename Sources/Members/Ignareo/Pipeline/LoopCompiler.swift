@@ -1,12 +1,13 @@
 internal import Fetch
 internal import Loop
 
-/// The `FetchCompiler` for the requests of all flows on one loop. A batch's own compiler belongs to another thread, and
-/// one for each flow would cost memory while the flow waits.
+/// Caches the `FetchCompiler` (which turns `http` arguments into requests) that all flows (multi-request tasks) on one
+/// event loop share. Flows cannot use their batch's compiler, which belongs to another thread, and a compiler per flow
+/// would occupy memory while the flow waits.
 ///
 /// Guarded by: the loop's thread.
 final class LoopCompiler: @unchecked Sendable {
-  /// Short, because compiled headers may hold a batch's secrets.
+  /// How long the compiler is retained. The time is short, because compiled headers may contain a batch's secrets.
   private static let lifetime = Duration.seconds(1)
 
   private let loop: EventLoop

@@ -4,10 +4,12 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// `markdown`: the content of a page. An error page, a redirect or a binary file has none.
+/// A page-processing step that implements the `markdown` argument, which converts a page's content to Markdown. An
+/// error page, a redirect or a binary file produces no Markdown.
 struct MarkdownStep: PageStep {
   let argument: MarkdownArgument
-  /// False for a crawl or a download into a directory, which meet files of any type and size.
+  /// Whether the response is expected to be a page. False for a crawl or a download into a directory, which may
+  /// encounter files of any type and size.
   let expectsPage: Bool
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
@@ -34,14 +36,15 @@ struct MarkdownStep: PageStep {
     }
   }
 
-  /// A link such as `#top` repeats the page's URL, whose secrets must not reach a file.
+  /// Returns a resolver for relative URLs that redacts secrets. A link such as `#top` resolves to the page's own URL,
+  /// whose secrets must not be written to a file.
   private func resolver(for document: HTMLDocument, of page: Page) throws -> URLResolver {
     let resolve = try page.resolver(for: document)
     let masks = page.masks.filter { $0.matches(page.response.url) }
     return masks.isEmpty ? resolve : { masks.reduce(resolve($0, $1)) { $1.text($0) } }
   }
 
-  /// Markdown stays as it is, and other text becomes a code block.
+  /// Handles a response that is not HTML. Markdown is passed through unchanged, and other text becomes a code block.
   private func applyToFile(_ page: Page, text: [UInt8], _ output: inout PageOutput) throws {
     guard expectsPage else { return }
     let (response, type) = (page.response, page.response.head.mediaType)

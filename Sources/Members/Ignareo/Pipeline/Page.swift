@@ -8,19 +8,22 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// A response with its text, JSON and HTML tree, each computed at most once. It alone decides which work on a body
-/// leaves the event loop.
+/// An HTTP response together with its text, JSON and HTML tree, each of which is computed lazily and at most once.
+///
+/// This type also decides which work on a body moves off the event loop. Work on a small body starts on the loop, and
+/// restarts on a background thread if it turns out to be too expensive.
 ///
 /// Guarded by: its task, which lends it to one thread at a time and waits.
 final class Page: @unchecked Sendable {
-  /// Thrown on the event loop, to have the work repeated on a thread.
+  /// Thrown on the event loop to restart the work on a background thread.
   private struct TooSlow: Error {}
 
   let response: HTTPClientResponse
   let request: FetchRequest
   /// The secrets and tokens that the attempt has used, which the page may echo.
   let masks: [SecretMask]
-  /// Nil without a cache. Use it only off the event loop.
+  /// Reads the response that was cached for this request before the job began. Nil without a cache. Its calls block, so
+  /// use it only off the event loop.
   let baseline: Baseline?
   private let collectsLinks: Bool
   private var isOnLoop = false
@@ -38,7 +41,7 @@ final class Page: @unchecked Sendable {
     self.baseline = baseline
   }
 
-  /// Another response to the same request, for use off the event loop.
+  /// Returns a page for another response to the same request. Use the result only off the event loop.
   func other(_ response: HTTPClientResponse) -> Page {
     Page(response, to: request, masks: masks, collectsLinks: collectsLinks)
   }
@@ -46,9 +49,10 @@ final class Page: @unchecked Sendable {
   /// Whether linear work on the body is short enough for the event loop.
   static func isSmall(_ response: HTTPClientResponse) -> Bool { response.body.count <= Limits.answerReadAtOnce }
 
-  /// Runs `work` on the event loop if that turns out to be quick, and otherwise again on a thread.
+  /// Runs `work` on the event loop if it turns out to be quick, and otherwise restarts it on a background thread.
   ///
-  /// - Parameter isInOrder: always uses the thread, which serves pages in order. On a busy loop, later ones overtake.
+  /// - Parameter isInOrder: whether to always use the background thread, which processes pages in order. On a busy
+  ///   event loop, later pages may overtake earlier ones.
   func process<Output: Sendable>(
     _ context: TaskContext, isInOrder: Bool, _ work: @escaping @Sendable (Page) throws -> Output
   ) async throws -> Output {
@@ -67,8 +71,8 @@ final class Page: @unchecked Sendable {
     }
   }
 
-  /// The tasks for a page's links may take ten times its size. So pages that have arrived together wait as they are,
-  /// until the coordinator has caught up.
+  /// Waits for permission to extract the links of a large page. The tasks for those links may need ten times the page's
+  /// memory, so pages that arrive together stay unparsed until the coordinator has caught up with the results.
   private static func slotForLinks(_ context: TaskContext) async throws -> FairSemaphore.Share {
     context.run.shared.noteHeld(true)
     defer { context.run.shared.noteHeld(false) }
@@ -76,13 +80,16 @@ final class Page: @unchecked Sendable {
     return try await context.poll { context.runner.isCongested ? nil : slot }
   }
 
-  /// How many of these matching steps may be taken here. If they do not suffice, call `leaveLoop()`.
+  /// Returns how many matching steps (units of selector or pattern work) the caller may spend: `steps` on a background
+  /// thread, or a smaller limit on the event loop. If the budget runs out, call `leaveLoop()`.
   func budget(of steps: Int) -> Int { isOnLoop ? Limits.pageStepsOnLoop : steps }
 
-  /// Returns only off the event loop.
+  /// Moves the work to a background thread. On the event loop, this throws so that `process` restarts the work.
+  /// Elsewhere it does nothing.
   func leaveLoop() throws { if isOnLoop { throw TooSlow() } }
 
-  /// Runs selectors with a budget. Only off the event loop is a page too large for them.
+  /// Runs a selector search with a budget of matching steps. If the budget runs out on the event loop, the work
+  /// restarts on a background thread. If it runs out there too, the task fails.
   func select<Found>(steps: Int, _ search: (_ work: Int) throws(SelectionTooLarge) -> Found) throws -> Found {
     do { return try search(budget(of: steps)) } catch {
       try leaveLoop()
@@ -90,7 +97,7 @@ final class Page: @unchecked Sendable {
     }
   }
 
-  /// In UTF-8; nil if the body is not text.
+  /// The body decoded to UTF-8, or nil if the body is not text.
   func text() throws -> [UInt8]? {
     if let cachedText { return cachedText }
     let text = try decode(isJSON: false)
@@ -98,12 +105,12 @@ final class Page: @unchecked Sendable {
     return text
   }
 
-  /// That of `text()`. A page of ASCII alone has the one that it names.
+  /// The charset from which `text()` was decoded. For a pure ASCII page, this is the charset that the page declares.
   func charset() throws -> Charset {
     let (body, type) = (response.body, response.headers.firstValue("content-type"))
     let isASCII = body.allSatisfy { $0 < 0x80 }
     switch BodyText.of(body, type: type) {
-    // Text that was read as UTF-8 in spite of its label is unchanged.
+    // If decoding left a non-ASCII body unchanged, the body was UTF-8 despite its declared charset.
     case .coded(let charset, _): return try isASCII || text() != body ? charset : .utf8
     case .plain where isASCII && type.flatMap({ CharsetName.value(of: "charset", in: $0) }) == nil:
       return PageCharset.find(in: body, .first) ?? .utf8
@@ -111,7 +118,8 @@ final class Page: @unchecked Sendable {
     }
   }
 
-  /// `text()`, unless that is not UTF-8 and its type names no charset, but an XML declaration does.
+  /// Like `text()`, but uses the charset in the XML declaration if the body is not UTF-8 and `Content-Type` names no
+  /// charset.
   func xmlText() throws -> [UInt8]? {
     let (text, type) = (try text(), response.headers.firstValue("content-type") ?? [])
     guard response.body.starts(with: "<?xml".utf8), response.head.mediaType?.hasSuffix("xml") == false,
@@ -120,7 +128,7 @@ final class Page: @unchecked Sendable {
     return try decode(BodyText.of(response.body, type: ArraySlice("application/xml".utf8)))
   }
 
-  /// `text()` by the charset rules of JSON.
+  /// Like `text()`, but follows the charset rules of JSON.
   func jsonText() throws -> [UInt8]? {
     if let cachedJSONText { return cachedJSONText }
     let text = try decode(isJSON: true)
@@ -134,7 +142,8 @@ final class Page: @unchecked Sendable {
     return json
   }
 
-  /// Without the rest of the page, if its start decides the fields. A page has one set of selectors.
+  /// Returns the HTML tree. Parsing stops early if the start of the page determines all fields of `selectors`. The tree
+  /// is cached, so a page supports only one set of selectors.
   func document(for selectors: FieldSelectors?) throws -> HTMLDocument {
     if let cachedDocument { return cachedDocument }
     var work = budget(of: FetchLimits.selectorSteps)
@@ -148,14 +157,16 @@ final class Page: @unchecked Sendable {
     return document
   }
 
-  /// Makes the URLs in the page absolute.
+  /// Returns a function that makes the page's relative URLs absolute.
   func resolver(for document: HTMLDocument) throws -> URLResolver {
     let base = BaseURL(page: response.url, baseHref: document.baseReference)
     guard let encodingQuery = try QueryCharset(of: self)?.encoder else { return base.resolve }
     return { base.resolve(encodingQuery($0), under: $1) }
   }
 
-  /// For a step whose result would look complete without the end of the page.
+  /// Throws if the body was truncated. Call this when a result from a partial page would wrongly look complete.
+  ///
+  /// - Parameter lost: names the data that would be missing, for the error message.
   func refuseTruncated(losing lost: String) throws(TaskFailure) {
     guard !response.body.isEmpty, response.bodyBytes > response.body.count else { return }
     let size = "has more than \(response.body.count) bytes, so \(lost) would be missing"

@@ -3,42 +3,53 @@ internal import Fetch
 internal import JSON
 internal import Messages
 
-/// Page in; fields, added tasks and warnings out. A step has no other effect, because `Page` may run it twice.
+/// One stage in processing an HTTP response, such as extracting fields or following links. A step reads the page and
+/// writes fields, new tasks and warnings to the output. It must have no other side effects, because `Page` may run it
+/// twice.
 protocol PageStep: Sendable {
   func apply(to page: Page, _ output: inout PageOutput) throws
 }
 
-/// What the steps have made of one page.
+/// The accumulated output of all steps for one page. Parts of it become the task's result value, a JSON object.
 struct PageOutput: Sendable {
-  /// Objects with members for the value, before and after those of the response.
+  /// A JSON object whose members appear in the result value before the response's headers and body.
   var fields: JSONValue?
+  /// A JSON object whose members appear in the result value after the response's headers and body.
   var trailingFields: JSONValue?
   var markdown: String?
-  /// Whether `markdown` was made from HTML, and so is saved in its place.
+  /// Whether `markdown` was converted from HTML. If so, it is saved instead of the HTML.
   var isConverted = false
-  /// Nil unless `each` has found items.
+  /// A hash of the repeated items that the `each` argument extracted, or nil if there are none.
   var itemsHash: UInt64?
-  /// A crawl's `LinkReport`.
+  /// A crawl's `LinkReport`, which lists the URLs that the page links to and how each was handled.
   private var linkReport: JSONValue?
+  /// The links of an offline crawl that were omitted because they are not in the cache.
   private var omissions: OmittedLinks?
+  /// This page's contribution to a broken-link check.
   var evidence: LinkEvidence?
-  /// Set by a step whose value does not describe the response.
+  /// Replaces the usual result value. Set by a step whose result does not describe the response.
   var value: JSONValue?
-  /// False if the body belongs neither in the value nor in a file, like the repetition of a listing's last page.
+  /// False if the body belongs neither in the value nor in a file, for example when a paginated listing repeats its
+  /// last page.
   var hasBody = true
+  /// The tasks to add to the batch.
   var children: [ChildTask] = []
-  /// These three are set by `ChangeStep`. The probes become children unless the page is in doubt.
+  /// Whether the content equals the baseline, the version that was cached before this job. Set by `ChangeStep`.
   var hasSameContent: Bool?
+  /// Identifies the Markdown that the baseline produces, if that differs from `markdown`. Set by `ChangeStep`.
   var baselineMarkdown: FileContent?
+  /// Tasks that check whether pages were removed after their links disappeared from this page. Set by `ChangeStep`.
+  /// They are added to `children` unless the comparison with the baseline is unreliable.
   var probes: [ChildTask] = []
+  /// The tasks that were not added, each with its deduplication key and the reason.
   var skipped: [(key: OnceKey, reason: String)] = []
   /// Whether the page forbids following any of its links.
   var isNofollow = false
   var isBreadthFirst = false
-  /// As in `CrawlChildren`.
+  /// Whether `children` alone use up a site's page quota.
   private(set) var exhaustsQuota = false
   var warnings: [(code: TaskWarnings.Code, message: String)] = []
-  /// The decoded body, for a flow's variables.
+  /// The decoded body, from which a flow (a multi-request task) sets its variables.
   var text: [UInt8]?
   var jsonText: [UInt8]?
 
@@ -53,7 +64,7 @@ struct PageOutput: Sendable {
     }
   }
 
-  /// An object with the members that end a crawl's value, and that only the command reads.
+  /// A JSON object with the last members of a crawl task's value. Only the command-line client reads them.
   var reports: JSONValue? {
     guard linkReport != nil || evidence != nil || omissions != nil else { return nil }
     return .object {

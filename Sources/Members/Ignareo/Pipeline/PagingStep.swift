@@ -3,9 +3,11 @@ internal import Messages
 internal import Net
 internal import Pagination
 
-/// `next`: adds the task for the following page. Its pointers refer to the extracted fields, if there are any.
+/// A page-processing step that implements pagination (the `next` argument) by adding the task for the following page.
+/// The JSON pointers in `next` refer to the extracted fields if there are any, and otherwise to the response body.
 struct PagingStep: PageStep {
   let paginator: Paginator
+  /// Identifies the listing, the sequence of pages to which this page belongs.
   let listing: UInt64
   let jar: SharedCookieJar?
   let wantsJSON: Bool
@@ -31,12 +33,14 @@ struct PagingStep: PageStep {
     output.fields = outcome.hasBody ? position.appending(membersOf: extracted ?? .null) : position
   }
 
-  /// Nil if the body is not JSON and need not be.
+  /// Parses the body as JSON. Returns nil if the page is empty or past the end, or if the body is not JSON and JSON is
+  /// not required.
   private func document(of page: Page) throws -> JSONValue? {
     let text = try page.jsonText() ?? page.response.body
     if paginator.isPastEnd(status: page.response.status) || text.allSatisfy({ $0 <= 0x20 }) { return nil }
     let json = try page.json()
-    // A login page that comes twice must not pass for a repeated last page.
+    // Fail on invalid JSON where JSON is required, so that a login page that is served twice is not mistaken for a
+    // repeated last page.
     return paginator.argument.needsDocument || wantsJSON ? try json.get() : try? json.get()
   }
 }

@@ -5,9 +5,9 @@ internal import HTTP
 internal import JSON
 internal import Net
 
-/// Writes the parts of a response that `want` names as a task's value.
+/// Builds a task's JSON result value from the parts of the HTTP response that the task's `want` argument lists.
 enum ResponseValue {
-  /// - Parameter fields: an object with further members.
+  /// - Parameter fields: a JSON object with additional members for the value.
   static func of(_ page: Page, _ wants: FetchPlan.Wants, fields: JSONValue?) throws -> JSONValue {
     if let value = withoutDecoding(page.response, wants, fields: fields) { return value }
     let text = wants.showsBody ? try page.text() : nil
@@ -19,7 +19,8 @@ enum ResponseValue {
     }
   }
 
-  /// Most bodies are UTF-8: one pass validates and escapes them. Nil for a body that must be decoded or parsed.
+  /// The fast path for UTF-8 bodies, which are validated and escaped in one pass. Returns nil if the body must be
+  /// decoded or parsed.
   static func withoutDecoding(_ response: HTTPClientResponse, _ wants: FetchPlan.Wants, fields: JSONValue?)
     -> JSONValue?
   {
@@ -41,7 +42,7 @@ enum ResponseValue {
     _ response: HTTPClientResponse, _ wants: FetchPlan.Wants, json: JSONValue?, fields: JSONValue?,
     body: (inout JSONWriter) -> Void
   ) -> JSONValue {
-    // A long body reserves its own capacity, with its escapes.
+    // Reserve capacity only for a short body. For a long body, the writer reserves the escaped size itself.
     let shortBody = wants.showsBody && response.body.count < 512 ? response.body.count : 0
     return .object(capacity: 64 + response.url.utf8.count + shortBody) { value in
       if wants.contains(.status) { value.member("status", response.status) }
@@ -56,8 +57,8 @@ enum ResponseValue {
     }
   }
 
-  /// Names in lower case; a field that came several times keeps all its values, joined as RFC 9110, section 5.3, says,
-  /// but for `set-cookie`, whose values are a list because they may hold commas.
+  /// Writes the headers with lowercase names. The values of a repeated field are joined with commas (RFC 9110, section
+  /// 5.3). The exception is `set-cookie`, whose values are written as an array because they may contain commas.
   private static func write(_ headers: HTTPHeaders, into value: inout JSONWriter) {
     value.object("headers") { object in
       var written: Set<String> = []

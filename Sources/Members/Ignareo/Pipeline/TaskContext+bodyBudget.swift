@@ -1,8 +1,9 @@
 internal import Net
 
+/// Reservations in the node's memory budget for response bodies.
 extension TaskContext {
-  /// Waits until the node's memory budget for bodies lets the share hold so many bytes. The wait does not count toward
-  /// the attempt's timeout.
+  /// Waits until the memory budget allows the reservation to grow to `bytes`. The wait does not count toward the
+  /// attempt's timeout.
   func reserve(_ bytes: Int, in share: BodyReservation) async throws {
     guard !share.tryResize(bytes) else { return }
     run.shared.noteHeld(true)
@@ -10,7 +11,8 @@ extension TaskContext {
     repeat { try await sleep(Limits.roomLook) } while !share.tryResize(bytes)
   }
 
-  /// The same for a body that does not come from the client. Nil if the client would not count it either.
+  /// Reserves memory for a body that does not come from the HTTP client, such as a cached body. Returns nil if there is
+  /// no budget, or if the body is so small that the client would not count it either.
   func reserveBody(_ bytes: Int) async throws -> BodyReservation? {
     guard bytes >= ClientLimits.budgetStepBytes, let budget = runner.client.configuration.bodyBudget else { return nil }
     let share = BodyReservation(of: budget)

@@ -5,8 +5,11 @@ extension TaskContext {
   private static let firstPause = Duration.milliseconds(2)
   static let longestPollPause = Duration.milliseconds(250)
 
-  /// Waits for a request that another task is sending, which has a timeout of its own. It polls, because that task may
-  /// be on another loop, and a sleep ends when this one is cancelled. The wait does not count toward its timeout.
+  /// Calls `value` with exponential backoff until it returns a result. The wait does not count toward the attempt's
+  /// timeout.
+  ///
+  /// Use this to wait for a request that another task is sending, which has its own timeout. Polling works when that
+  /// task is on another event loop, and the sleep ends promptly if the current task is cancelled.
   func poll<Value>(until value: () -> Value?) async throws -> Value {
     var pause = Self.firstPause
     while true {

@@ -7,11 +7,12 @@ internal import Net
 /// How a task, or one attempt at it, ended.
 package enum TaskOutcome: Sendable {
   case ok(JSONValue)
-  /// Apart, for it is large: most outcomes are none, and each is handed on several times.
+  /// Indirect, because a failure is large, most outcomes are not failures, and each outcome is copied several times.
   indirect case error(TaskFailure)
   case cancelled
 
-  /// Of an attempt that has done something before it failed, whatever its last request can say of itself.
+  /// This outcome, with a failure marked as possibly having had a side effect. Use it for an attempt that performed an
+  /// action before it failed, even if its last request had no effect.
   var withEffect: TaskOutcome {
     guard case .error(var failure) = self else { return self }
     failure.mayHaveTakenEffect = true
@@ -26,13 +27,18 @@ package enum TaskOutcome: Sendable {
     }
   }
 
-  /// - Parameter ignoresURL: the request has a secret in its URL, which the value repeats.
+  /// Returns whether redacting secrets changed the data in a successful value.
+  ///
+  /// - Parameter ignoresURL: whether to ignore the value's `url` member, because the request's own URL contains a
+  ///   secret.
   func hasOtherData(than masked: TaskOutcome, ignoresURL: Bool) -> Bool {
     guard case .ok(let before) = self, case .ok(let after) = masked, before.bytes != after.bytes else { return false }
     guard ignoresURL, let old = before.members, let new = after.members else { return before != after }
     return zip(old, new).contains { old, new in !(old.key == "url") && old.value != new.value }
   }
 
+  /// This outcome, with a failure marked as caused by a host outage, so that the coordinator does not count the
+  /// attempt.
   var excused: TaskOutcome {
     guard case .error(var failure) = self else { return self }
     failure.isExcused = true
@@ -40,23 +46,29 @@ package enum TaskOutcome: Sendable {
   }
 }
 
-/// One run of a task on one loop: the link between the pool, which counts it, and the loop, which runs it.
+/// One run of a task on one event loop. It links the `TaskPool`, which does the accounting, to the `LoopRunner`, which
+/// runs the task's body.
 ///
-/// Guarded by: the thread of its runner's loop, but for `record`, whose variables are the pool's.
+/// An attempt begins, and its timeout starts, only once it has the resource that it needs, such as a connection or a
+/// worker process.
+///
+/// Guarded by: the thread of its runner's loop, except for `record`, whose mutable state belongs to the pool's loop.
 final class Attempt: @unchecked Sendable {
   enum Phase {
-    /// Among those that its loop has yet to start, or waiting at the gate.
+    /// Queued on its event loop, or waiting for a rate or concurrency limit.
     case waiting
-    /// Handed to the loop's executor; its body has not begun.
+    /// Submitted to the loop's executor, but the body is not running yet.
     case starting(TaskRun)
-    /// Its body waits for a connection to its host, or a process of its worker: it has not begun.
+    /// The body is waiting for a connection or a worker process, so the attempt has not begun.
     case held(TaskRun)
+    /// The attempt has begun. The timer enforces its timeout.
     case running(TaskRun, LoopTimer, startedAt: Instant)
-    /// Told to stop before its body began.
+    /// Cancelled before the body ran.
     case skipped
-    /// Told to stop; the timer ends the patience with its clean-up. Nil: before it had begun.
+    /// Cancelled, and the body is cleaning up. The timer ends the grace period. `startedAt` is nil if the attempt had
+    /// not begun.
     case cleaningUp(TaskRun, LoopTimer, startedAt: Instant?)
-    /// Its result was given, but it still runs.
+    /// The grace period has expired and the outcome was reported, but the body is still running.
     case abandoned
     case over
   }
@@ -66,21 +78,23 @@ final class Attempt: @unchecked Sendable {
   let prepared: PreparedTask
   let number: Int
   let timeout: Duration
-  /// As the task's submitter said; nil: nothing.
+  /// The task's repeatability (idempotency) as its submitter declared it, or nil if the submitter did not.
   let saysRepeatable: Bool?
   let attemptsLeft: Int
-  /// Nil for a task that no coordinator sent.
+  /// Takes the attempt through the node's rate and concurrency limits. Nil for a task that no coordinator sent.
   let pass: TaskPass?
-  /// Which of the pool's runners it was given to.
+  /// The index of the pool's runner that runs this attempt.
   let place: Int
-  /// Those among which it waits there for its start.
+  /// The group with which this attempt is queued on its runner: the tasks of one shard, or those submitted directly to
+  /// this node.
   let startLine: StartLine
-  /// Its index in its batch; nil for a task that no coordinator sent.
+  /// The task's index in its batch. Nil for a task that no coordinator sent.
   let index: UInt32?
 
+  /// Whether the runner has taken the attempt from its queue and counted that in `startLine`.
   var isPickedUp = false
   var phase = Phase.waiting
-  /// Its time begins when it has all that it waits for: its loop, and what its type needs besides.
+  /// When the attempt times out. Set when the attempt begins.
   var deadline = Instant.distantFuture
 
   init(record: TaskRecord, draft: CheckedTask, number: Int, place: Int, pass: TaskPass?) {
@@ -96,25 +110,26 @@ final class Attempt: @unchecked Sendable {
     self.place = place
   }
 
-  /// What its value takes of the node's memory for bodies, until whoever sends that counts it.
+  /// The result value's reservation in the node's memory budget for bodies. It is held until the code that sends the
+  /// result accounts for that memory.
   var share: BodyReservation?
   var remarks = AttemptRemarks()
 
-  /// Whether the pool was told that it waits.
+  /// Whether the pool currently records this attempt as waiting rather than running.
   var isToldToWait: Bool
-  /// Since when its body has waited, or had waited before it began.
+  /// When the attempt began to wait for a limit, a connection or a worker process. Nil if it never waited.
   var heldSince: Instant?
 
   var isHeld: Bool { if case .held = phase { true } else { false } }
 
-  /// Nil for one that was stopped before it had begun.
+  /// The attempt's run time so far. Nil if the attempt was cancelled before it began.
   var spanUntilNow: AttemptSpan? {
     let now = MonotonicClock.now
     let begin: Instant? =
       switch phase {
       case .running(_, _, let startedAt): startedAt
       case .cleaningUp(_, _, let startedAt): startedAt
-      // It failed by itself before it had its place: that is its end, and took no time.
+      // The attempt failed while it waited for a connection or worker process, so its run time is zero.
       case .held: now
       case .waiting, .starting, .skipped, .abandoned, .over: nil
       }
@@ -124,17 +139,19 @@ final class Attempt: @unchecked Sendable {
     }
   }
 
-  /// What a task that is not repeatable sent before its time was up may have been heeded.
+  /// The failure to report on a timeout. A request that was sent before the timeout may still have taken effect.
   var timedOut: TaskFailure {
     TaskFailure(.timeout, "the attempt took longer than its timeout_s of \(timeout.inSeconds)")
   }
 }
 
-/// When an attempt ran: what it waited for its place before, or its report after, is not counted.
+/// The interval during which an attempt ran. It excludes the wait before the attempt began and the time to report the
+/// outcome.
 struct AttemptSpan: Sendable {
   let begin: Instant
   let end: Instant
-  /// The part of the wait before that was for its place, and not for its loop.
+  /// How long the attempt waited for a limit, a connection or a worker process. Time in the event loop's queue is not
+  /// included.
   let held: Duration
   var remarks = AttemptRemarks()
   var duration: Duration { end - begin }
@@ -142,12 +159,12 @@ struct AttemptSpan: Sendable {
 
 /// What an attempt reports besides its outcome.
 struct AttemptRemarks: Sendable {
-  /// Its `start_at`: the attempt only prepares until then.
+  /// The task's `start_at` time. Until then, the attempt only prepares.
   var notBefore = Instant.zero
-  /// The worst over its `start_at` and its `wait_until` steps.
+  /// The longest delay past a scheduled time, over the task's `start_at` and all of its `wait_until` steps.
   private(set) var lateMilliseconds: Double?
   var stepRetries = 0
-  /// Only of an attempt that succeeded.
+  /// The tasks that this attempt adds to its batch. Set only if the attempt succeeded.
   var additions: TaskAdditions?
   var worker: WorkerReport?
   var warnings: TaskWarnings?
@@ -155,14 +172,16 @@ struct AttemptRemarks: Sendable {
   mutating func recordLateness(_ late: Duration) { lateMilliseconds = max(lateMilliseconds ?? 0, late.inMilliseconds) }
 }
 
-/// What a runner tells the pool, in batches.
+/// An event that a runner reports to the pool. Reports are delivered in groups.
 enum AttemptReport: Sendable {
-  /// `span` is nil when it never began. Indirect, because a report is copied several times.
+  /// The attempt has an outcome. `span` is nil if the attempt never began. `releasesPlace` is false if the body is
+  /// still running, and so still occupies its slot on the runner. Indirect, because a report is copied several times.
   indirect case ended(Attempt, TaskOutcome, span: AttemptSpan?, releasesPlace: Bool)
-  /// It has waited for its connection or process for a while, and does still; or it has that at last.
+  /// If true, the attempt has been waiting for a connection or worker process for a while. If false, that wait has
+  /// ended.
   case waitsForPlace(Attempt, Bool)
-  /// Its shard may have a start report to send.
+  /// The attempt was dequeued or has begun, so its shard may have a progress report for the coordinator.
   case progressed(Attempt)
-  /// An attempt that had ignored its cancellation is over at last.
+  /// An attempt that ignored its cancellation has finally ended, which frees its slot on the runner.
   case placeReleased(Attempt)
 }

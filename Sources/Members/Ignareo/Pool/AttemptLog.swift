@@ -4,23 +4,25 @@ internal import Loop
 internal import Messages
 internal import Synchronization
 
-/// An embedded node's record of which tasks it has started, and how they ended.
+/// A file in which an embedded node (one that runs inside the client's process) logs which tasks it has started and how
+/// they ended.
 ///
-/// The journal knows a task as sent once the node has it, and its result only after a sync. This log narrows that gap
-/// to the requests in flight. A line must be written before its request, so that happens on the event loop; it only
-/// goes to the page cache, which outlives the process.
+/// The journal records a task as sent once the node has it, but records its result only after a sync. After a crash,
+/// this log narrows the tasks with an unknown outcome to those whose requests were in flight. A line must be written
+/// before its request is sent, so the write happens on the event loop. It goes only to the OS page cache, which
+/// survives a crash of the process.
 package final class AttemptLog: Sendable {
-  /// Bounds the time of one write. A larger result is kept only by the journal.
+  /// Bounds the duration of one write. A larger result is stored only in the journal.
   private static let valueBytes = 256 << 10
 
   private let file = Mutex<File?>(nil)
 
-  /// Spares a job without side effects the lock.
+  /// Lets `append` skip the lock when no log is open, as in a job without side effects.
   private let isOpen = Atomic(false)
 
   package init() {}
 
-  /// Appends to this file from now on, if it exists.
+  /// Starts appending to an existing file. If the file cannot be opened, it is deleted and nothing is logged.
   package func open(_ path: String) {
     file.withLock { file in
       file = try? File(path, [.writeOnly, .append])
@@ -45,7 +47,8 @@ package final class AttemptLog: Sendable {
       }
     }
     switch outcome {
-    // A result without the tasks that it adds would hide their loss.
+    // A result that adds tasks is not logged, because recovering the result without those tasks would silently lose
+    // them.
     case .ok(let value) where span.remarks.additions == nil && value.bytes.count <= Self.valueBytes:
       result("ok", "value", value)
     case .error(let failure):
@@ -66,7 +69,7 @@ package final class AttemptLog: Sendable {
     let bytes = line.bytes
     file.withLock { file in
       guard let log = file, (try? log.write(bytes[...])) == nil else { return }
-      // A log with a gap would say that a request was never sent.
+      // The write failed. Delete the log, because a missing line would wrongly imply that a request was never sent.
       try? Directory.removeFile(log.name)
       file = nil
     }

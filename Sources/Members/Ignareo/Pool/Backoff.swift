@@ -1,19 +1,20 @@
 internal import Clockwork
 internal import Glibc
 
-/// How long to pause after a failure: longer after each one, up to a bound, and at random, so that many who failed
-/// together do not come back together.
+/// Computes how long to pause after a failure. The pause grows with each failure, up to a maximum. It is randomized, so
+/// that clients that failed together do not retry together.
 ///
 /// Exponential backoff with jitter: Brooker, "Exponential Backoff And Jitter" (AWS Architecture Blog, 2015).
 struct Backoff: Sendable {
-  /// Before jitter: the pause after the first failure, and the longest of all.
+  /// The pause after the first failure, before jitter.
   var first: Duration
+  /// The maximum pause, before jitter.
   var longest: Duration
-  /// How much longer each pause is than the one before it. Less than 1 counts as 1.
+  /// The factor by which each pause exceeds the previous one. A value below 1 is treated as 1.
   var factor = 2.0
   var jitter = Retry.Jitter.full
 
-  /// - Parameter failures: how many there were so far, counted from 1.
+  /// - Parameter failures: the number of failures so far, starting at 1.
   func pause(afterFailures failures: Int, using generator: inout some RandomNumberGenerator) -> Duration {
     let whole = wholePause(afterFailures: failures)
     switch jitter {
@@ -23,11 +24,11 @@ struct Backoff: Sendable {
     }
   }
 
-  /// Without jitter.
+  /// The pause before jitter is applied.
   func wholePause(afterFailures failures: Int) -> Duration {
     guard first > .zero else { return .zero }
     guard first < longest else { return max(.zero, longest) }
-    // Infinite after enough failures, which is compared like any other number.
+    // After enough failures, this overflows to infinity, which the comparison below handles correctly.
     let growth = pow(max(1, factor), Double(max(1, failures) - 1))
     let nanoseconds = Double(first.inNanoseconds) * growth
     return nanoseconds < Double(longest.inNanoseconds) ? .nanoseconds(Int64(nanoseconds)) : longest

@@ -4,33 +4,36 @@ package import JSON
 internal import Loop
 internal import Messages
 
-/// A task as it was submitted, checked and ready to be registered.
+/// A submitted task that has been validated and is ready to be registered with the node's `TaskPool`.
 ///
-/// A class: it is handed on several times, and a record that is kept after its end has no room to spare for it.
+/// This is a class because it is passed along several times, and because the pool's record of a task, which is retained
+/// after the task ends, must stay small.
 package final class CheckedTask: Sendable {
   package let type: TaskType
   package let prepared: PreparedTask
-  /// The submitter's own name for it.
+  /// The task's `id`, which the submitter chose.
   package let name: String?
-  /// Echoed in its result.
+  /// The submitter's metadata, which is echoed in the result.
   let meta: JSONValue?
+  /// The rate-limit key, as submitted.
   package let key: String?
   let policy: TaskPolicy
+  /// The time limit of each attempt.
   package let timeout: Duration
-  /// A limit on all of it, from its registration.
+  /// The time limit of the whole task, including all attempts, measured from its registration.
   package let deadline: Duration?
-  /// Not begun before so long after its registration.
+  /// How long after its registration the task may begin.
   package let delay: Duration
   package let attempts: Int
   package let isRepeatable: Bool
-  /// As its submitter said; nil where he left it to the type.
+  /// The task's repeatability (idempotency) as its submitter declared it, or nil if the task type decides.
   package let saysRepeatable: Bool?
-  /// The size of its JSON text and its parsed arguments, which counts for what a node holds.
+  /// The size of the task's JSON text and parsed arguments, which counts toward the node's memory limit.
   package let bytes: Int
 
-  /// Reads a task object.
+  /// Parses and validates a task's JSON object.
   ///
-  /// - Throws: `badArguments`, `unknownTask` or `tooLarge`, with the pointer of what is wrong.
+  /// - Throws: `badArguments`, `unknownTask` or `tooLarge`, with a JSON pointer to the invalid value.
   package convenience init(_ value: JSONValue, types: TaskTypes) throws(TaskFailure) {
     guard value.bytes.count <= Limits.taskBytes else { throw Self.tooLarge }
     guard value.kind == .object else { throw Self.noObject }
@@ -81,7 +84,7 @@ package final class CheckedTask: Sendable {
     self.bytes = bytes + prepared.parsedBytes
   }
 
-  /// A task with all fields of the model, except for its arguments and its id.
+  /// Creates a copy of `model` with different arguments and a different ID.
   init(like model: CheckedTask, _ prepared: consuming PreparedTask, name: String?, bytes: Int) {
     let host = prepared.authority.map { TaskKey(authority: $0) }
     policy = TaskPolicy(key: model.key, host: host, limit: model.policy.limit, priority: model.policy.priority)
@@ -103,8 +106,8 @@ package final class CheckedTask: Sendable {
     "the task exceeds the limit of \(Limits.taskBytes) bytes (1 MiB); "
       + "pass large data by reference, such as a URL", mayHaveTakenEffect: false, pointer: "")
 
-  /// The arguments outlive the text they were cut from, so they take a copy of their own; pointers then begin at the
-  /// task.
+  /// Prepares the task from a copy of its arguments, because the arguments outlive the JSON text that contains them.
+  /// The JSON pointer of an error is prefixed with `/args`, so that it is relative to the task.
   private static func prepare(_ type: TaskType, _ arguments: JSONValue?, _ compiler: FetchCompiler?) throws(TaskFailure)
     -> PreparedTask
   {

@@ -1,21 +1,25 @@
 internal import Clockwork
 internal import Loop
 
-/// What the tasks of a loop compute at length takes turns: who would begin when the loop's present turn has spent its
-/// share waits for the next one. Many long searches whose texts came in together would else be one long absence, in
-/// which the node answers nobody and its cluster takes it for dead.
+/// Limits how much CPU-heavy work tasks do in one turn (iteration) of an event loop. Once the turn's budget is spent,
+/// further work waits for the next turn.
+///
+/// Without this limit, many responses that arrive together could block the loop for so long that the node stops
+/// responding and the cluster declares it dead.
 ///
 /// Guarded by: the loop's thread.
 final class ComputingTurns: @unchecked Sendable {
   private let loop: EventLoop
+  /// The loop's cached time, which identifies the turn that `spent` refers to.
   private var turn = Instant.zero
   private var spent = Duration.zero
 
   init(_ loop: EventLoop) { self.loop = loop }
 
-  /// The loop's present turn has computed enough.
+  /// Whether the budget of the current turn is used up.
   var areSpent: Bool { turn == loop.now && spent >= Limits.computingShare }
 
+  /// Runs `body` and charges its duration to the current turn.
   func compute<Result>(_ body: () -> Result) -> Result {
     loop.assertCurrent()
     if turn != loop.now { (turn, spent) = (loop.now, .zero) }
@@ -26,13 +30,13 @@ final class ComputingTurns: @unchecked Sendable {
 }
 
 extension TaskContext {
-  /// Runs a long computation on the loop's side thread, or here if the process can start none.
+  /// Runs a long computation on the event loop's background thread, or inline if that thread could not be started.
   func offLoop<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
     guard let reader = runner.reader else { return try work() }
     return try await reader.perform(on: runner.loop, work)
   }
 
-  /// Waits for the loop's next turn if this one has computed enough.
+  /// Waits for a later turn of the event loop if the current turn's budget is used up.
   func yieldIfTurnIsSpent() async throws {
     while runner.computing.areSpent { try await sleep(.zero) }
   }

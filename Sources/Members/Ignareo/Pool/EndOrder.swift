@@ -2,26 +2,27 @@ internal import Clockwork
 internal import Loop
 internal import Synchronization
 
-/// The order in which some tasks end, for one who takes them one by one: which of them has ended, by its tag.
+/// A queue of the tags of a group of concurrent Swift tasks, in the order in which the tasks end. A single consumer
+/// takes the tags one at a time.
 ///
-/// One object waits for all of them, and each of them keeps two words for it.
+/// One object observes the whole group, so each task needs only two words of storage for it.
 ///
-/// Guarded by: the loop's thread, but for what is atomic.
+/// Guarded by: the loop's thread, except for the atomic `hasEnded`.
 final class EndOrder: AnyTaskWait, @unchecked Sendable {
   private enum State {
-    /// Nobody waits at present.
+    /// No consumer is waiting.
     case open
     case waiting(UnsafeContinuation<Int, any Error>)
-    /// Whoever waits here is cancelled, for good.
+    /// The consumer was cancelled. Later waits throw immediately.
     case cancelled
-    /// Nobody wants to know any more.
+    /// The consumer no longer needs the results.
     case closed
   }
 
   private let loop: EventLoop
   private var state = State.open
   private var ended = FIFO<Int>()
-  /// Asked by the tasks, which may be those of other loops.
+  /// Whether this queue was cancelled or closed. It is atomic because tasks on other event loops read it.
   private let hasEnded = Atomic<Bool>(false)
 
   init(on loop: EventLoop) { self.loop = loop }
@@ -42,10 +43,10 @@ final class EndOrder: AnyTaskWait, @unchecked Sendable {
     }
   }
 
-  /// One that has ended and was not taken yet.
+  /// Removes and returns the tag of the earliest task that has ended, or nil if the queue is empty.
   func take() -> Int? { ended.popFirst() }
 
-  /// Resumes with the next one that ends.
+  /// Resumes the continuation with the tag of the next task that ends.
   func wait(_ continuation: UnsafeContinuation<Int, any Error>) {
     switch state {
     case .open: state = .waiting(continuation)
@@ -54,10 +55,10 @@ final class EndOrder: AnyTaskWait, @unchecked Sendable {
     }
   }
 
-  /// Any thread.
+  /// Cancels the current wait and all later waits. Safe to call from any thread.
   func cancel() { onLoop { $0.end(as: .cancelled) } }
 
-  /// Any thread.
+  /// Discards the queued tags and ignores later ones. Safe to call from any thread.
   func close() { onLoop { $0.end(as: .closed) } }
 
   private func end(as state: State) {

@@ -5,20 +5,23 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Gives a request the cookies of its flow, crawl or listing. On a node whose jar lacks those of the start URLs, one
-/// task requests these again while the others wait.
+/// Middleware that attaches the cookies of a flow (multi-request task), crawl or paginated listing to a request.
+///
+/// Each node has its own cookie jar. If the jar lacks the cookies that the start URLs set, one task claims those URLs
+/// and requests them again, while the other tasks wait.
 struct CookieLayer: FetchLayer {
-  /// How a shared jar gets the cookies of the start URLs.
+  /// The start URLs from which a shared jar must get its cookies.
   struct Refill: Sendable {
     let jar: SharedCookieJar
     /// The start URLs that set cookies, in the order in which they are requested.
     var urls: [String] = []
-    /// Start URLs that had not responded when this task was sent. Only a request that seems to lack a cookie waits
-    /// for them, and is then repeated.
+    /// Start URLs that had not responded when this task was dispatched. They are requested only if the task's own
+    /// response suggests a missing cookie, and the task's request is then repeated.
     var pendingURLs: [String] = []
-    /// Start URLs whose 304 has omitted their cookies. Only a response that is new to the cache is worth their bodies.
+    /// Start URLs that responded with a 304 that omitted their cookies. They are downloaded in full only if the task's
+    /// own response is new to the cache.
     var revalidatedURLs: [String] = []
-    /// Set if the request is for a start URL itself.
+    /// The request's own URL, if that is a start URL.
     var ownURL: String?
 
     var isComplete: Bool { ownURL == nil && urls.allSatisfy(jar.isFilled) && pendingURLs.allSatisfy(jar.isFilled) }
@@ -35,7 +38,8 @@ struct CookieLayer: FetchLayer {
     return try await send(&request, into: sink, refill)
   }
 
-  /// Not inlined, so that its copies of the request are in no frame of the usual path.
+  /// The slow path, which fills the jar first. Never inlined, so that its copies of the request do not enlarge the
+  /// async frames of the fast path.
   @inline(never)
   private func send(_ request: inout HTTPClientRequest, into sink: any BodySink, _ refill: Refill) async throws
     -> HTTPClientResponse
@@ -62,12 +66,14 @@ struct CookieLayer: FetchLayer {
     return jar.hasReceived ? try await next.send(&request, into: sink) : response
   }
 
-  /// A page that seems to miss the cookies is retried while the task has attempts.
+  /// Reports that the jar could not be filled. If the response suggests a missing cookie and the task has attempts
+  /// left, this throws so that the task is retried. In all other cases it adds a warning.
   private func report(_ obstacle: String, despite response: HTTPClientResponse) throws(TaskFailure) {
     if Self.mayLackCookie(response), context.run.shared.attemptsLeft > 0 { throw TaskFailure.badResponse(obstacle) }
     context.run.shared.warn(.missingCookies, "\(obstacle); pages that need them may be missing")
   }
 
+  /// Whether the response suggests a missing cookie: a 401, a 403, or a redirect within the same origin.
   static func mayLackCookie(_ response: HTTPClientResponse) -> Bool {
     guard response.status / 100 == 3, let source = ParsedURL(response.url) else {
       return response.status == 401 || response.status == 403
@@ -82,7 +88,9 @@ struct CookieLayer: FetchLayer {
     }
   }
 
-  /// - Returns: why the jar lacks the URL's cookies, if it does.
+  /// Requests a start URL to get its cookies, unless another task has already done so.
+  ///
+  /// - Returns: the reason why the jar still lacks the URL's cookies, or nil on success.
   private func fill(_ jar: SharedCookieJar, from url: String, like model: HTTPClientRequest) async throws -> String? {
     switch try await claim(url, in: jar) {
     case .granted: break
@@ -100,7 +108,8 @@ struct CookieLayer: FetchLayer {
     }
     let cause = response.map { "status \($0.status)" } ?? failure ?? "no response"
     let obstacle = "this node could not get the cookies of \(URLTarget.forPeople(url)): \(cause)"
-    // The tasks then spend at most a fifth of their time on a start URL that is broken.
+    // Back off for four times the request's duration, so that tasks spend at most a fifth of their time on a broken
+    // start URL.
     let now = MonotonicClock.now
     outcome = .failed(obstacle, until: now + max(TaskContext.longestPollPause, (now - start) * 4))
     return obstacle

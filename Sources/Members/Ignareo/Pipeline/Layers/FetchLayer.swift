@@ -1,17 +1,18 @@
 internal import HTTP
 internal import Net
 
-/// One concern of a request. A layer passes the request on to the next one, and may send others around it.
+/// Middleware that handles one aspect of an HTTP request, such as cookies or authentication. A layer passes the request
+/// to the next layer, and may send additional requests before or after it.
 protocol FetchLayer {
   /// - Returns: a response of any status.
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse
 }
 
 extension FetchLayer {
-  /// Sends a `sideRequest`. It has a timeout of its own and takes none of the attempt's time, so that it cannot fail
-  /// the task's own request.
+  /// Sends an auxiliary request that was made with `sideRequest(for:)`. The request has its own timeout and does not
+  /// count toward the attempt's timeout, so it cannot fail the task's own request.
   ///
-  /// - Returns: the response, or why there is none.
+  /// - Returns: the response, or the reason why there is none.
   func sendAside(_ side: HTTPClientRequest, into sink: any BodySink, _ context: TaskContext) async throws
     -> (response: HTTPClientResponse?, failure: String?)
   {
@@ -27,12 +28,13 @@ extension FetchLayer {
 }
 
 extension HTTPClientRequest {
+  /// Headers that apply only to the original request, and are removed from a side request.
   private static let headersOfOneRequest = [
     "content-type", "content-encoding", "expect", "idempotency-key", "range", "if-range", "if-match", "if-none-match",
     "if-modified-since", "if-unmodified-since",
   ]
 
-  /// A GET with this request's credentials and connection settings, for a layer's own use.
+  /// Returns a GET with this request's credentials and connection settings, for a layer's own use.
   ///
   /// - Parameter url: must be within the `CredentialScope` of the request.
   func sideRequest(for url: String) -> HTTPClientRequest {

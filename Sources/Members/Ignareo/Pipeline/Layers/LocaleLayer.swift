@@ -1,7 +1,10 @@
 internal import HTTP
 internal import Net
 
-/// Requests a crawl's page again with the `ReservedCookies`, if it cannot be read without them.
+/// Middleware that repeats a crawl's request with the reserved cookies, if the page cannot be read without them.
+///
+/// `ReservedCookies` are locale choices (such as a language, country or currency) that links in the crawl have set.
+/// They are normally withheld, because they would change all later pages.
 struct LocaleLayer: FetchLayer {
   let cookies: CrawlCookies
   let context: TaskContext
@@ -13,13 +16,14 @@ struct LocaleLayer: FetchLayer {
     return try await retry(&request, after: response, into: sink)
   }
 
-  /// Not inlined, so that its copies of the request are in no frame of the usual path.
+  /// Never inlined, so that its copies of the request do not enlarge the async frames of the fast path.
   @inline(never)
   private func retry(_ request: inout HTTPClientRequest, after response: HTTPClientResponse, into sink: any BodySink)
     async throws -> HTTPClientResponse
   {
     guard case let need = cookies.reservedNeed, need != .unlikely else { return response }
-    // Most such responses are dead links and ordinary redirects, which must not depend on a language.
+    // Most such responses are dead links and ordinary redirects, whose results must not depend on a locale. So until
+    // the site is known to need the cookies, test them in a separate request first.
     if need == .possible {
       var side = request.sideRequest(for: request.url)
       side.cookies = cookies.withReserved()

@@ -5,10 +5,11 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Watches the responses to a request with `cookies`. It keeps the session out of the result, and pauses the batch when
-/// the login is lost, so that the task runs again with the next one.
+/// Middleware for a request that uses a login (the `cookies` argument). It redacts the session cookies from the result.
+/// If the login has expired, it pauses the batch, so that the task runs again after the next login.
 struct LoginLayer: FetchLayer {
   let login: LoginCookies
+  /// The task's own request.
   let model: FetchRequest
   let visit: Visit?
   let context: TaskContext
@@ -27,7 +28,8 @@ struct LoginLayer: FetchLayer {
     return response
   }
 
-  /// A site responds alike to a lost login and to a page that the account may not read, so a witness decides.
+  /// Throws or warns if the response shows that the login has expired. A site may respond the same way to an expired
+  /// login and to a page that the account may not read, so `LoginWitness` requests other pages to distinguish the two.
   private func check(_ response: HTTPClientResponse, to request: HTTPClientRequest, with cookies: (any CookieSource)?)
     async throws
   {
@@ -65,22 +67,27 @@ struct LoginLayer: FetchLayer {
     }
   }
 
+  /// Returns a denial for a 404 that would count as a success, because some sites respond with 404 after a login
+  /// expires.
   private func notFound(_ response: HTTPClientResponse, with cookies: (any CookieSource)?) -> LoginDenial? {
     guard response.status == 404, visit?.traversal != nil || model.acceptsRemoval, model.expected.contains(404) else {
       return nil
     }
-    // `LocaleLayer` is about to repeat it with cookies that the referrer may need too.
+    // `LocaleLayer` is about to repeat this request with locale cookies. Checking now would be unreliable, because the
+    // referrer may need those cookies too.
     return (cookies as? CrawlCookies)?.reservedNeed == .proven ? nil : .notFound
   }
 
   private var openedPages: OpenedPages? { if case .crawl(let pages) = visit?.traversal { pages } else { nil } }
 
+  /// Returns a page that opened earlier, which can be requested again to check the login.
   private func earlierPage(for denial: LoginDenial) -> String? {
     guard case .listing(let firstPage) = visit?.traversal else { return visit?.referrer }
     return denial.kind == .missing ? firstPage : nil
   }
 
-  /// A site that still wants a second factor sends every request back to that step.
+  /// Warns if the request was redirected to the page on which the login ended. A site that still requires a second
+  /// factor redirects every request back to that step.
   private func warnIfSentBack(_ response: HTTPClientResponse, _ request: HTTPClientRequest) {
     guard response.wasRedirected, request.method == "GET", response.url == login.landingURL else { return }
     let (url, landing) = (URLTarget.forPeople(request.url), URLTarget.forPeople(response.url))
@@ -88,7 +95,8 @@ struct LoginLayer: FetchLayer {
       .check(.loginPage), "GET \(url) was redirected to \(landing), where the login ended; it may lack a step")
   }
 
-  /// The batch's secrets mask only the values that the login began with.
+  /// Redacts session cookies that the site has renewed. The batch's secrets cover only the login's initial cookie
+  /// values.
   private func maskRenewedCookies(among pairs: Set<String>) {
     let renewed = pairs.compactMap { pair -> String? in
       let parts = Array(pair.utf8).split(separator: UInt8(ascii: "="), maxSplits: 1)
@@ -98,7 +106,7 @@ struct LoginLayer: FetchLayer {
     if !renewed.isEmpty { context.run.shared.masks.append(SecretMask(renewed)) }
   }
 
-  /// Covers the cookies that are too short or too plain to be masked in text.
+  /// Redacts all `Set-Cookie` values, including those that are too short or too common to be redacted by text matching.
   private static func hideCookieValues(in headers: inout HTTPHeaders) {
     let names = headers.values("set-cookie").map { $0.prefix { $0 != "=" && $0 != ";" } }
     if !names.isEmpty { headers.remove("set-cookie") }

@@ -2,9 +2,10 @@ internal import Clockwork
 internal import Messages
 internal import Net
 
-/// Sends a request with the OAuth 2 client's token, and once more with a new token after a 401.
+/// Middleware that sends a request with the OAuth 2 client's token, and retries once with a new token after a 401.
 struct OAuthLayer: FetchLayer {
-  /// A request whose queue takes longer than any token lasts must still be sent.
+  /// How often a request may be withdrawn because its token expired in a queue. The limit ensures that the request is
+  /// eventually sent, even if the queue takes longer than any token lasts.
   private static let withdrawals = 2
 
   let source: TokenSource
@@ -23,8 +24,9 @@ struct OAuthLayer: FetchLayer {
     return second
   }
 
-  /// A request whose token expired in a queue is withdrawn until there is a new one: some APIs report an expired token
-  /// with status 200.
+  /// Sends the request with a valid token. If the token expires while the request is queued, the request is withdrawn
+  /// until there is a new token. Waiting for a 401 is not enough, because some APIs report an expired token with status
+  /// 200.
   private func sendWithToken(_ model: HTTPClientRequest, into sink: any BodySink) async throws
     -> (HTTPClientResponse, BearerToken)
   {
@@ -55,7 +57,8 @@ private final class TokenUse: @unchecked Sendable {
 
   init(_ token: BearerToken, mayWithdraw: Bool) { (self.token, self.mayWithdraw) = (token, mayWithdraw) }
 
-  /// Only the first hop can be withdrawn. After it, the server may have acted.
+  /// Switches to the current token, and returns whether the request may be sent. Only the initial request can be
+  /// withdrawn, not a redirect, because by then the server may have acted.
   func proceeds(with current: BearerToken?) -> Bool {
     (token, isWithdrawn, mayWithdraw) = (current ?? token, current == nil && mayWithdraw, false)
     return !isWithdrawn

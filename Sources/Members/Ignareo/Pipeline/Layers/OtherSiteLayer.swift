@@ -6,13 +6,15 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// Checks a link to another site. It bounds the time that the site takes, and separates the errors that show a dead
-/// link from those that show nothing.
+/// Middleware for a crawl's check of a link to an external site. It bounds the time that the site may take, and
+/// distinguishes errors that prove a dead link from inconclusive errors.
+///
+/// A circuit breaker stops requests to an origin after a 429 or several timeouts.
 struct OtherSiteLayer: FetchLayer {
-  /// Ends the check without a whole response, which fails no task.
+  /// Thrown when the check ends without a complete response. This error does not fail the task.
   struct Obstacle: Error {
     let cause: String
-    /// Set if only the body has failed, after a status that decides the link.
+    /// Set if only the body failed, and the status already shows whether the link works.
     var status: Int?
   }
 
@@ -25,7 +27,7 @@ struct OtherSiteLayer: FetchLayer {
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     try await waitForAdmission()
-    // The attempt's own timeout would fail the task.
+    // Time out before the attempt does, because the attempt's timeout would fail the task.
     let timeouts = [request.timeout, context.run.timeout.map { $0 * 0.9 }, CrawlLimits.otherSiteTimeout]
     request.timeout = timeouts.compactMap(\.self).min()
     context.run.shared.pass?.feedsAdaptiveLimit = false
@@ -42,6 +44,7 @@ struct OtherSiteLayer: FetchLayer {
     }
   }
 
+  /// Waits until the origin's circuit breaker admits the request. Throws if the crawl has given up on the origin.
   private func waitForAdmission() async throws {
     var cause = crawl.abandonedOrigins[origin]
     if cause == nil {
@@ -56,6 +59,8 @@ struct OtherSiteLayer: FetchLayer {
     throw Obstacle(cause: "not requested, because \(cause)")
   }
 
+  /// Reports the outcome to the circuit breaker. If the breaker is open, records the origin in the batch's shared
+  /// context, so that other nodes skip it too.
   private func finish(_ outcome: CircuitBreaker.Outcome) {
     guard let cause = context.runner.breakers.finish(key, outcome), outcome != .other,
       let members = crawl.contextMembers(abandoning: origin, because: cause)
@@ -63,7 +68,8 @@ struct OtherSiteLayer: FetchLayer {
     try? context.additions().addContextMembers(members)
   }
 
-  /// Whether a browser would fail too. Unlike this client, it downloads a missing intermediate certificate.
+  /// Whether a browser would fail too. An unknown issuer does not count, because a browser, unlike this client,
+  /// downloads a missing intermediate certificate.
   private static func showsDeadLink(_ error: HTTPClientError) -> Bool {
     error.isRefused || error.isUnknownHost || error.certificate == .server && !error.isUnknownIssuer
   }

@@ -2,9 +2,11 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// Names the page that linked to a request, as a browser does, unless the task has its own `Referer`.
+/// Middleware that sets the `Referer` header to the page that linked to the request, as a browser does, unless the task
+/// sets that header itself.
 struct ReferrerLayer: FetchLayer {
   let page: String
+  /// Match the secrets that must not leak through the header.
   let masks: [SecretMask]
   let next: any FetchLayer
 
@@ -21,7 +23,7 @@ struct ReferrerLayer: FetchLayer {
     return Referrer.value(from: source, to: target, isPrivate: isSecret(page) || Sensitivity.mayContainAPIKey(source))
   }
 
-  /// A stored URL has the mask in place of its secret.
+  /// Whether the text contains a secret, or the redaction marker that replaces a secret in a stored URL.
   private func isSecret(_ text: @autoclosure () -> String) -> Bool {
     if masks.isEmpty, !Redactor.hasMask(page) { return false }
     let text = text()

@@ -3,11 +3,13 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// The innermost layer: adds the trace context, and sends the request through the host gate.
+/// The innermost `FetchLayer` (request middleware). It adds the W3C trace context and sends the request with the HTTP
+/// client, subject to the node's per-host rate limits, which the attempt's `pass` enforces.
 struct Transport: FetchLayer {
   let context: TaskContext
 
-  /// A `Session` uses this too. The attempt observes the transfer, which gives it the secrets.
+  /// Creates the transfer for a request. The library's `Session` uses this function too. The attempt is the transfer's
+  /// observer, through which the transfer gets the attempt's secrets.
   @inline(__always)
   static func transfer(for request: consuming HTTPClientRequest, in attempt: TaskRun.Shared) -> HTTPTransfer {
     if let trace = attempt.trace, !request.headers.contains(TraceParent.field) {
@@ -25,6 +27,7 @@ struct Transport: FetchLayer {
     request.notBefore = attempt.startTime
     var transfer: HTTPTransfer
     repeat {
+      // Until the attempt has begun, wait out any `Retry-After` pause here, without occupying a connection slot.
       while attempt.whenBegun != nil, let pause = pass?.remainingPause {
         pass?.noteHold(.backoff)
         try await context.sleep(pause)
@@ -40,7 +43,8 @@ struct Transport: FetchLayer {
     return try transfer.takeResponse()
   }
 
-  /// Not inlined, and by reference: each copy of the request would stay in the frame of a suspended task.
+  /// Never inlined, and takes the request by reference, because each copy of the request would stay in the async frame
+  /// of a suspended task.
   @inline(never)
   private func makeTransfer(_ request: inout HTTPClientRequest, into sink: any BodySink) -> HTTPTransfer {
     let transfer = Self.transfer(for: request, in: context.run.shared)
