@@ -1,8 +1,9 @@
 internal import Loop
 
-/// One wait for tasks to end: it is over when all have, when its time is up, or when nobody waits any more.
+/// A wait for a set of tasks to end. The wait finishes when all the tasks have ended, when it times out, or when the
+/// caller abandons it.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the event loop of the node's `TaskPool`.
 final class Join: @unchecked Sendable {
   private enum State {
     case waiting(remaining: Int, timer: LoopTimer?, done: (_ all: Bool) -> Void)
@@ -11,7 +12,8 @@ final class Join: @unchecked Sendable {
 
   private var state = State.over
 
-  /// Calls `done` once, with whether all have ended; at once, inside this call, when there is nothing to wait for.
+  /// Calls `done` once, with whether all the tasks have ended. If no task is unfinished or `duration` is not positive,
+  /// `done` is called before the initializer returns.
   init(_ records: [TaskRecord], for duration: Duration, on loop: EventLoop, done: @escaping (_ all: Bool) -> Void) {
     let unended = records.filter { !$0.hasEnded }
     guard !unended.isEmpty, duration > .zero else {
@@ -30,14 +32,14 @@ final class Join: @unchecked Sendable {
     if case .over = state { true } else { false }
   }
 
-  /// One of the tasks has ended.
+  /// Records that one of the tasks has ended.
   func leave() {
     guard case .waiting(let remaining, let timer, let done) = state else { return }
     if remaining == 1 { return finish(true) }
     state = .waiting(remaining: remaining - 1, timer: timer, done: done)
   }
 
-  /// Nobody waits any more.
+  /// Ends the wait without calling `done`, because the caller is no longer waiting.
   func abandon() {
     guard case .waiting(_, let timer, _) = state else { return }
     timer?.cancel()

@@ -1,12 +1,13 @@
 internal import Clockwork
 internal import Loop
 
-/// A task with a limit of its own on its time, within that of the task that started it.
-// Guarded by: as every run.
+/// A child task with its own timeout. The deadline of the parent task still applies.
+///
+/// Guarded by: the thread of the task's event loop.
 final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendable {
   private let limit: Duration
   private let ownDeadline: Instant
-  /// It was its own limit that ended it, and no other's.
+  /// Whether this task's own timeout cancelled it, as opposed to the timeout of an ancestor.
   private var ranOut = false
 
   init(of parent: TaskRun, limit: Duration, _ operation: @escaping Operation) {
@@ -17,11 +18,12 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
 
   override var deadline: Instant { min(super.deadline, ownDeadline) }
 
-  /// Waits for the end, which its limit brings about if nothing else does.
+  /// Waits for the task to end, and cancels the task if its timeout expires first.
   ///
-  /// - Throws: `timeout` when that was so; else what it threw, or the cancellation of the waiting task.
+  /// - Throws: a `timeout` failure if this task's own timeout expired. Otherwise, the error that the task threw, which
+  ///   may result from the cancellation of the waiting task.
   func endInTime() async throws -> Value {
-    // Where the limit of who started it comes first, or at the same time, that one is told.
+    // If the parent's deadline is earlier or equal, no timer is needed, because the parent's timeout fires instead.
     let timer = ownDeadline < super.deadline ? runner.loop.schedule(at: ownDeadline) { [self] in runOut() } : nil
     defer { timer?.cancel() }
     do { return try await endAsPart() } catch {
@@ -29,7 +31,8 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
     }
   }
 
-  /// What has ended but for its clean-up is left alone: how it ended is known by then.
+  /// Cancels the task because its timeout has expired. A task that is only cleaning up is not cancelled, because its
+  /// outcome is already decided.
   private func runOut() {
     guard cancellation == nil, !hasLeft else { return }
     ranOut = true
@@ -37,7 +40,7 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
   }
 
   private func timedOut(_ error: any Error) -> any Error {
-    // The function may know better than we what took so long.
+    // Prefer the operation's own timeout error, which may say more precisely what took so long.
     if let failure = error as? TaskFailure, failure.code == .timeout { return failure }
     return Self.timedOut(limit)
   }

@@ -1,13 +1,16 @@
 internal import Clockwork
 
-/// How many tasks ended, and how many a second of late.
+/// Counts the tasks that have ended on a node, and measures the recent throughput in tasks per second.
 struct LoadMeter {
-  /// The rate is taken over this many whole seconds.
+  /// The number of one-second samples over which the rate is averaged.
   private static let window = 5
 
+  /// The number of tasks that have succeeded.
   private(set) var done = 0
   private(set) var failed = 0
+  /// The number of tasks that have ended since the last tick, including cancelled tasks.
   private var current = 0
+  /// The rates of the most recent intervals between ticks, in tasks per second.
   private var past: [Double] = []
   private var since: Instant
 
@@ -22,7 +25,8 @@ struct LoadMeter {
     }
   }
 
-  /// Closes the current second. Call it once a second; a late call counts for as long as it took.
+  /// Ends the current sampling interval. Call this once a second. A late call does not distort the rate, because the
+  /// count is divided by the actual elapsed time.
   mutating func tick(_ now: Instant) {
     let elapsed = (now - since).inSeconds
     guard elapsed > 0 else { return }

@@ -5,10 +5,14 @@ package import Loop
 internal import Messages
 internal import Net
 
-/// What runs tasks on one loop: each is born there and stays there, and its end is reported to the pool's loop together
-/// with the other ends of the same turn.
+/// Runs task attempts on one event loop. An attempt stays on that loop from start to end. The runner reports progress
+/// to the node's `TaskPool`, and delivers all reports of one loop iteration together.
 ///
-/// Guarded by: the loop's thread; each entry asserts it, or goes there.
+/// Before an attempt begins, it may wait for the gate (which enforces rate and concurrency limits, and which the
+/// attempt accesses through its `pass`). The attempt may then be held, which means that it waits for a connection or a
+/// worker process. Neither wait counts toward the attempt's timeout.
+///
+/// Guarded by: the loop's thread. Each entry point asserts that it runs there, or hops there.
 package final class LoopRunner: @unchecked Sendable {
   package let loop: EventLoop
   let types: TaskTypes
@@ -19,24 +23,27 @@ package final class LoopRunner: @unchecked Sendable {
   let tokens: TokenCache
   let breakers: CircuitBreakers
   private let attemptLog: AttemptLog?
-  /// How long a cancelled task may clean up before its result is given.
+  /// How long a cancelled task may clean up before its result is reported anyway.
   private let patience: Duration
 
+  /// Limits the CPU time that tasks use in one loop iteration.
   private(set) lazy var computing = ComputingTurns(loop)
   private(set) lazy var compiler = LoopCompiler(loop)
-  /// Reads long answers while the loop goes on. Nil where the process gets no further thread: then the loop does it.
+  /// The background thread that processes large responses and values, so that the loop is not blocked. Nil if the
+  /// thread cannot be created, in which case the loop does that work.
   private(set) lazy var reader = try? BackgroundThread("answers")
-  /// For the large pages that are being searched for links.
+  /// Limits how many large pages are searched for links concurrently.
   private(set) lazy var linkSlots = FairSemaphore(Limits.pagesSearchedAtOnce)
-  /// What has yet to be handed to the loop's executor, and what was and has not begun.
+  /// Attempts that have not been submitted to the loop's executor yet.
+  /// The number of attempts that have been submitted to the executor but have not started running.
   @exclusivity(unchecked) private var waiting = StartLines<AttemptRun>()
   private var starting = 0
   @exclusivity(unchecked) private var reports: [AttemptReport] = []
-  /// Attempts that may wait for their places, in the order in which they began to.
+  /// Attempts that may still be held, in the order in which they started to wait.
   @exclusivity(unchecked) private var holds = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
   private var holdTimer: LoopTimer?
   private var openClient: HTTPClient?
-  /// For what its tasks leave to chance.
+  /// The source of randomness for this loop's tasks, for example for backoff jitter.
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
   init(
@@ -53,10 +60,10 @@ package final class LoopRunner: @unchecked Sendable {
     (self.attemptLog, self.patience) = (attemptLog, patience)
   }
 
-  /// Whether the node's `ResultWindow` is full.
+  /// Whether the node's `ResultWindow` is full, which means that coordinators have yet to acknowledge too many results.
   var isCongested: Bool { http.isCongested?() == true }
 
-  /// One client a loop: its connections are shared by all of the loop's tasks.
+  /// The loop's HTTP client, created on first use. All tasks on the loop share its connections.
   var client: HTTPClient {
     loop.assertCurrent()
     if let openClient { return openClient }
@@ -65,10 +72,10 @@ package final class LoopRunner: @unchecked Sendable {
     return client
   }
 
-  /// What its tasks have to do with other hosts.
+  /// The statistics of the loop's HTTP client.
   var clientFigures: HTTPClientStatistics { openClient?.statistics ?? HTTPClientStatistics() }
 
-  /// Any thread.
+  /// Closes the HTTP client. Can be called from any thread.
   func close() {
     loop.execute { [self] in
       openClient?.close()
@@ -78,7 +85,8 @@ package final class LoopRunner: @unchecked Sendable {
 
   // MARK: Starting
 
-  /// Runs attempts, those of a line in their order; `delivery` takes their reports, on this loop.
+  /// Starts the attempts. Attempts with the same `startLine` (those of one shard) start in order. `delivery` is called
+  /// on this loop with their reports.
   func start(_ attempts: [Attempt], reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     loop.assertCurrent()
     for attempt in attempts where isAdmitted(attempt, reportTo: delivery) {
@@ -87,7 +95,8 @@ package final class LoopRunner: @unchecked Sendable {
     startNext()
   }
 
-  /// An attempt with a limit waits at the gate before it costs a Swift task.
+  /// Returns whether the gate admits the attempt immediately. If not, the attempt is launched once the gate admits it,
+  /// so a waiting attempt does not occupy a Swift task.
   private func isAdmitted(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) -> Bool
   {
     guard let pass = attempt.pass, pass.isLimited else { return true }
@@ -97,13 +106,15 @@ package final class LoopRunner: @unchecked Sendable {
     return false
   }
 
+  /// Records that this loop has started a shard's attempt or queued it at the gate. Notifies the pool once that is true
+  /// of all attempts of the shard that were sent to loops.
   private func notePickedUp(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     guard attempt.pass != nil, !attempt.isPickedUp else { return }
     attempt.isPickedUp = true
     if attempt.startLine.notePickedUp() { report(.progressed(attempt), to: delivery) }
   }
 
-  /// Keeps a few in the executor's hands, which begins them in their order.
+  /// Keeps up to `Limits.startsAhead` attempts submitted to the executor, which starts them in order.
   private func startNext() {
     while starting < Limits.startsAhead, let run = waiting.popFirst() { launch(run) }
   }
@@ -115,7 +126,7 @@ package final class LoopRunner: @unchecked Sendable {
     loop.swiftTaskPool.start(run)
   }
 
-  /// An attempt that runs. Guarded by: as every run.
+  /// The execution of one attempt. Guarded by: the loop's thread.
   private final class AttemptRun: TaskRun, @unchecked Sendable {
     let attempt: Attempt
     private let delivery: @Sendable ([AttemptReport]) -> Void
@@ -142,7 +153,7 @@ package final class LoopRunner: @unchecked Sendable {
       do { result = .success(try await attempt.prepared.run(TaskContext(self))) } catch { result = .failure(error) }
       await leave()
       let isLong = if case .success(let value) = result { value.bytes.count > Limits.answerReadAtOnce } else { false }
-      // Its work is done: what the node takes to look through the value is no time of the task's.
+      // The task's work is done, so the time that the node spends scanning the value does not count toward the timeout.
       if isLong { shared.noteHeld(true) }
       var outcome =
         isLong && !attempt.prepared.boundsDepth
@@ -154,8 +165,9 @@ package final class LoopRunner: @unchecked Sendable {
     }
   }
 
-  /// Whether the attempt's body may run. Its time begins with that, so that a loop with much to start takes nothing
-  /// from it, or with what it still waits for.
+  /// Returns whether the attempt's body may run. The timeout starts here rather than at submission, so that a backlog
+  /// on the loop does not shorten it. For an attempt that needs a connection or a worker process, the timeout starts
+  /// once the attempt has it.
   private func begins(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) -> Bool {
     starting -= 1
     if starting < Limits.startsAhead / 2 { startNext() }
@@ -172,12 +184,13 @@ package final class LoopRunner: @unchecked Sendable {
       begin(attempt, run, reportTo: delivery)
       return true
     }
-    // A worker's call may start on another loop, before this one hears of it.
+    // Log the start of a worker task early, because its call may start on another loop before this loop is notified.
     if let attemptLog, FetchKind(type: attempt.typeName) == nil { attemptLog.recordStart(of: attempt) }
     (attempt.phase, attempt.heldSince) = (.held(run), attempt.heldSince ?? MonotonicClock.now)
     attempt.pass?.noteHold(.capacity)
     if !attempt.isToldToWait {
-      // Attempts that have begun would otherwise stay in memory until the timer, long after they have left the caches.
+      // Drop attempts that have begun. They would otherwise stay in memory until the timer fires, long after they have
+      // left the CPU caches.
       while holds.first?.0.isHeld == false { _ = holds.popFirst() }
       holds.append((attempt, delivery))
       lookAtHolds(after: Limits.heldToldAfter)
@@ -186,7 +199,7 @@ package final class LoopRunner: @unchecked Sendable {
       if let attemptLog, FetchKind(type: attempt.typeName) != nil { attemptLog.recordStart(of: attempt) }
       switch attempt.phase {
       case .held(let run): begin(attempt, run, reportTo: delivery)
-      // Its clean-up has got what it had waited for in vain.
+      // The attempt was cancelled while it was held, and its cleanup code has since acquired the connection or process.
       case .cleaningUp(let run, let timer, nil):
         attempt.phase = .cleaningUp(run, timer, startedAt: MonotonicClock.now)
       default: break
@@ -208,7 +221,8 @@ package final class LoopRunner: @unchecked Sendable {
     report(.waitsForPlace(attempt, false), to: delivery)
   }
 
-  /// Stops it at its deadline, and later by as much as its answers have waited for room here.
+  /// Schedules the attempt's timeout. The deadline is extended by any time that does not count toward the timeout, such
+  /// as the time that responses waited for memory on this node.
   private func end(
     _ attempt: Attempt, _ run: TaskRun, startedAt: Instant, at due: Instant,
     reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
@@ -222,7 +236,8 @@ package final class LoopRunner: @unchecked Sendable {
     attempt.phase = .running(run, timer, startedAt: startedAt)
   }
 
-  /// Tells of attempts that have waited for a while: most have their places at once.
+  /// Schedules a check that reports the attempts that have been held for `Limits.heldToldAfter`. Shorter waits are not
+  /// reported, because most attempts get a connection or process immediately.
   private func lookAtHolds(after pause: Duration) {
     guard holdTimer?.isPending != true else { return }
     holdTimer = loop.schedule(after: pause) { [self] in
@@ -239,8 +254,8 @@ package final class LoopRunner: @unchecked Sendable {
 
   // MARK: Ending
 
-  /// Cancels an attempt. Its result comes when its clean-up is done, and after `patience` at the latest; at once when
-  /// its body has not begun.
+  /// Cancels an attempt. The result is reported when the attempt's cleanup has finished, or after `patience` at the
+  /// latest. If the attempt's body has not started, the result is reported immediately.
   func stop(
     _ attempt: Attempt, _ reason: TaskRun.Cancellation,
     reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
@@ -277,7 +292,8 @@ package final class LoopRunner: @unchecked Sendable {
     run.cancel(reason)
   }
 
-  /// Takes an attempt back that has not begun; any other goes on.
+  /// Cancels an attempt that has not begun, so that its coordinator can run it elsewhere. An attempt that has begun
+  /// continues.
   func handBack(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     switch attempt.phase {
     case .held(let run) where run.shared.startClaim?.withdraw() == false: break
@@ -310,7 +326,7 @@ package final class LoopRunner: @unchecked Sendable {
     attempt.phase = .over
   }
 
-  /// The first report of a turn schedules the delivery of all that the turn brings.
+  /// Buffers a report. The first report of a loop iteration schedules one delivery for all reports of that iteration.
   private func report(_ report: AttemptReport, to delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     reports.append(report)
     guard reports.count == 1 else { return }
@@ -326,7 +342,7 @@ package final class LoopRunner: @unchecked Sendable {
   ) -> TaskOutcome {
     switch (result, cancellation) {
     case (.success(let value), _): outcome(of: value, isShallow: attempt.prepared.boundsDepth)
-    // The task may know better than we what took so long.
+    // Prefer the task's own timeout error, which may say more precisely what took so long.
     case (.failure(let failure as TaskFailure), .timeout) where failure.code == .timeout: .error(failure.bounded)
     case (.failure, .timeout): .error(attempt.timedOut)
     case (.failure, .requested): .cancelled
@@ -334,7 +350,8 @@ package final class LoopRunner: @unchecked Sendable {
     }
   }
 
-  /// That of a long value, which is looked through beside the loop. (Apart, for its frame.)
+  /// Validates a large value on the background thread and returns the outcome. Not inlined, to keep the caller's async
+  /// frame small.
   @inline(never)
   private func outcomeBeside(_ result: Result<JSONValue, any Error>) async -> TaskOutcome {
     guard case .success(let value) = result else { preconditionFailure("only a value is long") }
@@ -355,7 +372,8 @@ package final class LoopRunner: @unchecked Sendable {
     return masked
   }
 
-  /// A value that could not be read again where it goes fails its own task, not the line it would stand in.
+  /// Fails the task if its value is too large or too deeply nested. The receiver could not parse such a value, and
+  /// would reject the whole line of the result stream that contains it.
   private static func outcome(of value: JSONValue, isShallow: Bool = false) -> TaskOutcome {
     if value.bytes.count > Limits.valueBytes { return .error(.tooLarge(valueBytes: value.bytes.count)) }
     if !isShallow, value.isNested(deeperThan: Limits.valueDepth) { return .error(.tooDeep("the task's value")) }

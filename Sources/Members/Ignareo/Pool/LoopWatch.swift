@@ -2,21 +2,21 @@ internal import Clockwork
 internal import Loop
 internal import Net
 
-/// How each loop fares, as the first one knows it: it asks them once a second, and one that does not answer lags at
-/// least since it was asked.
+/// Monitors the lag and the HTTP client statistics of all event loops of a node. The first loop polls the other loops
+/// once a second. If a loop has not replied, its lag is at least the time since it was polled.
 ///
 /// Guarded by: the first loop's thread.
 package final class LoopWatch: @unchecked Sendable {
   private struct Report: Sendable {
     var lag = Duration.zero
     var client = HTTPClientStatistics()
-    /// When it was asked for the next report, while it owes that.
+    /// When the loop was polled. Nil if no poll is outstanding.
     var askedAt: Instant?
   }
 
   private let runners: [LoopRunner]
   private var reports: [Report]
-  /// Of each loop, how long it was away from its work at most, taken each second.
+  /// For each loop, a histogram of its peak lag, sampled once a second.
   private(set) var peaks: [DurationHistogram]
 
   package init(_ runners: [LoopRunner]) {
@@ -25,7 +25,7 @@ package final class LoopWatch: @unchecked Sendable {
     peaks = runners.map { _ in DurationHistogram() }
   }
 
-  /// Of each loop, the first one's first.
+  /// The lag of each loop, in the order of the loops.
   package var lags: [Duration] {
     let now = MonotonicClock.now
     return zip(runners.indices, reports).map { place, report in
@@ -34,12 +34,12 @@ package final class LoopWatch: @unchecked Sendable {
     }
   }
 
-  /// Of all loops' clients together.
+  /// The sum of the HTTP client statistics of all loops.
   var client: HTTPClientStatistics {
     reports.dropFirst().reduce(into: runners[0].clientFigures) { $0 += $1.client }
   }
 
-  /// Asks the loops that owe no report.
+  /// Samples the lags, and polls each loop that has no outstanding poll.
   package func ask() {
     let home = runners[0].loop
     home.assertCurrent()

@@ -2,7 +2,7 @@ internal import Clockwork
 internal import Loop
 internal import Messages
 
-/// What a node says of its load, in `GET /status` and each second on every shard's exchange.
+/// The load that a node reports in `GET /status`, and once a second in the response stream of every shard.
 package struct NodeLoad: Sendable {
   package var capacity: Int
   package var running: Int
@@ -10,16 +10,16 @@ package struct NodeLoad: Sendable {
   package var done: Int
   package var failed: Int
   package var ratePerSecond: Double
-  /// Of each loop, the first one's first.
+  /// The lag of each event loop, in the order of the loops.
   package var lags: [Duration]
   package var isDraining: Bool
-  /// How many have tasks here.
+  /// The number of coordinators that have tasks on this node.
   package var coordinators = 0
 
   package var lag: Duration { lags.max() ?? .zero }
   package var isSlow: Bool { lag > Limits.slowLag }
 
-  /// As others are told it.
+  /// The load in the format that is sent to other cluster members.
   var told: MemberLoad {
     MemberLoad(
       capacity: capacity, running: running, queued: queued, coordinators: coordinators, done: done, failed: failed,
@@ -27,6 +27,7 @@ package struct NodeLoad: Sendable {
   }
 }
 
+/// Load reporting and periodic maintenance of the pool, which holds all tasks of a node.
 extension TaskPool {
   package func load(lags: [Duration]) -> NodeLoad {
     NodeLoad(
@@ -34,7 +35,7 @@ extension TaskPool {
       ratePerSecond: meter.ratePerSecond, lags: lags, isDraining: isDraining)
   }
 
-  /// Once a second, by the role.
+  /// Updates the throughput and evicts old results. `NodeService` calls this once a second.
   package func tick() {
     let now = MonotonicClock.now
     meter.tick(now)

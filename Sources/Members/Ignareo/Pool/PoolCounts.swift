@@ -1,9 +1,9 @@
 internal import Net
 
-/// What has become of one type's tasks since the node's start: numbers that only rise, so that rates can be computed
-/// from them. How many there are now is counted from the tasks themselves, by `TaskRegistry`.
+/// Metrics for one task type since the node started. The counters only increase, so rates can be computed from them.
+/// `TaskRegistry` provides the current number of tasks in each state.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the event loop of the node's `TaskPool`.
 final class TaskTypeCounts {
   let name: String
   var registered = 0
@@ -11,9 +11,9 @@ final class TaskTypeCounts {
   var ok = 0
   var error = 0
   var cancelled = 0
-  /// From a task's registration to its first start; none of a task that never started.
+  /// The time from a task's registration to its first start. Tasks that never started are not recorded.
   @exclusivity(unchecked) private(set) var queued = DurationHistogram()
-  /// Of each attempt, from its body's beginning to its end.
+  /// The duration of each attempt, from the start of its body to its end.
   @exclusivity(unchecked) private(set) var run = DurationHistogram()
 
   init(name: String) { self.name = name }
@@ -22,16 +22,16 @@ final class TaskTypeCounts {
   func note(run duration: Duration) { run.record(duration) }
 }
 
-/// The same for all types, one object a type, so that a task's own is at hand where it is counted.
+/// The metrics of all task types. Each type has its own object, so a task can reference its counters directly.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the event loop of the node's `TaskPool`.
 struct PoolCounts {
-  /// In the order of their names.
+  /// Sorted by type name.
   let types: [TaskTypeCounts]
   private let byType: [ObjectIdentifier: TaskTypeCounts]
-  /// How many tasks ended in an error, by its code.
+  /// The number of failed tasks, by error code.
   private(set) var errors: [TaskFailure.Code: Int] = [:]
-  /// Tasks of shards that could not begin here, by the error that says why: they were never registered.
+  /// The number of shard tasks that could not start on this node and were never registered, by error code.
   private(set) var unfit: [TaskFailure.Code: Int] = [:]
 
   init(_ taskTypes: TaskTypes) {

@@ -1,10 +1,13 @@
-/// Why a node takes no more tasks just now. Nothing was taken.
+/// The reason why a node currently rejects new tasks. None of the submitted tasks was accepted.
 package enum PoolRefusal: Error, Equatable {
   case draining
+  /// The node is at capacity. `capacity` is its concurrency limit, `room` is the number of tasks that it can still
+  /// accept, and `tasks` is the number of tasks that were submitted.
   case full(capacity: Int, room: Int, tasks: Int)
+  /// Queued and running tasks already use `bytes` of memory, which leaves too little for the new tasks.
   case heavy(bytes: Int)
 
-  /// When asking again makes sense.
+  /// How long the client should wait before it retries.
   package var retryAfterSeconds: Int {
     switch self {
     case .draining: 10

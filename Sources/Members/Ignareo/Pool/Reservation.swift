@@ -1,6 +1,8 @@
-/// Room that is kept for tasks while they are read, so that not each of several readers counts on the same.
+/// Capacity in the node's `TaskPool` that is reserved for tasks while their request is being read, so that concurrent
+/// requests do not count on the same free capacity. Release the reservation just before the tasks are registered, or
+/// once it is clear that they never will be.
 ///
-/// Guarded by: the pool's loop. To be released before its tasks are registered, or once they never will be.
+/// Guarded by: the pool's event loop.
 final class Reservation: @unchecked Sendable {
   private let pool: TaskPool
   private var tasks = 0
@@ -8,14 +10,15 @@ final class Reservation: @unchecked Sendable {
 
   init(_ pool: TaskPool) { self.pool = pool }
 
-  /// Makes it as large as that. What it had it keeps when there is no more. Its own size is no reason to refuse it,
-  /// or a request that is larger than the budget would be retried forever.
+  /// Grows the reservation to the given totals. If the pool lacks the capacity, this throws and the reservation is
+  /// unchanged. The bytes that it already holds do not count toward the pool's byte budget, because a request that is
+  /// larger than the budget would otherwise be retried forever.
   func grow(tasks: Int, bytes: Int) throws(PoolRefusal) {
     try pool.checkRoom(tasks: tasks - self.tasks, bytes: bytes - self.bytes, exempt: self.bytes)
     resize(tasks, bytes)
   }
 
-  /// Some of its tasks are about to be registered; this is left.
+  /// Shrinks the reservation to the given totals, because some of its tasks are about to be registered.
   func shrink(tasks: Int, bytes: Int) { resize(tasks, bytes) }
 
   func release() {

@@ -2,11 +2,12 @@ internal import Digests
 internal import JSON
 internal import Messages
 
-/// The secrets that came with a shard.
+/// The secrets that a coordinator sent with a shard. The arguments of the shard's tasks refer to them by placeholders.
 struct ShardSecrets: Sendable {
   let secrets: Secrets
+  /// Redacts the secrets in results and error messages.
   let mask: SecretMask
-  /// A hash of their names and values.
+  /// A hash of the names and values of the secrets.
   let digest: String
 
   init(_ secrets: Secrets) {
@@ -15,7 +16,8 @@ struct ShardSecrets: Sendable {
     digest = Digest.identifier(secrets.json.text)
   }
 
-  /// Prepares a task with its placeholders filled in, and masks the secrets in whatever comes of it.
+  /// Prepares a task with the secrets substituted for its placeholders. The secrets are masked in the task's result,
+  /// and in any error from the preparation.
   func prepare(
     _ arguments: JSONValue, isTemplate: Bool, with prepare: (JSONValue) throws(TaskFailure) -> PreparedTask
   ) throws(TaskFailure) -> PreparedTask {

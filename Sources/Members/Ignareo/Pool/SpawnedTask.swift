@@ -1,22 +1,24 @@
 internal import Clockwork
 internal import Loop
 
-/// A task that was started inside another, with what became of it: one object for context and handle, of which there
-/// may be a hundred thousand.
+/// A child task that another task has spawned, together with its result. One object serves as both the task's context
+/// and its handle, because there may be a hundred thousand child tasks.
 ///
-/// It holds no type that depends on `Value` but pointers and closures: this code is compiled once for all of them, and
-/// each such type (an optional, a result, an enum) would have to be looked up by name in every call that touches it,
-/// which made up a quarter of a task's time.
-// Guarded by: the thread of the task's loop; each entry asserts it or goes there.
+/// The only stored types that depend on `Value` are pointers and closures. This code is not specialized, so every call
+/// that touched an optional, a `Result` or an enum containing `Value` would look up type metadata at run time. Those
+/// lookups were measured at a quarter of a task's run time.
+///
+/// Guarded by: the thread of the task's event loop. Each entry point asserts that it runs there, or hops there.
 class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   typealias Operation = @Sendable (TaskContext) async throws -> Value
 
-  /// Nil once it has begun.
+  /// Nil once the task has begun.
   private var operation: Operation?
-  /// By `phase`: of one that waits or runs, those who await it, if anybody does; of one that has succeeded, its value;
-  /// of one that has failed, its error. Owned by this object, and freed with it.
+  /// The pointee depends on `phase`: the `TaskWaits` (if there are waiters) while the task is waiting or running, the
+  /// value after success, or the `TaskError` after failure. Owned by this object, and freed with it.
   private var content: UnsafeMutableRawPointer?
-  /// Nil once it has ended. Held: a context that outlives its task can still start something in it.
+  /// Nil once this task has ended. The reference is strong, because a context that outlives its task can still be used
+  /// to spawn a child.
   private var parent: TaskRun?
 
   init(of parent: TaskRun, _ operation: @escaping Operation) {
@@ -77,30 +79,30 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     leaveParent()
   }
 
-  // MARK: What became of it
+  // MARK: Result
 
-  /// Owned by: this object, valid as long as it lives.
+  /// The storage of the task's value. Owned by: this object, and valid for its lifetime.
   private final var value: UnsafeMutablePointer<Value> {
     guard let content else { preconditionFailure("a task has succeeded without a value") }
     return content.assumingMemoryBound(to: Value.self)
   }
 
-  /// Off the loop's thread nothing is known.
+  /// Always false when read from a thread other than the loop's, which cannot safely access the state.
   final var hasEnded: Bool { runner.loop.isCurrent && (phase == .succeeded || phase == .failed) }
 
-  /// Of a task that has ended.
+  /// Returns the value or throws the error. The task must have ended.
   final func result() throws -> Value {
     if phase == .succeeded { return value.pointee }
     guard phase == .failed, let content else { preconditionFailure("a task without a result is asked for it") }
     throw Unmanaged<TaskError>.fromOpaque(content).takeUnretainedValue().error
   }
 
-  // MARK: Those who await it
+  // MARK: Waiters
 
-  /// Waits for the end, or for the waiting task's cancellation.
+  /// Waits for the task to end and returns its value. Cancelling the waiting task ends only the wait.
   final func end() async throws -> Value { try await end(whenCancelled: { _, wait in wait.cancel() }) }
 
-  /// Waits for the end, clean-up included, as for a part of the waiting task: whoever cancels that cancels this, too.
+  /// Waits for the task to end, including its cleanup. Cancelling the waiting task cancels this task too.
   final func endAsPart() async throws -> Value { try await end(whenCancelled: { task, _ in task.cancel(.requested) }) }
 
   private final func end(
@@ -109,7 +111,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   ) async throws -> Value {
     let wait = TaskWait<Value>()
     return try await withTaskCancellationHandler {
-      _ = isolation  // Mentioned, so that the closure is isolated like its caller: else it costs two enqueues.
+      _ = isolation  // The capture isolates the closure like its caller, which saves two enqueues.
       return try await withUnsafeThrowingContinuation { continuation in
         onLoop {
           wait.begin(continuation)
@@ -121,7 +123,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     }
   }
 
-  /// Tells `wait` of the end, on this task's loop; at once when it is over already.
+  /// Notifies `wait` on this task's loop when the task ends, or immediately if the task has already ended.
   final func whenEnded(tell wait: EndOrder, tag: Int) { onLoop { $0.add(wait, tag: tag) } }
 
   private final func add(_ wait: AnyTaskWait, tag: Int = 0) {
@@ -130,7 +132,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
     waits?.add(wait, tag: tag)
   }
 
-  /// Nil when nobody awaits it, or it has ended.
+  /// The waiters of this task. Nil if there are none, or if the task has ended.
   final var waits: TaskWaits? {
     guard phase == .waiting || phase == .running else { return nil }
     return content.map { Unmanaged<TaskWaits>.fromOpaque($0).takeUnretainedValue() }
@@ -147,7 +149,7 @@ class SpawnedTask<Value: Sendable>: TaskRun, @unchecked Sendable {
   }
 }
 
-/// An error in a box. Guarded by: its task.
+/// Boxes an error so that a raw pointer can refer to it. Guarded by: the event loop of the task that owns it.
 private final class TaskError {
   let error: any Error
   init(_ error: any Error) { self.error = error }

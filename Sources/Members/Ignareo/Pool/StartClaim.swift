@@ -1,6 +1,7 @@
 internal import Synchronization
 
-/// Decides between the start of an attempt on one thread and its hand-back on another: exactly one of them succeeds.
+/// Resolves the race between starting an attempt on one thread and withdrawing it on another (to return the task to its
+/// coordinator). Exactly one of the two succeeds.
 final class StartClaim: Sendable {
   private enum State: UInt8, AtomicRepresentable {
     case open, started, withdrawn
@@ -8,10 +9,10 @@ final class StartClaim: Sendable {
 
   private let state = Atomic(State.open)
 
-  /// False if the attempt was withdrawn: it must not start.
+  /// Returns false if the attempt was already withdrawn, in which case it must not start.
   func start() -> Bool { settle(as: .started) }
 
-  /// False if the attempt has started: it must run to its end.
+  /// Returns false if the attempt has already started, in which case it must run to its end.
   func withdraw() -> Bool { settle(as: .withdrawn) }
 
   private func settle(as outcome: State) -> Bool {

@@ -3,18 +3,20 @@ internal import Loop
 internal import Messages
 internal import Synchronization
 
-/// Whose tasks wait together for their start: those of one shard, or those that were registered with this node itself.
+/// Identifies a line (a FIFO queue) of tasks that wait to start, and holds the data that those tasks share. Each shard
+/// has one line, and the tasks that clients register directly with this node share another.
 final class StartLine: Sendable {
-  /// The coordinator's name; none for the node itself.
+  /// The name of the coordinator that sent the shard. Nil for directly registered tasks.
   let sender: String?
   let batchID: String?
   /// W3C trace context, propagated to outgoing requests.
   let trace: TraceParent?
-  /// Nil unless they belong to a batch that takes additions.
+  /// Nil unless the tasks belong to a batch to which running tasks can add more tasks.
   let batch: ShardBatch?
-  /// As in `ShardParameters`.
+  /// Whether another node would take over a download if this node's store (its destination for downloads) fails.
   let hasStorePeer: Bool
-  /// Attempts that loops were given and have not picked up.
+  /// The number of attempts that were sent to event loops, and that the loops have not yet started or queued for a rate
+  /// or concurrency limit.
   private let inTransit = Atomic<Int>(0)
   private let isWatched = Atomic<Bool>(false)
 
@@ -26,29 +28,30 @@ final class StartLine: Sendable {
     self.hasStorePeer = hasStorePeer
   }
 
+  /// Whether the event loops have picked up all attempts that were sent to them.
   var isPickedUp: Bool { inTransit.load(ordering: .acquiring) == 0 }
 
   func noteHandedOut() { inTransit.add(1, ordering: .relaxed) }
 
-  /// - Returns: whether it was the last one.
+  /// Records that a loop has picked up an attempt, and returns whether that was the last attempt in transit.
   func notePickedUp() -> Bool { inTransit.subtract(1, ordering: .acquiringAndReleasing).newValue == 0 }
 
-  /// Asks for a report when the next task begins.
+  /// Requests a report when the next task begins.
   func watchStarts() { isWatched.store(true, ordering: .sequentiallyConsistent) }
 
-  /// - Returns: whether to report it.
+  /// Records that a task has begun, and returns whether `watchStarts()` has requested a report of that.
   func noteStart() -> Bool {
     isWatched.load(ordering: .sequentiallyConsistent) && isWatched.exchange(false, ordering: .relaxed)
   }
 }
 
-/// What waits for its start, in one line for each shard.
+/// A fair queue of tasks that wait to start, with one line for each shard.
 ///
-/// Senders take turns, so that no coordinator waits until another one's queue is empty. Of one sender a line that is
-/// new goes ahead once, by a few, and what is left of it stands behind the others: so a small batch's shard does not
-/// wait for a large one's, and a large one's results do not come in dribs and drabs. That is FQ-CoDel's scheduling (RFC
-/// 8290, section 4.2) with tasks for bytes; here a line that is old gets every second turn, so that new ones cannot
-/// hold it up for ever.
+/// Senders (coordinators) are served round-robin, so that no coordinator has to wait until another's queue is empty.
+/// Within one sender, a new line gets priority once, for a few tasks, and then moves to the back of the old lines. As a
+/// result, the shard of a small batch does not wait for that of a large batch, and the results of a large shard arrive
+/// together instead of trickling in. This is the scheduling of FQ-CoDel (RFC 8290, section 4.2), with tasks instead of
+/// bytes. Unlike in FQ-CoDel, old lines get every second turn, so that new lines cannot starve them.
 struct StartLines<Element> {
   private final class Line {
     let id: StartLine
@@ -61,9 +64,11 @@ struct StartLines<Element> {
     let name: String?
     var new = FIFO<Line>()
     var old = FIFO<Line>()
-    /// The line whose turn it is, and for how many more.
+    /// The line that is being served.
     var present: Line?
+    /// How many more elements `present` may dequeue in this turn.
     var left = 0
+    /// Whether the most recently selected line came from `new`.
     var wasNew = false
 
     init(_ name: String?) { self.name = name }
@@ -71,12 +76,13 @@ struct StartLines<Element> {
     var isEmpty: Bool { present == nil && new.isEmpty && old.isEmpty }
   }
 
-  /// Those with something that waits; the first one's turn it is.
+  /// The senders that have queued elements. The first sender is being served.
   private var senders = FIFO<Sender>()
   private var byName: [String?: Sender] = [:]
   private var lines: [ObjectIdentifier: Line] = [:]
-  /// What was added last stands in it: most of what comes next does, too.
+  /// The line of the most recently appended element, cached because the next element usually joins the same line.
   private var latest: Line?
+  /// How many more elements the first sender may dequeue in this turn. Zero between turns.
   private var left = 0
   private(set) var count = 0
 
@@ -147,7 +153,7 @@ struct StartLines<Element> {
     if latest === line { latest = nil }
   }
 
-  /// Takes out what need not start any more.
+  /// Removes the elements that no longer need to start.
   mutating func removeAll(where isUnwanted: (Element) -> Bool) {
     var kept: [(Element, StartLine)] = []
     while let line = senders.first.map({ self.line(of: $0).id }), let element = popFirst() {

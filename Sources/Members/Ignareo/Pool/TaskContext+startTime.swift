@@ -2,23 +2,25 @@ internal import Clockwork
 internal import Loop
 internal import Messages
 
-/// `start_at` and `wait_until`. Neither wait counts toward the attempt's timeout.
+/// Scheduled starts: a task's `start_at` time and the `wait_until` step of a flow (a multi-step task). Neither wait
+/// counts toward the attempt's timeout.
 extension TaskContext {
-  /// Sleeps until shortly before the time, and holds the task's next request back until then.
+  /// Sleeps until shortly before `time`, and delays the task's next request until exactly `time`.
   func approach(_ time: Timestamp) async throws {
     let shared = run.shared
     shared.noteHeld(true)
     defer { shared.noteHeld(false) }
-    // In steps, because the wall clock may be adjusted meanwhile.
+    // Sleep in steps, because the wall clock may be adjusted in the meantime.
     while case let left = WallClock.now.duration(to: time) - StartTime.leadTime, left > .zero {
       try await sleep(min(left, .seconds(10)))
     }
-    // The wall clock is read first and rounds down, so this is never early.
+    // The wall clock is read first and rounds down, so the computed start time is never early.
     let left = WallClock.now.duration(to: time)
     shared.startTime = MonotonicClock.now + left
   }
 
-  /// For whatever follows `approach` and is not a request.
+  /// Sleeps for the remaining time after `approach`. Call this before any work other than a request, because requests
+  /// wait for the start time by themselves.
   func waitForStartTime() async throws {
     let shared = run.shared
     guard let time = shared.startTime.take() else { return }

@@ -1,6 +1,7 @@
 internal import Loop
 internal import Net
 
+/// The Prometheus metrics of the pool, which holds all tasks of a node.
 extension TaskPool {
   func write(into metrics: inout MetricsWriter) {
     loop.assertCurrent()

@@ -1,27 +1,31 @@
 internal import Clockwork
 internal import Loop
 
-/// Who can wait until the pool has room.
+/// A task submitter that can wait until the node's `TaskPool` has free capacity.
 protocol RoomWaiter: AnyObject {
-  /// For its next task.
+  /// The size of the submitter's next task, in bytes.
   var neededBytes: Int { get }
-  /// There may be room again, or the pool drains: time to ask.
+  /// Called when the pool may have capacity again, or is draining. The waiter should then try to submit again.
   func roomIsBack()
 }
 
-/// Room in a pool that is spoken for.
+/// The state of a pool's admission control: the byte budget, the reserved capacity, and the waiting submitters.
 struct PoolRoom {
-  /// No task is admitted while the arguments of the others use more than this.
+  /// No task is admitted while the arguments of unfinished and reserved tasks use more than this many bytes.
   var byteBudget = Limits.heldBytes
+  /// The capacity that is reserved for submissions that are still being read.
   var reservedTasks = 0
   var reservedBytes = 0
-  /// In the order in which they came.
+  /// In order of arrival.
   var waiters = FIFO<any RoomWaiter>()
+  /// Whether a notification of the waiters is already scheduled.
   var isOfferDue = false
 }
 
+/// Admission control for the pool, which holds all tasks of a node. The pool runs up to `capacity` tasks, queues as
+/// many more, and limits the total size of their arguments.
 extension TaskPool {
-  /// Whether as many more tasks can be taken, all of them or none.
+  /// Throws unless the pool can accept all of `tasks` more tasks, with a total size of `bytes`.
   ///
   /// - Parameter exempt: reserved bytes that do not count toward the budget.
   package func checkRoom(tasks: Int, bytes: Int, exempt: Int = 0) throws(PoolRefusal) {
@@ -41,7 +45,7 @@ extension TaskPool {
 
   var hasRoomWaiters: Bool { !room.waiters.isEmpty }
 
-  /// Tells the waiter once, in its turn.
+  /// Queues the waiter. It is notified once, after all earlier waiters.
   func wait(forRoom waiter: any RoomWaiter) {
     room.waiters.append(waiter)
     offerRoom()
@@ -52,7 +56,8 @@ extension TaskPool {
     offerRoom()
   }
 
-  /// Gives what room there is to those who wait for it, the first of them first, at the end of this turn.
+  /// At the end of this loop iteration, notifies waiters in FIFO order for as long as the pool has capacity or is
+  /// draining.
   func offerRoom() {
     guard hasRoomWaiters, !room.isOfferDue else { return }
     room.isOfferDue = true

@@ -4,10 +4,14 @@ package import Loop
 internal import Messages
 internal import Net
 
-/// The tasks of a node: takes them, gives them to the loops, keeps their results for a while.
+/// Holds all tasks of a node. The pool queues tasks, distributes their attempts across the event loops, and retains the
+/// results of directly registered tasks (those that no coordinator sent) for a limited time. It has `capacity` slots,
+/// and each attempt that is assigned to a loop occupies one.
 ///
-/// It lives on loop 0 and shares nothing with the other loops: they get attempts and give back reports, in batches.
-/// Guarded by: loop 0's thread; each entry asserts it.
+/// The pool runs on loop 0 and shares no state with the other loops. It sends them attempts and receives their reports,
+/// several at a time.
+///
+/// Guarded by: loop 0's thread. Each entry point asserts that it runs there.
 package final class TaskPool: @unchecked Sendable {
   package let loop: EventLoop
   package let capacity: Int
@@ -15,33 +19,34 @@ package final class TaskPool: @unchecked Sendable {
   let runners: [LoopRunner]
   let log: Log
 
-  // Unchecked, here and on a task's further way, is what calls nobody back while it changes: the checks would be an
-  // eighth of what a task costs.
+  // Exclusivity checks are disabled, here and elsewhere on a task's hot path, for properties that invoke no callbacks
+  // while they are mutated. The checks would account for an eighth of the cost of a task.
   @exclusivity(unchecked) var table = TaskRegistry()
-  /// The queued ones, in the order in which they start; some that are not queued any more stand there, too.
+  /// The queued tasks, in the order in which they start. The queue may also contain stale entries for cancelled tasks.
   @exclusivity(unchecked) private var line = StartLines<TaskRecord>()
   private(set) var isDraining = false
   @exclusivity(unchecked) var meter: LoadMeter
   @exclusivity(unchecked) private(set) var counts: PoolCounts
-  /// The JSON text of the tasks that have not ended, in bytes.
+  /// The total size of the JSON text of all unfinished tasks, in bytes.
   private(set) var heldBytes = 0
-  /// The values of the tasks that have ended, in bytes.
+  /// The total size of the retained results of finished tasks, in bytes.
   private(set) var keptBytes = 0
   let keptLimit: Int
-  /// For values that wait for clients besides.
+  /// The limit, in bytes, for results that wait to be sent to clients. It applies in addition to `keptLimit`.
   let waitingLimit: Int
-  /// For what tasks receive, and for their values until they are sent. Set before the first of them.
+  /// The memory budget for response bodies, and for task values until they are sent. Set it before the first task is
+  /// registered.
   var bodies: BodyBudget?
-  /// The attempts that each loop has in its hands, those included that ignore their cancellation.
+  /// The number of slots in use on each loop. An attempt that ignores its cancellation keeps its slot until it returns.
   @exclusivity(unchecked) private var placesTaken: [Int]
   @exclusivity(unchecked) private var generator: SplitMix64
-  /// How many tasks were ever registered; gives each its place in their order.
+  /// The number of tasks ever registered, which provides each task's serial number.
   private var registered = 0
   private var whenIdle: [() -> Void] = []
   @exclusivity(unchecked) var room = PoolRoom()
 
-  /// - Parameter runners: one for each loop; the first one's is the pool's own.
-  /// - Parameter memory: what the whole node may take.
+  /// - Parameter runners: one runner for each event loop. The pool runs on the loop of the first runner.
+  /// - Parameter memory: the memory budget of the whole node, in bytes.
   package init(runners: [LoopRunner], capacity: Int, types: TaskTypes, memory: Int = .max, log: Log) {
     keptLimit = min(Limits.keptBytes, memory / 8)
     waitingLimit = min(Limits.waitingBytes, memory / 4)
@@ -56,16 +61,17 @@ package final class TaskPool: @unchecked Sendable {
     generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
   }
 
-  // MARK: Taking
+  // MARK: Registering
 
-  /// Registers tasks for which `checkRoom` found room in this same turn, and starts what can start.
+  /// Registers tasks and starts as many as possible. `checkRoom` must have succeeded for the tasks in the same loop
+  /// iteration.
   package func register(_ drafts: [CheckedTask], by submitter: String? = nil) -> [TaskRecord] {
     let records = drafts.map { insert($0, owner: .node(submitter: submitter), attemptsBefore: 0) }
     fillPlaces()
     return records
   }
 
-  /// The caller ends its series of inserts with `fillPlaces`.
+  /// Registers one task without starting it. Call `fillPlaces` after a series of inserts.
   func insert(_ draft: CheckedTask, owner: TaskRecord.Owner, attemptsBefore: Int) -> TaskRecord {
     loop.assertCurrent()
     let time = WallClock.now
@@ -88,7 +94,7 @@ package final class TaskPool: @unchecked Sendable {
     return record
   }
 
-  /// Lets a task queue after a while.
+  /// Queues the task after a delay.
   private func wait(_ record: TaskRecord, for pause: Duration) {
     let timer = loop.schedule(after: pause) { [self] in
       queue(record)
@@ -97,7 +103,7 @@ package final class TaskPool: @unchecked Sendable {
     table.move(record, to: .backingOff(timer))
   }
 
-  /// A shard's task that cannot run here, and is told so without being registered.
+  /// Counts a shard's task that cannot run on this node. Such a task fails without being registered.
   func noteUnfit(_ failure: TaskFailure) { counts.noteUnfit(failure) }
 
   package subscript(id: UUIDv7) -> TaskRecord? {
@@ -107,13 +113,14 @@ package final class TaskPool: @unchecked Sendable {
 
   // MARK: Running
 
-  /// Gives queued tasks to the loops until every place is taken, each to the loop that suits it.
+  /// Assigns queued tasks to event loops until all slots are in use.
   func fillPlaces() {
     loop.assertCurrent()
     guard table[.queued].first != nil else { return }
     var taken = placesTaken.reduce(0, +)
     var outboxes: [[Attempt]] = runners.map { _ in [] }
-    // Nothing is written meanwhile: a shard whose reader keeps up need not be asked for each of its tasks.
+    // The last shard that was found not to be congested. No results are written during this call, so the check need not
+    // be repeated for each task of that shard.
     var flowing: ShardRun?
     while taken < capacity, let record = nextQueued() {
       if case .shard(let shard, _) = record.owner, shard !== flowing {
@@ -134,7 +141,8 @@ package final class TaskPool: @unchecked Sendable {
     }
   }
 
-  /// Connections belong to a loop, so a host's tasks stay on one unless that would leave other loops idle.
+  /// Returns the index of the loop that should run the task. Connections belong to a loop, so tasks for the same host
+  /// stay on one loop unless that would leave other loops idle.
   private func chooseLoop(for record: TaskRecord) -> Int {
     let emptiest = placesTaken.indices.min { placesTaken[$0] < placesTaken[$1] }!
     guard let task = record.draft?.policy, let host = task.host else { return emptiest }
@@ -175,7 +183,7 @@ package final class TaskPool: @unchecked Sendable {
     return attempt
   }
 
-  /// Lets tasks that waited for their shard's reader queue again.
+  /// Requeues tasks that were held back until their coordinator caught up with reading the shard's results.
   func requeue(_ records: [TaskRecord]) {
     for record in records {
       if case .keptBack = record.state { queue(record) }
@@ -183,7 +191,7 @@ package final class TaskPool: @unchecked Sendable {
     fillPlaces()
   }
 
-  /// Applies a changed batch to the tasks that loops already have.
+  /// Applies a batch's updated policy (such as its rate limits) to the tasks that are already assigned to loops.
   func apply(_ policy: ShardPolicy, to records: some Sequence<TaskRecord>) {
     for record in records {
       switch record.state {
@@ -194,7 +202,8 @@ package final class TaskPool: @unchecked Sendable {
     }
   }
 
-  /// Cancels a task. One that runs ends when its clean-up is done; any other ends inside this call.
+  /// Cancels a task. A task that is assigned to a loop ends when its cleanup has finished. Any other task ends before
+  /// this call returns.
   package func cancel(_ record: TaskRecord) {
     loop.assertCurrent()
     switch record.state {
@@ -213,7 +222,7 @@ package final class TaskPool: @unchecked Sendable {
     if isDraining { noteIdle() }
   }
 
-  /// Takes a runner's reports, on the runner's loop.
+  /// Receives a runner's reports. Called on the runner's loop.
   @Sendable private func receive(_ reports: [AttemptReport]) {
     if loop.isCurrent { take(reports) } else { loop.execute { [self] in take(reports) } }
   }
@@ -277,6 +286,7 @@ package final class TaskPool: @unchecked Sendable {
 
   private static let backoff = Backoff(first: Limits.firstBackoff, longest: Limits.longestBackoff)
 
+  /// Removes cancelled tasks from the queue once they are numerous and outnumber the queued tasks.
   private func forgetCancelled() {
     let stale = line.count - table[.queued].count
     guard stale > Limits.cancelledInLine, stale > table[.queued].count else { return }
@@ -315,7 +325,7 @@ package final class TaskPool: @unchecked Sendable {
     offerRoom()
   }
 
-  /// Forgets what was kept too long, or is too much.
+  /// Evicts the oldest results while they have expired, or while the limit on their count or size is exceeded.
   func forgetOld(_ now: Instant) {
     while let record = table.oldestKept, case .ended(let result) = record.state {
       let isOld = now - result.endedAt > Limits.keptFor
@@ -331,7 +341,7 @@ package final class TaskPool: @unchecked Sendable {
 // MARK: Draining
 
 extension TaskPool {
-  /// Takes nothing new from now on; `idle` is called once everything has ended.
+  /// Stops accepting tasks, and calls `idle` once all tasks have ended.
   package func drain(idle: @escaping () -> Void) {
     loop.assertCurrent()
     if !isDraining { handBack(table.unended) }
@@ -341,7 +351,7 @@ extension TaskPool {
     noteIdle()
   }
 
-  /// What has not begun here can begin elsewhere, at once.
+  /// Returns the shard tasks that have not begun to their coordinators, which can immediately run them on other nodes.
   func handBack(_ records: [TaskRecord]) {
     loop.assertCurrent()
     let now = MonotonicClock.now

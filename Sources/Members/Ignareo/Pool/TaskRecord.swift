@@ -3,61 +3,68 @@ internal import JSON
 internal import Loop
 internal import Messages
 
-/// One task in the pool, from its registration until it is forgotten.
+/// The state of one task in a node's `TaskPool`, from its registration until the pool removes it.
 ///
-/// Every variable is guarded by the pool's loop.
+/// Guarded by: the pool's event loop.
 package final class TaskRecord: @unchecked Sendable {
   enum State {
     case queued
-    /// Waits for its next attempt.
+    /// The task waits for its initial delay, or for the backoff before its next attempt.
     case backingOff(LoopTimer)
-    /// Waits until its shard's reader has caught up.
+    /// The task is held back until the coordinator has caught up with reading the shard's results (backpressure).
     case keptBack
     case running(Attempt)
-    /// Its loop has it, and it waits for a connection to its host or a process of its worker.
+    /// The task is assigned to a loop, and waits for a rate or concurrency limit, a connection or a worker process.
     case placing(Attempt)
-    /// Told to stop, and not over yet.
+    /// The task was cancelled and has not ended yet.
     case stopping(Attempt)
     case ended(TaskEnding)
   }
 
   enum Owner {
-    /// Registered with this node, which keeps its result. `submitter` names the token or certificate, if any.
+    /// A client registered the task directly with this node, which retains the result. `submitter` is the name of the
+    /// client's token or certificate, if any.
     case node(submitter: String?)
-    /// Belongs to a shard, which sends its result on. `index` is the task's place in its batch.
+    /// The task belongs to a shard, which forwards the result to the coordinator. `index` is the task's index in its
+    /// batch.
     case shard(ShardRun, index: Int)
   }
 
   package let id: UUIDv7
-  /// Its place among all that were ever registered: identifiers of one millisecond have no order.
+  /// The task's position in registration order. IDs cannot provide that order within one millisecond.
   let serial: Int
   let type: TaskTypeCounts
   let name: String?
   let meta: JSONValue?
+  /// The size that the task counts toward the pool's byte budget until it ends.
   let bytes: Int
   let owner: Owner
   let createdAt: Timestamp
   let acceptedAt: Instant
 
-  /// Everything that running it needs; nil once it has ended, so that what is kept of it is its result alone.
+  /// Everything that is needed to run the task. Set to nil when the task ends, so that only the result is retained.
   var draft: CheckedTask?
   var state = State.queued
-  /// The attempts that were begun, this node's and, for a shard's task, those before it.
+  /// The number of attempts that have begun. For a shard's task, this includes the attempts before this shard.
   var attemptsBegun: Int
   var firstStart: Instant?
-  /// What it had waited for its connection or process by then.
+  /// How long the task had waited for a limit, a connection or a worker process before `firstStart`.
   var held = Duration.zero
-  /// From the last attempt.
+  /// The details, such as warnings, that the last attempt reported in addition to its outcome.
   var remarks = AttemptRemarks()
-  /// The node drains: its shard's coordinator gets it back, unless it has begun.
+  /// Whether the task is to be returned to its coordinator unless it has begun, for example because the node is
+  /// draining.
   var isHandedBack = false
   var lastFailure: TaskFailure?
-  /// Ends it when its `deadline_s` is over.
+  /// Cancels the task when its `deadline_s` expires.
   var deadlineTimer: LoopTimer?
+  /// Whether `deadlineTimer` has fired.
   var isOverdue = false
+  /// The waits that include this task.
   @exclusivity(unchecked) var joins: [Join] = []
-  /// Called once, when it ends.
+  /// Called once, when the task ends.
   var whenEnded: ((TaskRecord) -> Void)?
+  /// The task's links in two intrusive lists of `TaskRegistry`: the list for its state, and the list of all tasks.
   var links = Links()
   var registryLinks = Links()
 
@@ -77,13 +84,14 @@ package final class TaskRecord: @unchecked Sendable {
     attemptsBegun = attemptsBefore
   }
 
+  /// The start queue that all directly registered tasks share.
   private static let ownLine = StartLine(sender: nil)
 
   var startLine: StartLine {
     if case .shard(let shard, _) = owner { shard.startLine } else { Self.ownLine }
   }
 
-  /// Why a shard's task has not begun; nil once it has.
+  /// The reason why a shard's task has not begun. Nil once the task has begun.
   var holdReason: HoldReason? {
     switch state {
     case .queued, .keptBack: .capacity
@@ -98,17 +106,17 @@ package final class TaskRecord: @unchecked Sendable {
   }
 }
 
-/// A task's end, with what its submitter is told.
+/// The outcome and timing of a finished task, as reported to its submitter.
 package struct TaskEnding: Sendable {
   package let outcome: TaskOutcome
   package let endedAt: Instant
   package let finishedAt: Timestamp
-  /// From registration to the first start, or to the end of a task that never started.
+  /// The time from registration to the first start, or to the end if the task never started.
   package let queued: Duration
-  /// The last attempt's; zero for a task that never started.
+  /// The duration of the last attempt. Zero if the task never started.
   package let duration: Duration
 
-  /// What it holds in memory beyond its record.
+  /// The memory that the result uses in addition to the `TaskRecord`, in bytes.
   var bytes: Int {
     switch outcome {
     case .ok(let value): value.bytes.count

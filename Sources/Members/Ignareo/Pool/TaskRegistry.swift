@@ -1,20 +1,23 @@
 internal import Clockwork
 
-/// Where a record stands in a list of its kind.
+/// A task record's links to its neighbors in a `TaskList`.
 struct Links {
-  // Guarded by: the pool's loop. A listed record is owned by the table's dictionary, and unlisted before it leaves it.
+  // Guarded by: the event loop of the node's `TaskPool`. The dictionary in `TaskRegistry` owns every linked record, and
+  // a record is unlinked before it is removed from that dictionary.
   unowned(unsafe) var previous: TaskRecord?
   unowned(unsafe) var next: TaskRecord?
 }
 
-/// A doubly linked list through the records themselves: any of them leaves it in O(1).
+/// An intrusive doubly linked list of task records, which can remove any record in O(1).
 struct TaskList {
-  // Guarded by: the pool's loop, as `Links`.
+  // Guarded by: the pool's event loop. The references stay valid for the same reason as those in `Links`.
   private(set) unowned(unsafe) var first: TaskRecord?
   private(set) unowned(unsafe) var last: TaskRecord?
   private(set) var count = 0
   private let field: Field
 
+  /// Selects which of a record's two pairs of links the list uses: the pair for the list of its state, or the pair for
+  /// the list of all tasks.
   enum Field { case state, registry }
 
   init(_ field: Field) { self.field = field }
@@ -34,7 +37,7 @@ struct TaskList {
     count -= 1
   }
 
-  /// The newest first.
+  /// Returns up to `limit` matching records, newest first.
   func newest(_ limit: Int, where isWanted: (TaskRecord) -> Bool = { _ in true }) -> [TaskRecord] {
     var found: [TaskRecord] = []
     var record = last
@@ -53,12 +56,15 @@ extension TaskRecord {
   }
 }
 
-/// All tasks that the pool knows, by identifier, by state and by age. A state's count is its list's length: there is no
-/// counter beside the tasks that could drift from them.
+/// All tasks of a node's `TaskPool`, indexed by ID, by state and by age. The number of tasks in a state is the length
+/// of that state's list, so there is no separate counter that could drift.
 struct TaskRegistry {
+  /// Identifies the list for a task's state. `keptBack` covers tasks that wait because of backpressure from their
+  /// coordinator, or for a limit, a connection or a worker process.
   enum Place: Int, CaseIterable { case queued, backingOff, keptBack, running, ok, error, cancelled }
 
   private var records: [UUIDv7: TaskRecord] = [:]
+  /// All tasks, in registration order.
   private var registry = TaskList(.registry)
   private var lists = Place.allCases.map { _ in TaskList(.state) }
 
@@ -85,12 +91,13 @@ struct TaskRegistry {
 
   func newest(_ limit: Int) -> [TaskRecord] { registry.newest(limit) }
 
-  /// Registered and not yet running, for whatever reason.
+  /// The number of tasks that are registered but not running yet, for any reason.
   var queued: Int { self[.queued].count + self[.backingOff].count + self[.keptBack].count }
   var running: Int { self[.running].count }
+  /// The number of finished tasks whose results are retained.
   var kept: Int { self[.ok].count + self[.error].count + self[.cancelled].count }
 
-  /// The kept task that ended first.
+  /// The retained task that ended first.
   var oldestKept: TaskRecord? {
     [self[.ok].first, self[.error].first, self[.cancelled].first].compactMap { $0 }
       .min { $0.endedAt < $1.endedAt }

@@ -4,37 +4,41 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// One run of one task, on one loop: its place among the tasks that run, its end by its own will or another's.
+/// One execution of a task on one event loop: either an attempt, or a child task that the attempt has spawned. Runs
+/// form a tree. Cancelling a run cancels its descendants, and a run ends only after all of its children have ended.
+/// Each run executes on a carrier, which is a reusable Swift task from the loop's pool.
 ///
-/// Guarded by: the thread of the loop; each entry that touches a variable asserts it.
+/// Guarded by: the loop's thread. Each entry point that accesses mutable state asserts that it runs there.
 class TaskRun: PooledJob, @unchecked Sendable {
-  /// Why a task was told to stop.
+  /// The reason why a task was cancelled.
   enum Cancellation: Sendable, Equatable {
     case requested
     case timeout
   }
 
-  /// How far a `SpawnedTask` has come.
+  /// The progress of a `SpawnedTask`.
   enum Phase {
     case waiting, running, succeeded, failed
   }
 
-  /// What a task shares with all that it spawns.
+  /// The state that an attempt shares with all the tasks that it spawns.
   ///
   /// Guarded by: the thread of the loop.
   final class Shared: @unchecked Sendable {
     let runner: LoopRunner
+    /// The number of the attempt, starting at 1.
     let attempt: Int
-    /// What they have done may have changed something somewhere, so that no failure of the attempt surely had no
-    /// effect.
+    /// Whether the attempt or one of its children may have caused a side effect. If so, any failure of the attempt is
+    /// reported as possibly having taken effect.
     var hasActed = false
 
-    /// Where the attempt's time has yet to begin.
+    /// Starts the attempt's timeout. Set only while the attempt waits for its first connection or worker process.
     @exclusivity(unchecked) var whenBegun: (() -> Void)?
-    /// Set if another loop starts the attempt, in which case `begin()` arrives after the fact.
+    /// Decides whether the attempt starts or is withdrawn. Set if another loop starts the attempt, in which case
+    /// `begin()` is called only after the actual start.
     var startClaim: StartClaim?
 
-    /// The attempt has all that it waits for.
+    /// Starts the attempt's timeout, because the attempt has acquired the connection or process that it waited for.
     func begin() {
       guard let whenBegun else { return }
       // Waits before the start must not extend the timeout.
@@ -42,25 +46,28 @@ class TaskRun: PooledJob, @unchecked Sendable {
       whenBegun()
     }
 
-    /// Answers that wait for room in this node: that time is not the attempt's.
+    /// The number of active waits that do not count toward the timeout, such as responses that wait for memory.
     private var heldAnswers = 0
     private var heldSince = Instant.zero
     private var heldBefore = Duration.zero
 
+    /// Records the start (true) or the end (false) of a wait that does not count toward the timeout.
     func noteHeld(_ isHeld: Bool) {
       let now = MonotonicClock.now
       if heldAnswers > 0 { heldBefore += now - heldSince }
       (heldAnswers, heldSince) = (heldAnswers + (isHeld ? 1 : -1), now)
     }
 
+    /// Returns the total duration of the waits that do not count toward the timeout.
     func heldTime(at now: Instant) -> Duration { heldAnswers > 0 ? heldBefore + (now - heldSince) : heldBefore }
 
     /// The next request is written no earlier than this.
     @exclusivity(unchecked) var startTime: Instant?
+    /// The details, such as warnings, that the attempt reports in addition to its outcome.
     @exclusivity(unchecked) var remarks = AttemptRemarks()
-    /// Beyond this one.
+    /// The number of attempts that remain after this one.
     var attemptsLeft = 0
-    /// The secrets and tokens that must not appear in its result or in the log.
+    /// Masks for the secrets and tokens that must not appear in the attempt's result or in the log.
     @exclusivity(unchecked) var masks: [SecretMask] = []
     var hasSecretInURL = false
 
@@ -70,23 +77,24 @@ class TaskRun: PooledJob, @unchecked Sendable {
       remarks.warnings = warnings
     }
 
-    /// Its shard and its index in the batch, for the log.
+    /// Identifies the task's shard and its index in the batch, for logging.
     var origin: (line: StartLine, index: UInt32)?
-    /// Nil unless it belongs to a batch that takes additions.
+    /// Nil unless the task belongs to a batch to which running tasks can add more tasks.
     var batch: ShardBatch?
-    /// Nil until it adds something.
+    /// The tasks that this attempt adds to its batch. Nil until the attempt adds one.
     var additions: AdditionBuffer?
 
-    /// What its value takes of the node's memory for bodies.
+    /// The part of the node's memory budget for response bodies that is reserved for the attempt's value.
     var share: BodyReservation?
 
-    /// What its submitter said. Of a task that must not run twice, no request is sent twice either, whatever HTTP says
-    /// of its method.
+    /// Whether the submitter declared the task safe to repeat. Nil if unspecified. If false, none of the task's
+    /// requests is sent twice, even if its HTTP method is idempotent.
     let saysRepeatable: Bool?
-    /// Nil for a task that no coordinator sent.
+    /// The attempt's access to the gate, which enforces rate and concurrency limits per key (typically a host). Nil for
+    /// a task that no coordinator sent.
     let pass: TaskPass?
 
-    /// The story that it belongs to.
+    /// W3C trace context, propagated to outgoing requests.
     let trace: TraceParent?
 
     init(
@@ -97,25 +105,25 @@ class TaskRun: PooledJob, @unchecked Sendable {
     }
   }
 
-  /// What it is suspended in, where that is known: whoever cancels it ends that without the Swift task's own handlers,
-  /// which cost a lock and a third of its first memory.
+  /// The operation in which the task is suspended, if known. `cancel` ends a sleep directly instead of through a Swift
+  /// cancellation handler, which would cost a lock and a third of the Swift task's initial memory allocation.
   private enum Suspension {
     case none
     case sleep(SleepTimer)
-    /// In `leave()`.
+    /// The task waits in `leave()` for its children to end.
     case children(UnsafeContinuation<Void, Never>)
   }
 
   let shared: Shared
   private var suspension = Suspension.none
   private(set) var cancellation: Cancellation?
-  /// Its body has ended, and what it started is told to.
+  /// Whether the task's body has returned or thrown. Any remaining children are cancelled at that point.
   private(set) final var hasLeft = false
-  /// Of a `SpawnedTask`, which has no room for it.
+  /// Used only by `SpawnedTask`. Stored here because a field in the subclass would make the object larger.
   final var phase = Phase.waiting
   private var carrier: PooledTask?
-  // Its place in the tree. Guarded by: the loop; a task that is linked is held by the queue of the carriers or by its
-  // carrier, and unlinked before these let go.
+  // The links of the task tree. Guarded by: the loop. A linked task is retained by its carrier or by the queue of tasks
+  // that wait for a carrier, and is unlinked before that reference is released.
   private unowned(unsafe) var firstChild: TaskRun?
   private unowned(unsafe) var previous: TaskRun?
   private unowned(unsafe) var next: TaskRun?
@@ -125,11 +133,11 @@ class TaskRun: PooledJob, @unchecked Sendable {
   final var hasChildren: Bool { firstChild != nil }
 
   final var runner: LoopRunner { shared.runner }
-  /// When its attempt is over.
+  /// The time at which the task times out.
   var deadline: Instant { .distantFuture }
-  /// That of an attempt, which is known before its time begins.
+  /// The attempt's timeout, which is known even before `deadline` is set. Nil for a child task.
   var timeout: Duration? { nil }
-  /// The `meta` of an attempt's task.
+  /// The `meta` field of the submitted task. Nil for a child task.
   var meta: JSONValue? { nil }
 
   final func willRun(on carrier: PooledTask) {
@@ -141,7 +149,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
 
   func run(_ isolation: isolated LoopIsolation) async { preconditionFailure("a task that does nothing") }
 
-  /// - Throws: `CancellationError` at once when the task is cancelled.
+  /// - Throws: `CancellationError` as soon as the task is cancelled.
   final func sleep(_ duration: Duration) async throws {
     guard isCarriedByCurrentTask else { return try await sleepBeside(duration) }
     try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
@@ -150,7 +158,8 @@ class TaskRun: PooledJob, @unchecked Sendable {
     suspension = .none
   }
 
-  /// Else it is a child of the user's own making, as by `async let`, which may be cancelled by itself.
+  /// Whether the caller runs directly on this run's carrier. If not, the caller is a Swift task that user code created,
+  /// for example with `async let`, and that can be cancelled independently.
   @inline(never)
   private final var isCarriedByCurrentTask: Bool { withUnsafeCurrentTask { $0?.hashValue } == carrier?.hashValue }
 
@@ -165,7 +174,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     timer.start(continuation, until: MonotonicClock.now + duration, on: runner.loop)
   }
 
-  /// Takes in a task that this one has started, and starts it.
+  /// Links a spawned child into the tree and starts it.
   func adopt(_ child: TaskRun) {
     runner.loop.assertCurrent()
     child.next = firstChild
@@ -175,7 +184,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     runner.loop.swiftTaskPool.start(child)
   }
 
-  /// A child is over.
+  /// Unlinks a child that has ended.
   func release(_ child: TaskRun) {
     if let previous = child.previous { previous.next = child.next } else { firstChild = child.next }
     child.next?.previous = child.previous
@@ -185,7 +194,7 @@ class TaskRun: PooledJob, @unchecked Sendable {
     waiting.resume()
   }
 
-  /// Cancels this task and, before it can be resumed, all that it started.
+  /// Cancels this task. All its descendants are cancelled before this task can resume.
   func cancel(_ reason: Cancellation) {
     runner.loop.assertCurrent()
     guard cancellation == nil else { return }
@@ -203,15 +212,16 @@ class TaskRun: PooledJob, @unchecked Sendable {
     }
   }
 
-  /// Returns when no child runs any more.
+  /// Marks the task's body as finished, cancels the remaining children, and waits for them to end.
   func leave() async {
     hasLeft = true
     guard firstChild != nil else { return }
     await endChildren()
   }
 
-  /// Nothing is resumed between the check and the suspension: both are one job. (Apart from its caller, whose frame
-  /// would else hold room for this all the time that the task runs.)
+  /// Cancels the children and waits for them. No child can end between the check in `leave()` and the suspension,
+  /// because both run in the same executor job. Not inlined, because the caller's async frame would otherwise reserve
+  /// space for this code for as long as the task runs.
   @inline(never)
   private func endChildren() async {
     cancelChildren(.requested)
@@ -230,8 +240,8 @@ extension TaskRun.Shared: TransferObserver {
     }
   }
 
-  /// The attempt begins when its first request leaves the client's queues. If the task's key has been paused by then,
-  /// the request is withdrawn, so that the pause blocks no slot that other keys need.
+  /// Begins the attempt when its first request leaves the HTTP client's queues. If the gate has paused the task's key
+  /// by then, the request is withdrawn, so that it does not occupy a connection slot that other keys need.
   func transferMayStart() -> Bool {
     guard whenBegun != nil else { return true }
     if let pass, pass.remainingPause != nil {

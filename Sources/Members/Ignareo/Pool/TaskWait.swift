@@ -1,18 +1,19 @@
-/// A wait for the ends of tasks, whatever the type of their values.
+/// The type-erased base class of objects that wait for spawned child tasks to end.
 class AnyTaskWait {
+  /// Whether the wait has completed or was cancelled, so that it can be discarded.
   var isOver: Bool { true }
 
-  /// A task has ended that it was added to, with this tag.
+  /// Called when an awaited task has ended. `tag` is the value with which this wait was added to that task.
   func taskHasEnded(_ task: TaskRun, tag: Int) {}
 }
 
-/// Those who await a task. Guarded by: the task.
+/// The waiters of one spawned task. Guarded by: the thread of that task's event loop.
 final class TaskWaits {
   private static let firstSweep = 8
 
   private(set) var waits: [(wait: AnyTaskWait, tag: Int)] = []
-  /// How many there may be before those that are over are taken out: twice as many as the last time were left, so that
-  /// a task that outlives many a wait keeps few of them, and adding one costs the same however many there are.
+  /// The count at which finished waits are removed. It is twice the number of waits that remained after the last sweep,
+  /// so a task that outlives many waits retains few of them, and adding a wait takes amortized constant time.
   private var sweepAt = TaskWaits.firstSweep
 
   func add(_ wait: AnyTaskWait, tag: Int = 0) {
@@ -26,7 +27,8 @@ final class TaskWaits {
   func tell(_ task: TaskRun) { for (wait, tag) in waits { wait.taskHasEnded(task, tag: tag) } }
 }
 
-/// One wait for a task's end: the end or the waiting task's cancellation resumes it, whichever comes first, once.
+/// A wait for the result of one task. The continuation is resumed exactly once: when the awaited task ends, or when the
+/// waiting task is cancelled, whichever happens first.
 // Guarded by: the thread of the awaited task's loop.
 final class TaskWait<Value: Sendable>: AnyTaskWait, @unchecked Sendable {
   private enum State {

@@ -1,14 +1,16 @@
-/// Who holds values of ended tasks for a client that does not have them yet.
+/// An object that buffers the results of finished tasks until its client has received them.
 protocol ValueHolder: AnyObject {
+  /// The total size of the buffered results, in bytes.
   var waitingBytes: Int { get }
-  /// Lets go of all values at once.
+  /// Drops all buffered results immediately, because the client is too slow.
   func giveUp()
 }
 
-/// The values of ended tasks that wait for clients, besides what the pool keeps: over all sockets and waits they are
-/// bounded, and where they are too much, the client that is furthest behind is given up.
+/// Limits the total size of the task results that wait to be sent to clients, across all WebSockets and waiting HTTP
+/// requests. This memory is in addition to the results that the node's `TaskPool` retains. When the limit is exceeded,
+/// the client with the largest backlog is dropped.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the pool's event loop.
 final class WaitingValues {
   private var holders: [ObjectIdentifier: any ValueHolder] = [:]
   private(set) var bytes = 0
@@ -16,7 +18,8 @@ final class WaitingValues {
 
   init(limit: Int = Limits.waitingBytes) { self.limit = limit }
 
-  /// A holder has more or fewer bytes than before; it may be given up inside this call.
+  /// Records a change of the holder's `waitingBytes`. This may call `giveUp()` on any holder, including this one,
+  /// before it returns.
   func changed(_ holder: any ValueHolder, from before: Int) {
     let now = holder.waitingBytes
     bytes += now - before
@@ -27,7 +30,7 @@ final class WaitingValues {
 }
 
 extension TaskRecord {
-  /// What it costs to hold on to a task that has ended.
+  /// The memory that buffering this finished task takes, in bytes. Zero if the task has not ended.
   var waitingBytes: Int {
     if case .ended(let result) = state { Limits.recordBytes + result.bytes } else { 0 }
   }

@@ -3,9 +3,10 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// `GET` and `PUT /code/{hash}`.
+/// Handles `GET` and `PUT /code/{hash}`. A coordinator uses `GET` to check whether this node has the Python code with
+/// that SHA-256 hash, and `PUT` to upload the code.
 struct CodeEndpoint {
-  /// Nil without `--python`.
+  /// Nil if the node was started without `--python`.
   let store: CodeStore?
   let log: Log
 

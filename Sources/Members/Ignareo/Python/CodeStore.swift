@@ -5,10 +5,10 @@ internal import Messages
 internal import Net
 internal import Synchronization
 
-/// The code that coordinators have uploaded, as files in a private directory. It is a cache: what is missing is
-/// uploaded again.
+/// A cache of the Python code that coordinators have uploaded, stored as files in a private directory and keyed by
+/// SHA-256 hash. Coordinators upload missing code again.
 ///
-/// Guarded by: the mutex; files change only on `disk`, in the order of the changes to `entries`.
+/// Guarded by: the mutex of `entries`. Files change only on the `disk` thread, in the same order as `entries`.
 final class CodeStore: Sendable {
   private struct Entry {
     let byteCount: Int
@@ -16,8 +16,9 @@ final class CodeStore: Sendable {
   }
 
   private static let limit = (count: 10_000, bytes: 1 << 30)
+  /// How long code may stay unused before `evictUnused()` removes it.
   private static let lifetime = Duration.seconds(3600)
-  /// A full store evicts what has been unused for so long.
+  /// When the cache is full, code that has been unused for this long is evicted.
   private static let shortestLifetime = Duration.seconds(60)
 
   private let directory: String
@@ -29,10 +30,10 @@ final class CodeStore: Sendable {
     do { directory = try ScratchDirectory.create() } catch { throw LoopError(errno: error.code, error.operation) }
   }
 
-  /// The program extracts itself to this path with `.d` appended.
+  /// Returns the path of the code's file. When the code runs, it extracts itself to this path with `.d` appended.
   func path(of hash: String) -> String { "\(directory)/\(hash)" }
 
-  /// - Returns: whether the code is here. It then stays for its lifetime.
+  /// Marks the code as just used, which delays its eviction, and returns whether the cache has the code.
   func touch(_ hash: String) -> Bool {
     let now = MonotonicClock.now
     return entries.withLock { ($0[hash]?.usedAt = now) != nil }

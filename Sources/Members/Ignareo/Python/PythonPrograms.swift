@@ -4,9 +4,10 @@ internal import Loop
 internal import Messages
 internal import Synchronization
 
-/// A `WorkerPool` for each program that has had tasks lately, so that versions of a script run side by side.
+/// Runs Python tasks in worker processes. Each recently used program (uploaded code plus a concurrency engine) has its
+/// own `WorkerPool`, so different versions of a script can run concurrently. A call is the request to run one task.
 ///
-/// Guarded by: the thread of its loop, except for `summary`.
+/// Guarded by: the thread of `loop`, except for `summary`.
 final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   private struct Entry {
     let pool: WorkerPool
@@ -25,18 +26,20 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   let store: CodeStore
   private let settings: PythonSettings
   private let log: Log
+  /// The rate limiter for tasks that no coordinator sent.
   private let ownGate: GateContext?
   private var entries: [PythonProgram: Entry] = [:]
-  /// On a local cluster, the code that has arrived last. Its processes stay while idle, because they hold its globals.
+  /// On a local cluster, the hash of the most recently received code. Its processes keep running while idle, because
+  /// they hold the code's global variables.
   private var latestCode: String?
-  /// Pools whose processes are ending. Each leaves when they have.
+  /// Pools that are shutting down. A pool is removed once its processes have exited.
   private var closing: [ObjectIdentifier: WorkerPool] = [:]
-  /// Calls of programs beyond the limit. Each tick submits them again.
+  /// Calls that wait because the maximum number of programs is in use. Each tick submits them again.
   private var waiting: [(WorkerCall, WorkerCall.Continuation)] = []
   private var onClosed: (() -> Void)?
   private var isClosed = false
   private var timer: LoopTimer?
-  /// For `GET /status`, on another loop.
+  /// A snapshot for `GET /status`, which is served on another loop.
   private let summary: Mutex<Summary>
 
   init(_ runtime: PythonRuntime, on loop: EventLoop, log: Log, ownGate: GateContext?) {
@@ -45,7 +48,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     summary = Mutex(Summary(tasksPerProcess: runtime.settings.tasksPerProcess(.threads)))
   }
 
-  /// Any thread.
+  /// Starts the periodic maintenance. Can be called from any thread.
   func start() { loop.execute { [self] in tick() } }
 
   func submit(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
@@ -72,7 +75,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       close(oldest.key)
     }
     if settings.isLocal, !entries.keys.contains(where: { $0.code == program.code }) { latestCode = program.code }
-    // The process imports the first function before its hello, so that the import counts toward no timeout.
+    // The process imports the first call's function before it sends its hello message, so that the import does not
+    // count toward any task's timeout.
     let words = [
       settings.interpreter, store.path(of: program.code), program.engine.rawValue,
       firstCall.arguments["function"]?.string.map { String($0.prefix(500).filter { $0 != "\0" }) } ?? "",
@@ -103,7 +107,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       }
     }
     resubmitWaiting()
-    // A queued call may still need an attachment that was last touched long ago.
+    // Evict code only when all programs are idle, because a queued call may still need an attachment (a pickled
+    // function) that was last touched long ago.
     if entries.values.allSatisfy({ loop.now - $0.usedAt > settings.idleLifetime }) { store.evictUnused() }
     summarize()
     timer = loop.schedule(after: .seconds(1)) { [weak self] in self?.tick() }
@@ -113,7 +118,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     for (call, continuation) in exchange(&waiting, with: []) { submit(call, continuation) }
   }
 
-  /// The coordinator sees one worker, with the slots of the widest program.
+  /// Updates `summary`. The coordinator sees all programs as one worker, whose tasks per process is the maximum over
+  /// the programs.
   private func summarize() {
     let pools = entries.values.map(\.pool)
     let new = Summary(
@@ -122,7 +128,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     summary.withLock { $0 = new }
   }
 
-  /// Any thread: an element of `workers` in `GET /status`.
+  /// Writes one element of `workers` in `GET /status`. Can be called from any thread.
   func writeStatus(into array: inout JSONWriter) {
     let summary = summary.withLock { $0 }
     array.object {
@@ -134,7 +140,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     }
   }
 
-  // MARK: The end
+  // MARK: Shutdown
 
   private func close(_ program: PythonProgram) {
     guard let pool = entries.removeValue(forKey: program)?.pool else { return }
@@ -146,7 +152,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
     }
   }
 
-  /// Ends all processes, and deletes the code.
+  /// Stops all processes and deletes the uploaded code.
   func close() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in

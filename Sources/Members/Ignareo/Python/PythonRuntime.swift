@@ -5,12 +5,12 @@ internal import Messages
 struct PythonProgram: Hashable, Sendable {
   enum Engine: String, Sendable { case threads, asyncio, gevent }
 
-  /// The hash of a zip archive that Python can run, and that speaks the worker protocol.
+  /// The SHA-256 hash of an executable Python zip archive that implements the worker protocol.
   let code: String
   let engine: Engine
 }
 
-/// The task type `python.call`, with the code that its tasks run.
+/// Defines the task type `python.call`, and holds the cache of uploaded code that such tasks run.
 struct PythonRuntime: Sendable {
   let settings: PythonSettings
   let store: CodeStore

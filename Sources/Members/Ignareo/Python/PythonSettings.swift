@@ -2,9 +2,9 @@ package import Flags
 internal import Glibc
 internal import Loop
 
-/// How a node runs the Python code that clients send: `--python` and its flags.
+/// The settings with which a node runs the Python code that clients send. They come from `--python` and related flags.
 package struct PythonSettings: Sendable {
-  /// All that the code sees of the node's environment, unless `--worker-env` names more.
+  /// The only environment variables of the node that the code sees, unless `--worker-env` names more.
   private static let minimalEnvironment = [
     "PATH", "HOME", "LANG", "LC_ALL", "TZ", "TMPDIR", "SSL_CERT_FILE", "SSL_CERT_DIR",
   ]
@@ -24,12 +24,16 @@ package struct PythonSettings: Sendable {
   ]
 
   let interpreter: String
+  /// The maximum number of processes for each program (uploaded code plus a concurrency engine).
   let processes: Int
+  /// The resource limits and the environment of each process.
   let bounds: WorkerBounds
-  /// The node serves only the program that has started it, whose code therefore sees the whole environment.
+  /// Whether the node serves only the client program that started it. If so, the code sees the node's whole
+  /// environment.
   let isLocal: Bool
-  /// How long a program's processes outlive its last task.
+  /// How long a program's processes keep running after its last task.
   var idleLifetime = Duration.seconds(30)
+  /// The value of `--python-tasks`: the number of tasks per process. Nil selects the engine's default.
   private let tasks: Int?
 
   package init(_ flags: ScannedFlags, isLocal: Bool = false) throws(UsageError) {
@@ -51,14 +55,15 @@ package struct PythonSettings: Sendable {
     tasks ?? (engine == .threads ? Self.threadsPerProcess : Self.coroutinesPerProcess)
   }
 
-  /// That of the virtual environment into which pip has installed this program.
+  /// The interpreter of the virtual environment into which pip installed this executable, if any.
   private static var ownInterpreter: String? {
     guard let program = try? Directory.resolve("/proc/self/exe") else { return nil }
     let directory = program[..<(program.lastIndex(of: "/") ?? program.startIndex)]
     return Directory.exists("\(directory)/../pyvenv.cfg") ? "\(directory)/python3" : nil
   }
 
-  /// Symbolic links stay, because they are what makes a virtual environment.
+  /// Returns the path of an executable, searching `PATH` for a bare name. Symbolic links are not resolved, because
+  /// Python detects a virtual environment from the link's location.
   private static func executable(_ name: String) -> String? {
     let directories = (FlagScanner.environment("PATH") ?? "/usr/bin").split(separator: ":")
     let candidates = name.contains("/") ? [name] : directories.map { "\($0)/\(name)" }

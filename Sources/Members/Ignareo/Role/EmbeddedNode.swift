@@ -4,14 +4,16 @@ internal import Messages
 internal import Net
 internal import Role
 
-/// A node inside another command's process, which only that process can reach. It does not gossip.
+/// A node that runs inside the process of another command, and that only that process can reach. It does not join a
+/// cluster's gossip.
 package final class EmbeddedNode: Sendable {
-  /// The same in every run, so that a resumed job asks this node about the tasks that the last one had.
+  /// The name is the same in every run, so that a resumed job asks this node about the tasks of the previous run's
+  /// node.
   package static let name = "local"
 
   private let service: NodeService
 
-  /// Call it on `loop`, which becomes the node's first.
+  /// Must be called on `loop`, which becomes the node's first event loop.
   package init(_ configuration: NodeConfiguration, port: UInt16, on loop: EventLoop, log: Log) throws {
     var types = TaskTypes.builtIn
     try types.addTypes(of: configuration)
@@ -32,9 +34,9 @@ package final class EmbeddedNode: Sendable {
 
   package var loop: EventLoop { service.loop }
 
-  /// The body of `GET /status`. Read it on the node's loop.
+  /// The response body of `GET /status`. Must be read on the node's loop.
   package var status: [UInt8] { service.status(name: Self.name, version: Release.version) }
 
-  /// Cancels what is left, and ends the workers' processes.
+  /// Cancels the remaining tasks and stops the worker processes.
   package func close() async { await service.close() }
 }

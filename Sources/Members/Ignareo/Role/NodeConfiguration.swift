@@ -5,25 +5,26 @@ internal import Loop
 internal import Messages
 package import Role
 
-/// What a node is told at its start.
+/// The startup configuration of a node.
 package struct NodeConfiguration: Sendable {
   package var cluster: ClusterOptions
-  /// Event loops, each a thread of its own.
+  /// The number of event loops. Each loop has its own thread.
   package var loops: Int
-  /// Tasks that run at once, on all loops together; as many again may wait.
+  /// The maximum number of concurrent tasks across all loops. The same number of tasks can be queued in addition.
   package var capacity: Int
   package var tags: [String: String]
-  /// Requests under way to one host and port, from all loops together; more wait their turn.
+  /// The maximum number of concurrent requests to one host and port, across all loops. Further requests are queued.
   package var connectionsPerHost = Limits.connectionsPerHost
-  /// Task types that local processes run.
+  /// The task types that are implemented by local worker processes.
   package var workers: [WorkerSpecification]
-  /// Nil: it runs no code that clients send.
+  /// Nil if the node does not run Python code that clients send.
   package var python: PythonSettings?
+  /// The directories and buckets that tasks may save downloads to or upload files from.
   package var stores = Stores()
-  /// Only for an embedded node.
+  /// The log of started and finished tasks. Set only for a node that is embedded in another command.
   package var attemptLog: AttemptLog?
 
-  /// The contract's defaults.
+  /// Creates a configuration with the documented defaults.
   package init(cluster: ClusterOptions = ClusterOptions(role: .node)) {
     self.cluster = cluster
     loops = Self.cores
@@ -32,7 +33,7 @@ package struct NodeConfiguration: Sendable {
     workers = []
   }
 
-  /// - Parameter types: those that the node has in any case; no worker can have their names.
+  /// - Parameter types: the task types that the node has regardless of flags. No worker may use one of their names.
   /// - Throws: a usage error that names the flag.
   package init(flags: ScannedFlags, types: TaskTypes = .builtIn) throws(UsageError) {
     self.init(cluster: try ClusterFlags.options(from: flags, role: .node))
@@ -66,7 +67,7 @@ package struct NodeConfiguration: Sendable {
     return try PythonSettings(flags)
   }
 
-  /// The cluster's flags and a node's own.
+  /// All flags of a node: the common cluster flags and the node-specific flags.
   package static var declarations: [Flag] {
     ClusterFlags.declarations(for: .node) + [
       Flag("loops", .value("N"), "event loop threads (default: CPU cores, \(cores) here)"),
@@ -81,13 +82,14 @@ package struct NodeConfiguration: Sendable {
     ] + WorkerFlags.declarations + PythonSettings.declarations
   }
 
-  /// Those that make sense for a node inside another command.
+  /// The flags that apply to a node that is embedded in another command.
   package static var tuningDeclarations: [Flag] {
     let names = ["loops", "capacity", "connections-per-host", "tag", "memory", "allow-target", "deny-target"]
     return declarations.filter { names.contains($0.name) || $0.name.hasPrefix("worker") }
   }
 
-  /// Reads only `tuningDeclarations`, so nothing in the environment ties it to a cluster.
+  /// Creates the configuration of an embedded node. Only `tuningDeclarations` are read, so no environment variable can
+  /// make the node join a cluster.
   package init(tuning flags: ScannedFlags) throws(UsageError) {
     // One core is left to the embedded coordinator and the command itself.
     let arguments =
@@ -104,7 +106,8 @@ package struct NodeConfiguration: Sendable {
     return try NodeConfiguration(flags: flags, types: types)
   }
 
-  /// What gossip carries of it, once it is known where the API is dialled.
+  /// Returns the metadata that gossip advertises for this node. `http` is the address at which other members reach the
+  /// node's API.
   func meta(http: Authority) -> MemberMeta { MemberMeta(role: .node, http: http, tags: tags) }
 
   static var cores: Int { min(MachineCores.count, Limits.mostLoops) }

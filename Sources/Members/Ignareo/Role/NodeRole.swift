@@ -4,11 +4,11 @@ internal import Loop
 internal import Messages
 internal import Role
 
-/// The node's process: a service, and its place in the cluster.
+/// The entry point of a node process. It starts a `NodeService` and joins the cluster.
 package enum NodeRole {
   /// Runs on the calling thread until the node has drained.
   ///
-  /// - Parameter started: called once, when the node can be used.
+  /// - Parameter started: called once, when the node is ready.
   /// - Returns: the exit status: 0 after a drain, 2 for a usage error, 1 when the node could not start.
   package static func run(
     _ configuration: NodeConfiguration, _ types: TaskTypes, started: @escaping @Sendable (Node) -> Void = { _ in }
@@ -38,7 +38,7 @@ package enum NodeRole {
     }
   }
 
-  /// The same for a command line.
+  /// Parses the command-line arguments, runs the node, and returns the exit status.
   static func run(
     arguments: [String], _ types: TaskTypes, started: @escaping @Sendable (Node) -> Void
   ) -> Int32 {
@@ -50,7 +50,7 @@ package enum NodeRole {
     }
   }
 
-  /// What `--help` says of a program of a user's own.
+  /// Returns the `--help` text of a user's own program that runs a node with custom task types.
   static func help(program: String, _ types: TaskTypes) -> String {
     let page = """
       \(program) [flags]
@@ -67,6 +67,7 @@ package enum NodeRole {
     return HelpTable.wrappingLongLines(page, to: HelpTable.maxHelpWidth)
   }
 
+  /// Returns `count` event loops: `first`, and newly started loops for the remainder.
   static func loops(_ count: Int, first: EventLoop) throws(StartError) -> [EventLoop] {
     var loops = [first]
     do throws(LoopError) {

@@ -2,9 +2,11 @@ internal import Clockwork
 internal import Loop
 package import Net
 
+/// The Prometheus metrics of a node.
 extension NodeService {
-  /// What `GET /metrics` tells of this process; the cluster's part is its membership's. Only what is at hand on the
-  /// first loop is read: the other loops' figures are those of their last report, a second old at most.
+  /// Writes this process's metrics for `GET /metrics`, except for the cluster metrics, which `Membership` writes. Only
+  /// state on the first event loop is read. The statistics of the other loops come from their last report, which is
+  /// normally at most a second old.
   package func write(into metrics: inout MetricsWriter) {
     loop.assertCurrent()
     pool.write(into: &metrics)

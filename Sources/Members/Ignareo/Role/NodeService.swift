@@ -5,9 +5,10 @@ package import Messages
 package import Net
 package import Role
 
-/// A node without its cluster: the loops, the pool and the API, from its first listener to its last task.
+/// The parts of a node that do not depend on cluster membership: the event loops, the task pool and the HTTP API. The
+/// service manages them from startup to shutdown.
 ///
-/// Guarded by: the first loop's thread; each entry asserts it, or is async and goes there.
+/// Guarded by: the first loop's thread. Each entry point asserts that it runs there, or is async and hops there.
 package final class NodeService: @unchecked Sendable {
   package let loop: EventLoop
   package let pool: TaskPool
@@ -20,17 +21,18 @@ package final class NodeService: @unchecked Sendable {
   private var clock: LoopTimer?
   private let connectionsPerHost: Int
   private let serverLimits: HTTPServerLimits
-  /// Hears when this node begins to be slow, and when it no longer is.
+  /// Called with true when this node becomes slow (an event loop lags too much), and with false when it has recovered.
   package var onSlowness: ((Bool) -> Void)?
-  /// Others reach its API, and it asks nobody who he is.
+  /// Whether the API is unauthenticated and bound to a non-loopback address.
   var isOpen = false
   private var process = ProcessIdentity()
+  /// The value that was last passed to `onSlowness`.
   private var saysSlow = false
   private var lastSlow: Instant?
 
   /// - Parameters:
-  ///   - loops: the first one is the API's; all of them run tasks.
-  ///   - connectionsPerHost: requests under way to one host and port, from all loops together.
+  ///   - loops: the event loops that run tasks. The first loop also serves the API.
+  ///   - connectionsPerHost: the maximum number of concurrent requests to one host and port, across all loops.
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
     memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(),
@@ -43,7 +45,7 @@ package final class NodeService: @unchecked Sendable {
       shards: shards, targets: targets, stores: stores, attemptLog: attemptLog, log: log)
   }
 
-  /// - Parameter shards: how long and how much is kept of coordinators' shards.
+  /// - Parameter shards: the time and size limits for retaining coordinators' shards and their results.
   init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
     memory: Int = .max, shards: ShardShelf.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(),
@@ -53,7 +55,7 @@ package final class NodeService: @unchecked Sendable {
     var http = HTTPClientConfiguration()
     (http.maxConnectionsPerHost, http.sharedSlots) = SharedSlots.divide(
       connectionsPerHost, among: loops.count, on: loops[0])
-    // What has no descriptor yet waits as for any other place, and does not fail.
+    // Stay within the file descriptor limit, so that excess requests wait for a connection slot instead of failing.
     http.maxConnections = min(
       http.maxConnections, max(1, Limits.connections(within: ProcessSetup.openFileLimit) / loops.count))
     (http.targetGuard, http.prefersReuse) = (targets, true)
@@ -92,12 +94,12 @@ package final class NodeService: @unchecked Sendable {
     api = NodeAPI(pool: pool, shards: shards) { pool.load(lags: watch.lags) }
   }
 
-  /// Opens the API's port and starts the workers' processes. Until `serve` is called, only `/healthz` answers.
+  /// Opens the API's port and starts the worker processes. Until `serve` is called, only `/healthz` is served.
   ///
   /// - Parameters:
-  ///   - names: hosts by which others call this node.
-  ///   - locks: who gets in; nil: everybody.
-  /// - Throws: when the address cannot be bound.
+  ///   - names: the host names by which clients may address this node.
+  ///   - locks: the credentials that secure the API. If nil, the API is unauthenticated.
+  /// - Throws: if the address cannot be bound.
   package func listen(
     _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
@@ -109,12 +111,12 @@ package final class NodeService: @unchecked Sendable {
     return server.localAddress
   }
 
-  /// The first loop's, for what the process itself wants to know of other members.
+  /// The HTTP client of the first loop, which the node uses for its own requests to other cluster members.
   package var client: HTTPClient { runners[0].client }
 
   package func serve(_ surroundings: NodeAPI.Surroundings) { api.serve(surroundings) }
 
-  /// Those of the API.
+  /// The number of open connections to the API.
   var connections: Int { server?.connectionCount ?? 0 }
 
   package var load: NodeLoad {
@@ -123,7 +125,7 @@ package final class NodeService: @unchecked Sendable {
     return load
   }
 
-  /// `GET /status`.
+  /// Returns the response body of `GET /status`.
   package func status(name: String, version: String, resources: MemberResources? = nil) -> [UInt8] {
     let load = load
     var told = load.told
@@ -162,7 +164,8 @@ package final class NodeService: @unchecked Sendable {
     }
   }
 
-  /// Told at once when it begins, and its end once it has lasted: each change is news that the whole cluster gossips.
+  /// Calls `onSlowness` after a change. Slowness is reported immediately, but recovery only after it has lasted for a
+  /// while, because each change is gossiped to the whole cluster.
   private func tellSlowness() {
     let isSlow = load.isSlow
     if isSlow { lastSlow = loop.now }
@@ -171,11 +174,11 @@ package final class NodeService: @unchecked Sendable {
     onSlowness?(isSlow)
   }
 
-  // MARK: The end
+  // MARK: Shutdown
 
-  /// Takes nothing new and returns when all that was taken has ended and everyone who reads an answer has got it: the
-  /// results of shards and sockets, and those that `?wait=` waits for. A coordinator whose exchange broke counts as a
-  /// reader during the grace period. Cancelling the task ends the wait for readers.
+  /// Stops accepting tasks. Returns once all accepted tasks have ended and all results have been delivered to their
+  /// readers: shard streams, WebSockets and `?wait=` requests. A coordinator whose connection broke still counts as a
+  /// reader during the grace period. Cancelling the calling task ends the wait for readers.
   package func drain() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
@@ -183,18 +186,19 @@ package final class NodeService: @unchecked Sendable {
         api.drain()
       }
     }
-    // The last results are written by now, though perhaps to a queue that a slow reader empties.
+    // All results have been written at this point, but some may still be buffered for a slow reader.
     while server?.hasUnsentResponses == true || api.awaitsCoordinators {
       do { try await loop.sleep(for: Limits.drainPoll) } catch { return }
     }
   }
 
-  /// The unfinished tasks that clients have registered with this node, rather than with a coordinator.
+  /// The number of unfinished tasks that clients registered directly with this node, rather than with a coordinator.
   var directTasks: Int { pool.table.unended.count { if case .node = $0.owner { true } else { false } } }
 
-  /// Cancels what is left, gives its clean-up its time, and closes everything. The loops but the first are stopped.
+  /// Cancels the remaining tasks, waits for their cleanup, and closes everything. All loops except the first are
+  /// stopped.
   ///
-  /// A shard's exchange breaks without an end, which tells its coordinator to run elsewhere what may run again.
+  /// Shard streams are aborted without a final message, so their coordinators run the repeatable tasks on other nodes.
   package func close() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in

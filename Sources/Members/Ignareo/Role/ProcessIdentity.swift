@@ -1,15 +1,19 @@
-/// Lets a coordinator tell a node that was only unreachable from one that went down.
+/// A random number that identifies a node's process. A coordinator uses it to distinguish a node that was only
+/// unreachable (same number) from a node that went down (new number).
 ///
-/// A node whose first loop was blocked counts as having gone down. Otherwise a task that blocks it until gossip
-/// declares the node dead would be cleared of suspicion each time, and would run again forever.
+/// The number also changes when the node's first event loop stalls. Otherwise, a task that blocks that loop until
+/// gossip declares the node dead would never be blamed for the failure, and would be retried forever.
 struct ProcessIdentity {
-  /// Less than any gossip profile needs to declare a member dead.
+  /// The lag that counts as a stall. It is shorter than the time that any gossip profile needs to declare a member
+  /// dead.
   private static let stall = Duration.seconds(3)
 
   private var number = Self.draw()
   private var isStalled = false
 
-  /// - Parameter lag: the longest recent turn of the loop that gossips.
+  /// Returns the number, after replacing it if a new stall has begun.
+  ///
+  /// - Parameter lag: the duration of the longest recent iteration of the first loop, which runs gossip.
   @discardableResult
   mutating func update(lag: Duration) -> Int {
     if lag >= Self.stall, !isStalled { number = Self.draw() }
@@ -17,6 +21,6 @@ struct ProcessIdentity {
     return number
   }
 
-  /// Fits a JSON number.
+  /// Returns a random number that is small enough for any JSON parser to represent exactly.
   private static func draw() -> Int { .random(in: 1..<1 << 52) }
 }

@@ -1,16 +1,17 @@
 internal import Glibc
 internal import Synchronization
 
-/// A thread of its own for a role inside a program that has other threads already.
+/// Runs a node on a dedicated thread, inside a program that already has other threads.
 ///
-/// Those threads do not block the signals that the role waits for, so a handler sends them on to the role's thread,
-/// which does. When the role is over, they do again what they did before: the program may go on.
+/// Those threads do not block SIGTERM and SIGINT, which the node waits for, so a signal handler forwards both signals
+/// to the node's thread. When the node has stopped, the previous signal actions are restored, because the program may
+/// keep running.
 enum RoleThread {
-  /// The thread that waits for signals; 0 before there is one.
+  /// The thread that waits for signals, or 0 if there is none.
   private static let thread = Atomic<UInt>(0)
 
   private final class Work: @unchecked Sendable {
-    // Guarded by: handed over to the new thread, which alone touches it then.
+    // Guarded by: a transfer of ownership. Only the new thread accesses the object after the thread is created.
     let body: @Sendable () -> Int32
     let done: (Int32) -> Void
 
@@ -42,20 +43,23 @@ enum RoleThread {
 
   static func exitProcess(_ status: Int32) -> Never { exit(status) }
 
-  /// Ends the process after a text on standard output.
+  /// Prints `text` to standard output and exits with status 0.
   static func endProcess(saying text: String) -> Never {
     let bytes = Array(text.utf8)
     _ = write(STDOUT_FILENO, bytes, bytes.count)
     exit(0)
   }
 
-  /// - Returns: the previous actions. Not as Swift functions, which cannot represent `SIG_IGN` or an action's flags.
+  /// Installs handlers that forward SIGTERM and SIGINT to the calling thread.
+  ///
+  /// - Returns: the previous actions, as `sigaction` values, because a Swift function cannot represent `SIG_IGN` or an
+  ///   action's flags.
   private static func forwardSignals() -> [(number: Int32, action: sigaction)] {
     thread.store(UInt(pthread_self()), ordering: .sequentiallyConsistent)
     return [SIGTERM, SIGINT].map { number in
       var before = sigaction()
       sigaction(number, nil, &before)
-      // `pthread_kill` is async-signal-safe; the atomic was made above, so reading it is too.
+      // `pthread_kill` is async-signal-safe. So is reading the atomic, because it was already initialized above.
       signal(number) {
         let thread = RoleThread.thread.load(ordering: .relaxed)
         if thread != 0 { pthread_kill(pthread_t(thread), $0) }

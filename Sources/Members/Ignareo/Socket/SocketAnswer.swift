@@ -2,9 +2,9 @@ internal import Clockwork
 internal import JSON
 internal import Net
 
-/// What a node says on `/socket`, a message each.
+/// Encodes the messages that a node sends to clients on the WebSocket `/socket`.
 enum SocketAnswer {
-  /// One object for one task, a list for a list, in its order.
+  /// Confirms a registration, with one object for a single task, or with an array in the submitted order for a list.
   static func registered(_ records: [TaskRecord], asList: Bool) -> [UInt8] {
     message("registered") { answer in
       guard asList else { return write(records[0], into: &answer) }
@@ -12,13 +12,13 @@ enum SocketAnswer {
     }
   }
 
-  /// The task as it stands: one that ran is `running` until its own clean-up is done, one that had ended stays as it
-  /// was.
+  /// Confirms a cancellation, with the task's current state. A running task stays `running` until its cleanup has
+  /// finished, and a task that had already ended keeps its state.
   static func cancelled(_ record: TaskRecord) -> [UInt8] {
     message("cancelled") { write(record, into: &$0, withState: true) }
   }
 
-  /// As `GET /tasks/{id}`.
+  /// The result of a task, in the same format as `GET /tasks/{id}`.
   static func result(_ record: TaskRecord) -> [ArraySlice<UInt8>] {
     var writer = JSONWriter()
     return record.parts(of: &writer) { writer, value in
@@ -26,7 +26,7 @@ enum SocketAnswer {
     }
   }
 
-  /// The members of RFC 9457, and what a header says in HTTP.
+  /// An error, with the problem details of RFC 9457. `retry_after_s` replaces HTTP's `Retry-After` header.
   static func refused(_ problem: Problem, submittedID: String?) -> [UInt8] {
     message("error") { answer in
       answer.object { error in

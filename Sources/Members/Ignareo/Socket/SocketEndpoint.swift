@@ -1,25 +1,32 @@
 internal import HTTP
 internal import Net
 
-/// `GET /socket`: opens sockets, and knows those that are open. Every message is one JSON object, sent as text:
+/// Handles `GET /socket`: opens WebSockets over which clients run tasks, and tracks the open sockets. Every message is
+/// one JSON object in a text message. Client messages are on the left, and the node's are on the right:
 ///
-///     {"register":{"task":"echo","id":"mine"}}    {"registered":{"id":…,"href":…,"submitted_id":"mine"}}
-///     {"register":[{task},…]}                     {"registered":[{…},…]}, or an error and none of them
-///     {"cancel":"the task's id"}                  {"cancelled":{"id":…,"href":…,"state":"running"}}
-///     whatever cannot be done                     {"error":{"status":400,"detail":…,"pointer":"/register/args",…}}
-///                                                 {"result":{as GET /tasks/{id}}}, as each task ends
+/// ```
+/// {"register":{"task":"echo","id":"mine"}}    {"registered":{"id":…,"href":…,"submitted_id":"mine"}}
+/// {"register":[{task},…]}                     {"registered":[{…},…]}, or an error if none was registered
+/// {"cancel":"the task's id"}                  {"cancelled":{"id":…,"href":…,"state":"running"}}
+/// any request that fails                      {"error":{"status":400,"detail":…,"pointer":"/register/args",…}}
+///                                             {"result":{as GET /tasks/{id}}}, when a task ends
+/// ```
 ///
-/// Answers come in the order of the messages; results come between them, each behind its `registered`.
-/// Guarded by: the pool's loop.
+/// Responses are sent in request order. Results are interleaved with them, and a task's result always follows its
+/// `registered` message.
+///
+/// Guarded by: the event loop of the node's `TaskPool`.
 final class SocketEndpoint {
   let pool: TaskPool
+  /// Limits the total size of the results that are buffered for slow clients.
   let values: WaitingValues
   private var sockets: [ObjectIdentifier: TaskSocket] = [:]
-  /// What is held for clients which do not keep up, in bytes, over all sockets.
+  /// The total size of the results that are buffered for slow clients on all sockets, in bytes.
   var waitingBytes: Int { sockets.values.reduce(0) { $0 + $1.waitingBytes } }
 
-  /// Sockets that are open, and that ever were.
+  /// The number of open sockets.
   var count: Int { sockets.count }
+  /// The number of sockets that have ever been opened.
   private(set) var opened = 0
 
   init(pool: TaskPool, values: WaitingValues) { (self.pool, self.values) = (pool, values) }
@@ -38,7 +45,7 @@ final class SocketEndpoint {
     }
   }
 
-  /// Lets every socket end, behind the last result that is owed to it.
+  /// Closes each socket after the last of its pending results has been sent.
   func endAll() {
     for socket in Array(sockets.values) { socket.mustEndSoon() }
   }

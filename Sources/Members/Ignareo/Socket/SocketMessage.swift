@@ -1,14 +1,14 @@
 internal import JSON
 internal import Net
 
-/// What a client says on `/socket`.
+/// A message that a client sends to a node on the WebSocket `/socket`.
 enum SocketMessage {
-  /// A task, or a list of tasks that are registered together or not at all. Not looked into yet.
+  /// Registers a task, or a list of tasks atomically. The JSON has not been validated yet.
   case register(JSONValue)
-  /// A node's identifier of a task, as it was sent.
+  /// Cancels a task. The value is the ID that the node assigned to the task, not yet validated.
   case cancel(String)
 
-  /// - Throws: 400 with the pointer of what is wrong.
+  /// - Throws: a 400 problem with a JSON Pointer to the invalid part of the message.
   init(_ message: JSONValue) throws(Problem) {
     guard message.kind == .object else { throw Self.bad("", "a message must be an object") }
     var found: SocketMessage?
@@ -35,9 +35,10 @@ enum SocketMessage {
       errors: [Problem.ErrorDetail(pointer: pointer, detail: cause)])
   }
 
-  /// The name that the submitter gave the task that a problem is about.
+  /// Returns the submitter's own `id` for the task that an error refers to.
   ///
-  /// - Parameter pointer: of the problem, into the message; one that names no task means the message's only one.
+  /// - Parameter pointer: the error's JSON Pointer into the message. It is ignored if the message registers a single
+  ///   task rather than a list.
   static func submittedID(in message: JSONValue, at pointer: String) -> String? {
     guard let tasks = message["register"] else { return nil }
     guard tasks.kind == .array else { return tasks["id"]?.string }

@@ -4,13 +4,14 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// One client's socket: its messages, answered one after the other in their order, and the results of the tasks that it
-/// registered, each pushed once as it comes.
+/// One client's WebSocket connection to a node. The socket handles the client's messages sequentially, and pushes the
+/// result of each task that the client registered as soon as that task ends.
 ///
-/// A client that does not keep up is not read from (the connection sees to that), so that no more of its tasks come,
-/// and the results of those that end meanwhile wait here: as records, which outlive what the pool keeps of them. Tasks
-/// do not depend on the socket: they go on without it.
-/// Guarded by: the pool's loop.
+/// If the client reads too slowly, the connection stops reading from it, so no new tasks arrive. Tasks that end in the
+/// meantime are buffered here, and remain available even after the node's `TaskPool` has evicted them. Tasks keep
+/// running if the socket closes.
+///
+/// Guarded by: the pool's event loop.
 final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private let socket: WebSocketConnection
   private let endpoint: SocketEndpoint
@@ -18,17 +19,19 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private var pool: TaskPool { endpoint.pool }
   private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.ended($0) }
 
-  /// Of the tasks registered here, those that have not ended.
+  /// The number of unfinished tasks that were registered over this socket.
   private var unended = 0
-  /// Those that have ended and whose results wait for the client, the oldest first, and what they hold.
+  /// Finished tasks whose results have not been sent yet, oldest first.
   private var waiting = FIFO<TaskRecord>()
+  /// The total size of the results in `waiting`, in bytes.
   private var heldBytes = 0
-  /// What was counted of it together with what others hold.
+  /// The value of `heldBytes` that was last counted toward the node-wide limit on buffered results.
   private(set) var waitingBytes = 0
-  /// Whether a message is being answered: what its answer brings about is told behind it.
+  /// Whether a message is being handled. Results are buffered meanwhile, so that they follow the response.
   private var isAnswering = false
-  /// Whether a list of tasks is being read, which may take several turns; the message behind it waits.
+  /// Whether a list of tasks is being parsed, which may take several loop iterations. The next message waits.
   private var isReading = false
+  /// Whether the socket closes once all responses and results have been sent.
   private var mustEnd = false
 
   init(_ socket: WebSocketConnection, _ endpoint: SocketEndpoint, caller: Caller?) {
@@ -43,7 +46,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     if before != heldBytes { endpoint.values.changed(self, from: before) }
   }
 
-  // MARK: Messages in
+  // MARK: Receiving messages
 
   func socket(_ socket: WebSocketConnection, received message: WebSocketMessage) {
     answering {
@@ -84,7 +87,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
 
   // MARK: Registering
 
-  /// Refuses early what would be refused late.
+  /// Registers one task or a list. Capacity is checked first, to avoid parsing tasks that would be rejected anyway.
   private func register(_ tasks: JSONValue, _ message: JSONValue) {
     do throws(PoolRefusal) { try pool.checkRoom(tasks: 1, bytes: 0) } catch {
       return refuse(Problem(error).about("/register"), message)
@@ -116,7 +119,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
       } catch {
         throw Problem(error)
       }
-      // None of them ends within this turn, so that none can be missed.
+      // No task ends within this loop iteration, so setting `whenEnded` after the registration cannot miss a result.
       let records = pool.register(submission.drafts, by: caller?.name)
       for record in records { record.whenEnded = whenEnded }
       unended += records.count
@@ -138,7 +141,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     socket.send(text: SocketAnswer.cancelled(record))
   }
 
-  // MARK: Results out
+  // MARK: Sending results
 
   private func ended(_ record: TaskRecord) {
     unended -= 1
@@ -163,7 +166,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
 
   func socketShouldClose(_ socket: WebSocketConnection) { mustEndSoon() }
 
-  /// Closes as soon as every message is answered and every result is out.
+  /// Closes the socket as soon as all responses and results have been sent.
   func mustEndSoon() {
     mustEnd = true
     endOnceNothingIsOwed()
@@ -174,7 +177,8 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     socket.close(.goingAway, reason: "this node is draining")
   }
 
-  /// Its client is so far behind that what waits for it is too much for the node.
+  /// Closes the socket and drops its buffered results, because the client reads too slowly and the node-wide limit on
+  /// buffered results is exceeded.
   func giveUp() {
     pool.log.warning(
       "socket_too_slow",
@@ -202,7 +206,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
 }
 
 extension Problem {
-  /// The same of a part of a message.
+  /// Returns a copy of the problem whose JSON Pointers are prefixed with `part`, a pointer into the message.
   fileprivate func about(_ part: String) -> Problem {
     var problem = self
     if problem.errors.isEmpty { problem.errors = [ErrorDetail(pointer: "", detail: detail)] }

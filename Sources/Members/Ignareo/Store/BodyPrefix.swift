@@ -1,27 +1,30 @@
 internal import HTTP
 internal import Net
 
-/// The start of a download, kept across the responses that resume it.
+/// The first bytes of a download, retained across the range responses that resume it.
 struct BodyPrefix {
-  /// Of the first response. A 206 may omit it.
+  /// The `Content-Type` of the first response, because a later 206 response may omit the header.
   private let contentType: String?
   private let limit: Int
-  /// Whether a step reads it. Otherwise it only shows the kind of the file.
+  /// Whether the task processes the body as a page, for example to extract links. If not, the bytes serve only to
+  /// detect the file type.
   let isPage: Bool
   private var bytes: [UInt8] = []
 
-  /// - Parameter pageBytes: how much of a resumed body a step reads.
+  /// - Parameter pageBytes: how many bytes of the body the task processes as a page, or nil if it processes none.
   init(_ head: HTTPClientResponse.Head, pageBytes: Int?) {
     (contentType, limit, isPage) = (
       head.headers["content-type"], pageBytes ?? StoreLimits.sniffedBytes, pageBytes != nil
     )
   }
 
+  /// The bytes from which the file type is detected.
   var start: [UInt8] { Array(bytes.prefix(StoreLimits.sniffedBytes)) }
 
   mutating func append(_ piece: [UInt8]) { bytes += piece.prefix(limit - bytes.count) }
 
-  /// Makes the last response stand for the whole body.
+  /// Amends the last range response so that it represents the whole download. Restores the first response's
+  /// `Content-Type` and, for a page, replaces the body with the retained bytes.
   func complete(_ response: inout HTTPClientResponse) {
     if let contentType, !response.headers.contains("content-type") {
       response.head.headers.add("Content-Type", contentType)

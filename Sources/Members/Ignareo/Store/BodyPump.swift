@@ -2,12 +2,15 @@ internal import Loop
 internal import Net
 internal import Synchronization
 
-/// Moves a response body to its destination in blocks, and applies backpressure to the transfer.
+/// Writes a response body to its destination (a file or an S3 object) in blocks, and applies backpressure to the
+/// transfer. A download needs a slot, which limits the number of active downloads in the process.
 ///
-/// One block is written while the next one fills. A download only ever waits for its own write, so the shared memory
-/// budget cannot deadlock; each download can exceed it by one read from its socket.
+/// One block is written while the next block fills. A download only ever waits for its own write, so the shared memory
+/// budget cannot deadlock. Each download can exceed the budget by one read from its socket.
+///
 /// Guarded by: the loop's thread.
 final class BodyPump: @unchecked Sendable {
+  /// The number of bytes that all downloads in the process have buffered.
   private static let buffered = Atomic(0)
   private static let slots = FairSemaphore(StoreLimits.activeDownloads(within: ProcessSetup.openFileLimit))
 
@@ -17,7 +20,7 @@ final class BodyPump: @unchecked Sendable {
   private var slot: FairSemaphore.Share?
   private var buffer: [UInt8] = []
   private var expectedBytes = 0
-  /// A write, or the wait for a slot.
+  /// The operation in progress: a write, or the wait for a slot.
   private var work: Task<Void, Never>?
   private var failure: (any Error)?
   private var isResumable = false
@@ -28,7 +31,8 @@ final class BodyPump: @unchecked Sendable {
 
   deinit { Self.buffered.subtract(buffer.count, ordering: .relaxed) }
 
-  /// Call it with each response head whose body is wanted, and `settle()` when that transfer has ended.
+  /// Starts pumping a transfer. Call this for each response head whose body should be saved, and call `settle()` when
+  /// that transfer has ended.
   func attach(_ transfer: HTTPTransfer, isResumable: Bool) {
     (self.transfer, self.isResumable) = (transfer, isResumable)
     slot = slot ?? Self.slots.acquireNow(1)
@@ -37,7 +41,7 @@ final class BodyPump: @unchecked Sendable {
     start { [self] in slot = try await Self.slots.acquire(1) }
   }
 
-  /// Drops all earlier bytes.
+  /// Starts the download from its first byte, and discards all bytes received earlier.
   func begin(_ version: RemoteVersion) {
     Self.buffered.subtract(exchange(&buffer, with: []).count, ordering: .relaxed)
     expectedBytes = min(version.length ?? 0, StoreLimits.blockBytes * 3 / 2)
@@ -55,7 +59,7 @@ final class BodyPump: @unchecked Sendable {
     advance()
   }
 
-  /// Waits until no write is under way, and throws the destination's failure if there was one.
+  /// Waits until no write is in progress, and throws the destination's error if a write failed.
   func settle() async throws {
     transfer = nil
     while let work {
@@ -64,10 +68,11 @@ final class BodyPump: @unchecked Sendable {
     if let failure { throw failure }
   }
 
-  /// Call it before each request, which may wait for a connection whose holder is waiting for this slot.
+  /// Releases the slot. Call this before each request, because the request may have to wait for a connection whose
+  /// current user is waiting for this slot.
   func detach() { (slot, didDisconnect) = (nil, false) }
 
-  /// Call it after `settle()`.
+  /// Writes the remaining bytes and commits the file. Call `settle()` first.
   func publish() async throws -> SavedFile {
     let tail = exchange(&buffer, with: [])
     defer { Self.buffered.subtract(tail.count, ordering: .relaxed) }
@@ -88,7 +93,8 @@ final class BodyPump: @unchecked Sendable {
     }
   }
 
-  /// The write may be waiting for memory that another download holds until it gets this connection.
+  /// Cancels a resumable transfer whose write is taking too long. This prevents a deadlock, because the write may be
+  /// waiting for memory held by another download, which in turn waits for this connection.
   private func disconnect() {
     guard isResumable, let transfer else { return }
     didDisconnect = true
@@ -100,7 +106,7 @@ final class BodyPump: @unchecked Sendable {
       do { try await operation() } catch { failure = error }
       work = nil
       guard failure == nil else { return transfer?.cancel() ?? () }
-      // The next block leaves first: resuming can deliver more bytes at once.
+      // Start writing the next block first, because resuming the transfer can deliver more bytes immediately.
       advance()
       if work == nil || Self.buffered.load(ordering: .relaxed) <= StoreLimits.bufferedBytes { transfer?.resume() }
     }

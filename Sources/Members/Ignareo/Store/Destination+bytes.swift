@@ -1,5 +1,7 @@
+/// A convenience for a `Destination`, which writes one download to a directory or an S3 bucket.
 extension Destination {
-  /// Writes and publishes a file that is in memory.
+  /// Writes a file whose entire content is in memory, and commits it under its final name. On failure, the partial file
+  /// is discarded.
   func publish(whole bytes: [UInt8], contentType: String?) async throws -> SavedFile {
     begin(RemoteVersion(validator: nil, length: bytes.count, contentType: contentType))
     do {

@@ -1,13 +1,16 @@
 internal import Synchronization
 
-/// Adds one download to the totals of this process, which the progress line of an embedded run shows.
+/// Adds the progress of one download to the process-wide totals. A command that runs an embedded node shows those
+/// totals in its progress line.
 ///
 /// Guarded by: the download's loop; the totals are atomic.
 package final class DownloadMeter {
   package struct Totals: Equatable, Sendable {
+    /// The number of bytes that all downloads have received.
     package let received: Int
-    /// How many unfinished downloads have announced their length, and how many bytes they still expect.
+    /// The number of unfinished downloads whose length is known.
     package let sized: Int
+    /// The number of bytes that those downloads still expect.
     package let remaining: Int
 
     package init(received: Int, sized: Int, remaining: Int) {
@@ -15,7 +18,8 @@ package final class DownloadMeter {
     }
   }
 
-  /// A server can announce any length, and the sum must not overflow.
+  /// Lengths outside this range are treated as unknown, because a server can announce any length and the sum must not
+  /// overflow.
   private static let plausibleBytes = 0..<(1 << 42)
   private static let received = Atomic(0)
   private static let sized = Atomic(0)
@@ -27,11 +31,14 @@ package final class DownloadMeter {
       remaining: remaining.load(ordering: .relaxed))
   }
 
+  /// This download's contribution to `remaining`. Nil if its length is unknown.
   private var expected: Int?
 
   deinit { expect(nil) }
 
-  /// - Parameter remaining: nil if the length is unknown.
+  /// Records that `bytes` more bytes were received.
+  ///
+  /// - Parameter remaining: the number of bytes still expected, or nil if the length is unknown.
   func record(_ bytes: Int, remaining: Int?) {
     Self.received.wrappingAdd(bytes, ordering: .relaxed)
     expect(remaining.flatMap { Self.plausibleBytes.contains($0) ? $0 : nil })

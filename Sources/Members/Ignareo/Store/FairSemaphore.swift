@@ -1,6 +1,7 @@
 internal import Loop
 
-/// A weighted semaphore that tasks on any loop share. It serves them in order, so large requests do not starve.
+/// A weighted semaphore that tasks on any event loop can share. Waiters are served in FIFO order, so large requests do
+/// not starve.
 final class FairSemaphore: Sendable {
   private struct Waiter {
     let amount: Int
@@ -9,7 +10,7 @@ final class FairSemaphore: Sendable {
 
   private struct State {
     var available: Int
-    /// Tickets are served in order. One that is missing from `waiters` was cancelled.
+    /// The ticket numbers that have yet to be served, in order. A ticket that is missing from `waiters` was cancelled.
     var tickets = 0..<0
     var waiters: [Int: Waiter] = [:]
   }
@@ -19,7 +20,7 @@ final class FairSemaphore: Sendable {
 
   init(_ capacity: Int) { (self.capacity, state) = (capacity, Lock(State(available: capacity))) }
 
-  /// Held until its last reference is dropped.
+  /// An acquired amount, which is returned to the semaphore when this object is deinitialized.
   final class Share: Sendable {
     private let semaphore: FairSemaphore
     private let amount: Int
@@ -29,7 +30,7 @@ final class FairSemaphore: Sendable {
     deinit { semaphore.update { $0.available += amount } }
   }
 
-  /// Nil if the caller would have to wait.
+  /// Acquires `amount` without waiting. Returns nil if the caller would have to wait.
   func acquireNow(_ amount: Int) -> Share? {
     let isGranted = state.withLock { state in
       guard state.waiters.isEmpty, state.available >= amount else { return false }
@@ -39,7 +40,8 @@ final class FairSemaphore: Sendable {
     return isGranted ? Share(amount, of: self) : nil
   }
 
-  /// The wait ends with the caller's attempt at the latest. More than the capacity counts as all of it.
+  /// Waits until `amount` is available. The wait has no timeout of its own, and ends when the calling task is
+  /// cancelled. An amount above the capacity is clamped to the capacity.
   func acquire(_ amount: Int) async throws -> Share {
     let amount = min(amount, capacity)
     if let share = acquireNow(amount) { return share }
@@ -66,7 +68,7 @@ final class FairSemaphore: Sendable {
     return Share(amount, of: self)
   }
 
-  /// Applies a change, then resumes the waiters that fit.
+  /// Applies a change, then resumes waiters in order for as long as their amounts are available.
   private func update(_ change: (inout State) -> Void) {
     var granted: [Waiter] = []
     state.withLock { state in

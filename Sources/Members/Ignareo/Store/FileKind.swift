@@ -1,17 +1,20 @@
 internal import JSON
 
-/// What the first bytes of a file show.
+/// The type of a file, as detected from its first bytes (content sniffing).
 enum FileKind {
   case empty, html, gzip, text
   /// An image, a document, an archive or any other binary file.
   case media
 
+  /// The magic numbers of JPEG, PNG, PDF and GIF.
   private static let signatures =
     [[0xFF, 0xD8, 0xFF], [0x89] + "PNG".utf8] + ["%PDF-", "GIF8"].map { Array($0.utf8) }
+  /// The opening tags that identify HTML.
   private static let tags = "!doctype html,html,head,body,script,meta,title,form,div,h1,p".split(separator: ",")
     .map { Array("<\($0)".utf8) }
 
   init(_ start: [UInt8]) {
+    // Skip leading whitespace and a UTF-8 byte order mark, and convert ASCII letters to lowercase.
     let text = start.drop { $0 <= 0x20 || [0xEF, 0xBB, 0xBF].contains($0) }.map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
     let root = Self.skippingProlog(text[...])
     func opens(_ tag: [UInt8]) -> Bool {
@@ -33,7 +36,7 @@ enum FileKind {
       }
   }
 
-  /// Drops an XML declaration and comments.
+  /// Drops a leading XML declaration and leading comments.
   private static func skippingProlog(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var rest = text
     while let (_, close) = [("<?", "?>"), ("<!--", "-->")].first(where: { rest.starts(with: $0.0.utf8) }),

@@ -3,26 +3,31 @@ internal import Fetch
 internal import HTTP
 internal import Messages
 
-/// Identifies a download across runs, so that it replaces its own file and no other.
+/// Identifies a download across runs by hashes of its request. The owner is stored with the downloaded file, so that a
+/// later download replaces its own file and no other.
 ///
-/// One URL may serve each account its own file. A secret in a header or the URL counts by its name, so a rotated key
-/// keeps its files and two keys never share one. Within a job, the values of the job's credentials do not count either.
-/// Owners are stored with the files: the hashes must stay as they are.
+/// One URL may serve a different file to each account. A secret in a header or in the URL is therefore identified by
+/// its name, not its value. A rotated key keeps its files, and two different keys never share a file. If the download
+/// belongs to a job (a set of tasks with an ID that is stable across runs), the values of the job's credentials are
+/// ignored too. The hashes are persisted, so their computation must never change.
 final class FileOwner: Sendable {
-  /// What distinguishes one download from another.
+  /// The properties of a request that distinguish one download from another.
   private struct Traits: Equatable {
     var method = ""
     var url: String
+    /// The request headers.
     var fields: [String]
+    /// The user name of Digest authentication, and the OAuth 2 account. Each is empty if unused.
     var users = ["", ""]
     var body = ""
-    /// The names of secrets, the client certificate, and the login.
+    /// The names of the secrets, the client certificate and the login that the request uses.
     var account: [String]
 
-    /// The hash without the account, which is the owner in stores of commit bcc77c34.
+    /// The hash without `account`. Release bcc77c34 stored this hash as the owner.
     var anonymous: String { Digest.identifier(method, url, (fields.sorted() + users).joined(separator: "\n"), body) }
 
-    /// File names contain the prefix, which the account does not change, so an adopted file keeps its name.
+    /// The hash including `account`. Its prefix, which appears in file names, comes from `anonymous`, so a file keeps
+    /// its name when an account takes it over.
     var hash: String {
       let (anonymous, prefix) = (anonymous, SavePath.shortSuffixLength)
       guard !account.isEmpty else { return anonymous }
@@ -31,13 +36,16 @@ final class FileOwner: Sendable {
     }
   }
 
+  /// The maximum length of `id`, in bytes.
   static let idBytes = 65
-  /// A larger body is not searched for secrets on the event loop.
+  /// Larger request bodies are not searched for secrets, because the search runs on the event loop.
   private static let maskedBodyBytes = 64 << 10
 
-  /// In hexadecimal: that of the exact request and, if that depends on credentials, the one without their values.
+  /// The hexadecimal hash of the exact request. If that hash depends on credential values, a second hash follows that
+  /// ignores those values.
   let hashes: [String]
-  /// The hashes whose files it may replace. The first account adopts an anonymous file.
+  /// The owner hashes whose files this download may replace. They include the hash without an account, so the first
+  /// account to download such a file takes it over.
   let aliases: [String]
 
   convenience init(_ request: FetchRequest, job: SaveArgument.Job?, masks: [SecretMask]) {
@@ -65,7 +73,9 @@ final class FileOwner: Sendable {
     self.init(exact, general, job)
   }
 
-  /// - Parameter flowFile: from `FlowFiles`.
+  /// Creates the owner of a file that a flow (a multi-step task) saves.
+  ///
+  /// - Parameter flowFile: the file's identity within the flow, from `FlowFiles`.
   convenience init(flowFile: String, _ overrides: FlowOverrides?, masks: [SecretMask]) {
     let (headers, job) = (overrides?.headers ?? HTTPHeaders(), overrides?.save?.job)
     var exact = Self.traits(flowFile, headers, masks)
@@ -86,14 +96,16 @@ final class FileOwner: Sendable {
     aliases = exact.account.isEmpty ? hashes : hashes + [exact.anonymous]
   }
 
-  /// What is stored with a file.
+  /// The identifier that is stored with a file.
   var id: String { hashes.joined(separator: "-") }
-  /// For the names of files, which a rotation must not change.
+  /// The hash for file names, which does not change when credentials are rotated.
   var stableHash: String { hashes[hashes.count - 1] }
-  /// The hash in the names that the same request got outside the job.
+  /// The hash in the file names that the same request got when it ran outside the job. Nil if it equals `stableHash`.
   var formerHash: String? { hashes.dropLast().first }
 
-  /// - Parameter stored: the `id` that a file has.
+  /// Returns whether this download may replace a file.
+  ///
+  /// - Parameter stored: the `id` that is stored with the file.
   func owns(_ stored: String) -> Bool { stored.split(separator: "-").contains { aliases.contains(String($0)) } }
 
   private static func traits(_ url: String, _ headers: HTTPHeaders, _ masks: [SecretMask]) -> Traits {
@@ -120,7 +132,7 @@ final class FileOwner: Sendable {
     return url[...mark] + pairs.joined(separator: "&")
   }
 
-  /// Of `Basic` credentials; otherwise empty.
+  /// Returns the user name in a header value with `Basic` credentials, or an empty string for any other scheme.
   private static func user(in value: String) -> String {
     guard value.prefix(6).lowercased() == "basic " else { return "" }
     guard let pair = Base64.decode(value.dropFirst(6)) else { return value }

@@ -2,17 +2,19 @@ internal import Digests
 internal import Fetch
 internal import Messages
 
-/// The file that a page's Markdown goes to, in place of its HTML.
+/// Saves the Markdown conversion of a page, instead of its HTML, to a store (a directory or an S3 bucket).
 struct MarkdownFile {
   let target: SaveTarget
   let store: any Store
   let context: TaskContext
 
-  /// Nil if a page without text would replace an earlier file.
+  /// Saves the Markdown and returns the file. Returns nil, and saves nothing, if the Markdown is empty and would
+  /// replace a nonempty file.
   ///
   /// - Parameters:
-  ///   - reusesFile: leaves a file alone that has this text already.
-  ///   - earlier: for `SaveTarget.cachedContents`.
+  ///   - reusesFile: whether to skip the write if the existing file already has this content.
+  ///   - earlier: the size and hash of the Markdown of the page's cached version. An existing file with no recorded
+  ///     owner may be replaced if it has that content.
   func publish(_ markdown: String, of url: String, reusesFile: Bool, replacing earlier: FileContent?) async throws
     -> SavedFile?
   {
@@ -30,7 +32,7 @@ struct MarkdownFile {
       .publish(whole: Self.bytes(of: markdown), contentType: "text/markdown; charset=utf-8")
   }
 
-  /// Takes linear time.
+  /// Returns the size and hash of the file that `markdown` would produce. Takes linear time.
   static func content(of markdown: String) -> FileContent {
     let bytes = bytes(of: markdown)
     return FileContent(bytes: bytes.count, sha256: Digest.sha256(bytes))

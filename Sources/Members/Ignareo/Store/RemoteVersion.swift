@@ -2,15 +2,17 @@ internal import HTTP
 
 /// One version of a remote file, as far as its response headers identify it (RFC 9110, sections 8.8 and 13.1.5).
 struct RemoteVersion: Sendable, Equatable {
-  /// A strong ETag or a strong date. Without one, a download cannot resume.
+  /// A strong ETag, or a `Last-Modified` date that is a strong validator. Without a validator, a download cannot
+  /// resume.
   let validator: String?
-  /// Of the whole file.
+  /// The length of the whole file in bytes, if known.
   let length: Int?
-  /// They describe the bytes as they are saved, for a store that keeps such headers.
+  /// The type and encoding of the bytes as they are saved, for destinations that record these headers, such as S3.
   var contentType: String?
   var contentEncoding: String?
 
-  /// Whether a 206 response continues this version at `offset`. Some servers ignore `If-Range`.
+  /// Returns whether a 206 response continues this version at `offset`. The check is needed because some servers ignore
+  /// `If-Range`.
   func isContinued(by headers: HTTPHeaders, at offset: Int) -> Bool {
     guard let validator, let range = ContentRange(headers), range.first == offset else { return false }
     guard length == nil || range.total == length else { return false }
@@ -29,12 +31,14 @@ extension RemoteVersion {
   private static func validator(_ headers: HTTPHeaders) -> String? {
     if let tag = headers["etag"], tag.hasPrefix("\"") || tag.hasPrefix("W/") { return tag.hasPrefix("W/") ? nil : tag }
     guard let modified = headers["last-modified"], let seconds = HTTPDate.unixSeconds(modified) else { return nil }
-    // A file that was modified in the second of the response can change again under the same date.
+    // The date is weak if it is in the same second as the response, because the file can change again within that
+    // second.
     return headers["date"].flatMap(HTTPDate.unixSeconds) ?? .max > seconds ? modified : nil
   }
 }
 
-/// `Content-Range: bytes FIRST-LAST/TOTAL`. A range of an unknown total is useless: nothing shows where the file ends.
+/// A parsed `Content-Range: bytes FIRST-LAST/TOTAL` header. A range with an unknown total is rejected, because the end
+/// of the file could not be detected.
 struct ContentRange: Equatable {
   let first: Int
   let total: Int

@@ -1,14 +1,17 @@
 internal import Fetch
 
-/// Where a download goes, on whose behalf, and which content it must have.
+/// Describes where a download is saved in a store (a directory or an S3 bucket), and which checksum it must have.
 struct SaveTarget: Sendable {
   let path: SavePath
+  /// Identifies the download, so that it replaces only a file that the same request saved earlier.
   let owner: FileOwner
-  /// In lower case.
+  /// The expected checksum in lowercase hexadecimal, if the task specifies one.
   let sha256: String?
-  /// A name that it must not take, although it is free here: another node's directory may have it.
+  /// A file name that this download must not use even if the name is free on this node, because another download may
+  /// have that name in another node's directory.
   let sharedName: String?
-  /// The contents in its cache entry. A file without an owner, as after a copy, is its own if it has one of them.
+  /// The sizes and hashes of the bodies that the response cache has for this download. An existing file with no
+  /// recorded owner (for example, after a copy) belongs to this download if its content matches one of them.
   var cachedContents: [FileContent] = []
 
   init(_ save: SaveArgument, url: String, owner: FileOwner, layout: SavePath.Layout, isMarkdown: Bool = false)
@@ -27,7 +30,7 @@ struct SaveTarget: Sendable {
     }
   }
 
-  /// Call it before the file gets its name.
+  /// Throws if `actual` differs from the expected checksum. Call this before the file gets its final name.
   func verify(sha256 actual: String) throws(TaskFailure) {
     guard let sha256, sha256 != actual else { return }
     throw TaskFailure(
@@ -36,7 +39,8 @@ struct SaveTarget: Sendable {
         + "credentials and the checksum")
   }
 
-  /// For an explicit path, or when every derived name is taken too.
+  /// The error for a path that belongs to another download. It applies to an explicit path, or if all names that were
+  /// derived from the URL are taken.
   var conflict: TaskFailure {
     TaskFailure(
       .assertion,

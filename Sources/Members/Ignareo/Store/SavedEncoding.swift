@@ -2,28 +2,30 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
-/// What a response's `Content-Encoding` means for its file. Some servers compress whatever the request accepts, and
-/// others label an archive's own compression so.
+/// Classifies a download's `Content-Encoding`, to decide whether the saved file should be decompressed. Some servers
+/// compress a response regardless of `Accept-Encoding`. Others use the header to label a file that is itself a
+/// compressed archive.
 enum SavedEncoding {
+  /// The response is not compressed.
   case plain
   /// The compression is part of the file.
   case archive
   /// The server has compressed the file for the transfer.
   case transfer
-  /// The response has no type that shows which.
+  /// The response's media type does not show whether the compression is part of the file.
   case unknown
 
   private static let extensions = [".gz", ".tgz", ".gzip", ".svgz", ".br", ".zst"]
   private static let subtypes = ["gzip", "gunzip", "gzipped", "tgz", "compressed", "compressed-tar", "zstd", "brotli"]
 
-  /// - Parameter name: of the file in the store.
+  /// - Parameter name: the name under which the file is saved.
   init(_ head: HTTPClientResponse.Head, name: String) {
     self = .plain
     guard ResponseCoding(head.headers) != .identity else { return }
     let type = head.mediaType ?? "application/octet-stream"
     let offered = head.headers["content-disposition"]?.split(whereSeparator: "\";".contains).map(String.init) ?? []
     let names = ([name, String(head.url.prefix { $0 != "?" && $0 != "#" })] + offered).map { $0.lowercased() }
-    // HTML under an archive's name may be a login page, which only its decompressed text shows.
+    // An HTML response under an archive's name may be a login page, which can be detected only after decompression.
     let isNamedSo = names.contains {
       Self.extensions.contains(where: $0.hasSuffix) && (type != "text/html" || $0.contains(".htm"))
     }

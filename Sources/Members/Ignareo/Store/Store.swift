@@ -2,44 +2,48 @@ internal import Clockwork
 internal import Fetch
 internal import Loop
 
-/// A directory or a bucket that downloads are saved in.
+/// A directory or an S3 bucket in which downloads are saved.
 protocol Store: Sendable {
   func destination(for target: SaveTarget, _ context: TaskContext) -> any Destination
-  /// The first `StoreLimits.sniffedBytes` of the file that a download would replace; nil if there is none.
+  /// Returns the first `StoreLimits.sniffedBytes` bytes of the file that a download would replace, or nil if there is
+  /// no such file.
   func start(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]?
-  /// The file that a download would replace, if it has this content already.
+  /// Returns the file that a download would replace, if that file already has the given content.
   func file(at target: SaveTarget, with content: FileContent, _ context: TaskContext) async throws -> SavedFile?
 }
 
+/// Identifies the content of a file by its size and hash.
 struct FileContent: Sendable {
   let bytes: Int
   let sha256: String
-  /// No file from before this time has the content. Nil if that is unknown.
+  /// When the content was first seen, so an older file cannot have this content. Nil if unknown.
   var firstSeen: Timestamp?
 }
 
-/// Receives the bytes of one download. Call it on its loop, and one method at a time.
+/// Writes the bytes of one download to a store. Call its methods on the download's event loop, one at a time.
 protocol Destination: AnyObject, Sendable {
   /// Adopts the partial file of an earlier attempt, if there is one.
   ///
-  /// - Returns: its version, and how many bytes of that it has.
+  /// - Returns: the version of the remote file that was being downloaded, and the number of bytes already saved.
   func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)?
-  /// The following bytes are the start of this version, and replace all earlier ones.
+  /// Starts writing `version` from its first byte, and discards all bytes written earlier.
   func begin(_ version: RemoteVersion)
   func write(_ block: [UInt8]) async throws
-  /// Appends the last bytes, verifies the file, makes it durable and gives it its name.
+  /// Appends the last bytes, verifies the file, makes it durable, and gives it its final name.
   func publish(_ tail: [UInt8]) async throws -> SavedFile
-  /// Frees what an unpublished download holds.
+  /// Releases the resources of a download that was not published. With `keepingPartial`, the partial file may be kept
+  /// for a later attempt to resume.
   func abandon(keepingPartial: Bool) async
 }
 
 struct SavedFile: Sendable {
-  /// Relative to the store.
+  /// The path relative to the root of the store.
   let path: String
   let bytes: Int
   let sha256: String
 }
 
+/// An error in the configuration or the credentials of a store.
 struct StoreSetupError: Error {
   let message: String
 
@@ -60,9 +64,9 @@ extension BackgroundThread {
 }
 
 extension TaskFailure {
-  /// A fault that affects every download, so the batch pauses until an operator has fixed it.
+  /// Returns a failure that affects every download, so the batch pauses until an operator has fixed the cause.
   ///
-  /// - Parameter store: the name of a directory store, whose fault may affect only this node.
+  /// - Parameter store: the store's name if it is a directory, because the failure may then affect only this node.
   static func storeFault(_ message: String, directory store: String? = nil) -> TaskFailure {
     var failure = TaskFailure(.internal, message)
     failure.pausesBatch = true

@@ -5,32 +5,33 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Streams a body into a store, next to what a `BufferSink` keeps of it. When a connection breaks, it asks for the rest
-/// with `Range`.
+/// Streams a response body into a store (a directory or an S3 bucket). A `BufferSink` also keeps in memory whatever
+/// part of the body the task needs for further processing. If the connection breaks, the sink resumes the download with
+/// a `Range` request. The sink can also replay (save) a response from the response cache.
 ///
 /// Guarded by: the loop's thread.
 final class StoreSink: ReplaySink {
-  /// What a file's name and owner depend on, besides its request.
+  /// The options that determine how a file is named and saved, in addition to its request.
   struct Placement {
     var layout = SavePath.Layout.flat
-    /// Nil derives it from the request.
+    /// Identifies the download, so that it replaces only its own file. If nil, the owner is derived from the request.
     var owner: FileOwner?
     /// Whether a page is saved as Markdown.
     var convertsPages = false
   }
 
-  /// What was decided at the head of the latest response.
+  /// How the body of the latest response is handled, as decided from the response head.
   private enum Verdict {
     /// No response with an expected status has arrived.
     case pending
     case saving
-    /// The body is a page, which is kept in memory for its Markdown.
+    /// The body is an HTML page, which is kept in memory to be converted to Markdown.
     case converting
-    /// The cache has the body, and the store lacks it.
+    /// The body comes from the cache, and has yet to be written to the store.
     case replaying([UInt8])
-    /// The store has the file that the cache describes.
+    /// The store already has a file with the cached content.
     case unchanged(SavedFile)
-    /// The status is expected, but the body is not the file.
+    /// The task accepts the response's status, but the body is not saved.
     case skipped
     /// The request must start over, as when a range does not continue the bytes received so far.
     case mismatched
@@ -39,6 +40,7 @@ final class StoreSink: ReplaySink {
 
   private var request: FetchRequest
   private let maxBytes: Int?
+  /// Detects responses that are not the requested file, such as login pages.
   private let check: SubstituteCheck
   private let destination: any Destination
   private let markdownFile: MarkdownFile?
@@ -49,13 +51,14 @@ final class StoreSink: ReplaySink {
   private var version = RemoteVersion(validator: nil, length: nil)
   /// How many bytes of `version` have been received.
   private var offset = 0
-  /// Nil if only an earlier attempt has seen it.
+  /// The first bytes of the body. Nil if only an earlier attempt received them.
   private var prefix: BodyPrefix?
-  /// Set while the body is decompressed.
+  /// The size limit for the decompressed body. Nil unless the body is being decompressed.
   private var decompressionLimit: Int?
   private var verdict = Verdict.pending
+  /// Whether this attempt has started to save any response.
   private var hasSaved = false
-  /// Whether the latest request asks for the rest of the file.
+  /// Whether the latest request asks for the remainder of the file.
   private var isResuming = false
 
   init(_ request: FetchRequest, _ save: SaveArgument, _ placement: Placement, _ buffer: BufferSink, _ fetcher: Fetcher)
@@ -87,7 +90,8 @@ final class StoreSink: ReplaySink {
   }
 
   private var context: TaskContext { fetcher.context }
-  /// If the task asks for a range itself, that range is the file.
+  /// Whether the sink may send its own `Range` header. If the task requests a range itself, that range is the file to
+  /// save.
   private var mayUseRanges: Bool { request.method == "GET" && !request.headers.contains("range") }
   private var mayResend: Bool { context.run.shared.saysRepeatable != false }
   private var canResume: Bool { offset > 0 && version.validator != nil }
@@ -116,7 +120,8 @@ final class StoreSink: ReplaySink {
         offset = 0
         continue
       }
-      // Even if the request for the rest got no response, the retry has to stay on the node with the partial file.
+      // Even if the request for the remainder got no response, the retry must run on this node, which has the partial
+      // file.
       if hasSaved { failure.hadResponse = true }
       (furthest, stalls) = offset > furthest ? (offset, 0) : (furthest, stalls + 1)
       guard stalls <= StoreLimits.stalledResumes, shouldResume(after: failure) else { throw failure }
@@ -125,10 +130,14 @@ final class StoreSink: ReplaySink {
     }
   }
 
+  /// Commits the file if `publishes` is true, and discards it otherwise.
+  ///
   /// - Parameters:
-  ///   - markdown: replaces the body, also one that has been streamed because only its content shows the HTML.
-  ///   - earlier: the Markdown of the cache's baseline.
-  /// - Returns: an object with the file's members of the value.
+  ///   - markdown: if set, it is saved instead of the body. This also applies to a body that was already streamed to
+  ///     the store because only its content revealed that it is HTML.
+  ///   - earlier: the size and hash of the Markdown of the page's cached version.
+  /// - Returns: a JSON object with the file's `path`, `bytes` and `sha256`, for the task's value. If nothing was saved,
+  ///   the object has only a null `path`.
   func finish(_ response: HTTPClientResponse, publishes: Bool, markdown: String?, replacing earlier: FileContent?)
     async throws -> JSONValue
   {
@@ -169,12 +178,13 @@ final class StoreSink: ReplaySink {
 
   private func shouldResume(after failure: TaskFailure) -> Bool {
     guard hasSaved, canResume, mayResend, context.cancellation == nil else { return false }
-    // With `timeout_s` among the arguments, a timeout may be that limit and not a stall.
+    // If the request has its own `timeout_s`, a timeout may mean that this limit expired, and not that the transfer
+    // stalled.
     return failure.code == .lost || failure.code == .connect
       || (failure.code == .timeout && request.timeout == nil)
   }
 
-  /// - Throws: what no further request can fix.
+  /// Sends one request. Returns a failure if another request might succeed, and throws if no further request can help.
   private func send() async throws -> Result<HTTPClientResponse, TaskFailure> {
     var request = request
     isResuming = canResume
@@ -229,7 +239,7 @@ final class StoreSink: ReplaySink {
       context.run.shared.warn(.nothingSaved, "\(cause); run without --offline to update both")
       verdict = .skipped
     } else {
-      // The cache has a body only decompressed, and an archive is saved as it arrives.
+      // The cache holds only decompressed bodies, so it cannot supply an archive, which must be saved as it was sent.
       let encoding = SavedEncoding(response.head, name: check.target.path.names[0])
       guard isWhole, encoding == .plain || decompresses(encoding) else { return false }
       verdict = .replaying(response.body)
@@ -287,7 +297,8 @@ final class StoreSink: ReplaySink {
     }
     let isDecompressed = route.decompresses || request.headers.acceptCompression
     if !isDecompressed, encoding == .transfer || encoding == .unknown { warnOfCompression(head) }
-    // Ranges of a compressed body do not count the file's bytes, and a kept body must arrive in one response.
+    // Byte ranges of a compressed body do not match offsets in the decompressed file, and a body that is kept in memory
+    // must arrive in one response.
     let isResumable = mayUseRanges && !isDecompressed && route.use != .kept
     let announced = RemoteVersion(head.headers, isPartial: isPartial)
     version = RemoteVersion(
@@ -306,12 +317,13 @@ final class StoreSink: ReplaySink {
     return head.status == 206 && isResuming || cannotDecompress(head) && acceptCompression() ? .mismatched : .converting
   }
 
-  /// Only libcurl decompresses some codings, and it must know beforehand.
+  /// Returns whether this response's encoding cannot be decompressed. Only libcurl supports some encodings, and it must
+  /// be configured for decompression before the request is sent.
   private func cannotDecompress(_ head: HTTPClientResponse.Head) -> Bool {
     ResponseCoding(head.headers) == .unsupported && !request.headers.acceptCompression
   }
 
-  /// - Returns: false if there can be no next request to accept it.
+  /// Enables automatic decompression for the next request. Returns false if the request cannot be sent again.
   private func acceptCompression() -> Bool {
     guard mayUseRanges, mayResend else { return false }
     request.headers.remove("accept-encoding")
@@ -326,7 +338,7 @@ final class StoreSink: ReplaySink {
       var whole = head
       whole.headers.remove("content-length")
       whole.headers.add("Content-Length", "\(total)")
-      // A step needs the start of its page.
+      // Start over if the task processes the body, because only an earlier attempt received the first bytes.
       guard buffer.use(of: whole) == .dropped else { return .mismatched }
     }
     version = RemoteVersion(validator: version.validator, length: total)
@@ -353,7 +365,8 @@ final class StoreSink: ReplaySink {
     transfer?.cancel()
   }
 
-  /// The client's own limit counts each response separately, and so would miss a resumed file.
+  /// Returns a failure if `size` exceeds a size limit or the announced length. The HTTP client's own limit applies to
+  /// each response separately, and so does not cover a resumed download.
   private func excess(_ size: Int) -> TaskFailure? {
     if let limit = maxBytes, size > limit {
       return TaskFailure(

@@ -1,20 +1,23 @@
 package import Flags
 internal import Loop
 
-/// The directories and buckets that a node's tasks may write to, and those that they may read, by name.
+/// A node's stores, by name: the directories and S3 buckets that tasks may save files to, and the directories that they
+/// may upload files from.
 package struct Stores: Sendable {
   package static let flag = Flag(
     "store", .repeated("NAME=DIR"), "where tasks may save files: a directory, or s3://bucket/prefix")
   package static let readFlag = Flag("read-store", .repeated("NAME=DIR"), "a directory whose files tasks may upload")
 
-  /// Set for an embedded node with a response cache, which runs only one job.
+  /// Identifies the secrets and the proxy with which requests are sent, for the response cache. Set only for a node
+  /// that is embedded in a command and has such a cache, because that node runs only one job.
   package var cacheSource: CacheSource?
   private var stores: [String: any Store] = [:]
   private(set) var readable: [String: ReadableStore] = [:]
 
   package init() {}
 
-  /// Creates missing directories and reads S3 credentials, so call it off the event loops or before they are busy.
+  /// Opens the stores. This blocks while it creates missing directories and reads S3 credentials, so call it off the
+  /// event loops or before they are busy.
   ///
   /// - Parameter locations: directories or `s3://bucket/prefix` URLs, by name.
   package init(_ locations: [(key: String, value: String)], readable: [String: ReadableStore] = [:]) throws(UsageError)
@@ -27,7 +30,7 @@ package struct Stores: Sendable {
     }
   }
 
-  /// Those that `readFlag` declares.
+  /// Returns the readable stores that the `--read-store` flags declare.
   package static func readable(_ flags: ScannedFlags) throws(UsageError) -> [String: ReadableStore] {
     var readable: [String: ReadableStore] = [:]
     for (name, path) in try flags.pairs(readFlag.name) {

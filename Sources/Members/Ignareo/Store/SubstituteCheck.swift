@@ -3,8 +3,11 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// Recognizes a successful response that is not the requested file: a login page, a receipt, or no content.
+/// Detects a successful response that is a substitute for the requested file: a login page, a 202 acknowledgment, or an
+/// empty response. The check keeps such a response from silently replacing a file in the store (the directory or S3
+/// bucket for downloads).
 struct SubstituteCheck {
+  /// The file extensions for which HTML content is unexpected.
   private static let dataExtensions = Set(
     """
     jpg jpeg png gif webp avif heic bmp tif tiff ico svg zip gz tgz tar bz2 xz zst 7z rar jar whl deb rpm iso dmg exe \
@@ -15,38 +18,41 @@ struct SubstituteCheck {
   let target: SaveTarget
   let store: any Store
   let context: TaskContext
-  /// Wikis and source browsers name their pages after files, so a crawl expects HTML under any name.
+  /// Whether the download is part of a crawl that mirrors a site. Wikis and source browsers name their pages after
+  /// files, so such a crawl expects HTML under any name.
   let isMirror: Bool
 
-  /// - Parameter start: of the body; nil if only an earlier attempt has seen it.
-  /// - Returns: whether to publish the file.
+  /// Returns whether the response should be saved. Throws if the body is an HTML page where another file was expected.
+  ///
+  /// - Parameter start: the first bytes of the body, or nil if only an earlier attempt received them.
   func admits(_ head: HTTPClientResponse.Head, start: [UInt8]?) async throws -> Bool {
-    // A checksum is better evidence than any of these rules.
+    // If the task has an expected checksum, that checksum is more reliable than any of these heuristics.
     guard target.sha256 == nil, let start else { return true }
-    // RFC 9110, sections 15.3.3, 15.3.5 and 15.3.6.
+    // These responses do not contain a file (RFC 9110, sections 15.3.3, 15.3.5 and 15.3.6).
     if head.status == 204 || head.status == 205 || head.status == 202 && start.isEmpty {
       context.run.shared.warn(.nothingSaved, "\(Self.cause(head)); any earlier file was kept")
       return false
     }
     try await checkForPage(head, start)
-    // An empty file is valid, so a store that cannot be read must not fail it.
+    // An empty file is valid, so an error while reading the earlier file must not fail the download.
     if start.isEmpty, let earlier = try? await store.start(ofFileAt: target, context), !earlier.isEmpty {
       let cause = "\(URLTarget.forPeople(head.url)) sent an empty body"
-      // A file may really have been emptied, but then its type is not that of an error page.
+      // The remote file may really have become empty, but an HTML content type suggests an error page instead.
       guard head.mediaType != "text/html" else {
         context.run.shared.warn(.nothingSaved, "\(cause); the earlier file was kept")
         return false
       }
       context.run.shared.warn(.savedSubstitute, "\(cause), which replaced the earlier file")
     }
-    // The receipt for an accepted POST may be what the user wants to save.
+    // Save a 202 response with a warning, because the user may want the acknowledgment of an accepted POST.
     if head.status == 202, let earlier = try await store.start(ofFileAt: target, context), earlier != start {
       context.run.shared.warn(.savedSubstitute, "\(Self.cause(head)), and its receipt replaced the earlier file")
     }
     return true
   }
 
-  /// What the head alone shows.
+  /// Returns a failure if the head alone shows that the response is not the file, which is the case for an unexpected
+  /// 202 response to a GET.
   func failure(_ head: HTTPClientResponse.Head) -> TaskFailure? {
     guard head.status == 202, request.method == "GET", !request.expected.names(202) else { return nil }
     let message = "\(Self.cause(head)); it is not ready, or a firewall intervened"
@@ -67,7 +73,7 @@ struct SubstituteCheck {
     let isWrong =
       switch earlier {
       case .media: true
-      // Commit bcc77c34 saved a compressed page as it arrived.
+      // The earlier file may be a page too, because release bcc77c34 saved compressed pages without decompressing them.
       case .gzip: expectsData || head.headers["content-encoding"] == nil
       case .text: isMisnamed
       case .html, .empty, nil:

@@ -1,22 +1,27 @@
 internal import Clockwork
 internal import Loop
 
-/// A store's credentials. All uploads share one refresh, which starts before the credentials expire.
+/// Caches the AWS credentials of an S3 download destination. All uploads share one refresh, which starts before the
+/// credentials expire.
 final class AWSCredentialCache: Sendable {
   private struct State {
     var latest: Result<SignatureV4.Credentials, StoreSetupError>
     var refreshAt = Instant.distantFuture
     var refreshedAt: Instant?
-    /// Set during a refresh. Uploads wait for it at the semaphore, where they can be cancelled.
+    /// Set during a refresh, which holds the semaphore's only permit. Uploads wait on the semaphore, because that wait
+    /// can be cancelled.
     var refresh: (semaphore: FairSemaphore, share: FairSemaphore.Share?)?
 
+    /// The latest credentials, unless they have expired.
     var valid: SignatureV4.Credentials? {
       (try? latest.get()).flatMap { $0.timeLeft ?? .seconds(1) > .zero ? $0 : nil }
     }
   }
 
+  /// How long before their expiry credentials are refreshed. Short-lived credentials are refreshed halfway through
+  /// their remaining lifetime instead.
   private static let refreshLead = Duration.seconds(900)
-  /// Uploads that keep failing must not start a process each.
+  /// The minimum time between refreshes, so that repeatedly failing uploads do not each start a `credential_process`.
   private static let refreshInterval = Duration.seconds(1)
 
   private let transport: S3Transport
@@ -31,7 +36,10 @@ final class AWSCredentialCache: Sendable {
     state = Lock(initial)
   }
 
-  /// - Parameter rejected: those that S3 has just refused. Their source may have been renewed or fixed.
+  /// Returns the credentials, and first waits for a refresh if they are missing, expired or rejected.
+  ///
+  /// - Parameter rejected: the credentials that S3 has just rejected. They are reloaded, because their source may have
+  ///   been renewed or fixed.
   /// - Throws: a `StoreSetupError`, unless the caller was cancelled.
   func credentials(replacing rejected: SignatureV4.Credentials?) async throws -> SignatureV4.Credentials {
     let pending: FairSemaphore? = state.withLock { state in
@@ -71,9 +79,9 @@ final class AWSCredentialCache: Sendable {
 
   private func finish(_ result: Result<SignatureV4.Credentials, StoreSetupError>) {
     let now = MonotonicClock.now
-    // Dropping the share resumes the waiting uploads.
+    // Releasing the permit resumes the waiting uploads.
     _ = state.withLock { state in
-      // After a failure, the old credentials serve until they expire.
+      // If the refresh failed, the old credentials remain in use until they expire.
       if (try? result.get()) != nil || state.valid == nil { state.latest = result }
       state.refreshedAt = now
       state.refreshAt = state.valid?.timeLeft.map { now + max($0 / 2, $0 - Self.refreshLead) } ?? .distantFuture
@@ -83,7 +91,8 @@ final class AWSCredentialCache: Sendable {
 }
 
 extension SignatureV4.Credentials {
-  /// STS and `credential_process` use the same names. If the expiry is unreadable, S3's refusal causes the refresh.
+  /// Parses credentials from STS or from `credential_process`, which use the same field names. If the expiry cannot be
+  /// parsed, the credentials are refreshed only when S3 rejects them.
   init?(fields: (String) -> String?) {
     guard let key = fields("AccessKeyId"), let secret = fields("SecretAccessKey"), !key.isEmpty, !secret.isEmpty,
       case let token = fields("SessionToken") ?? "", (key + token).utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })

@@ -1,6 +1,6 @@
 internal import Net
 
-/// The base URL of a bucket or of STS, by the rules of the AWS SDKs.
+/// The base URL of an S3 bucket or of AWS STS, resolved by the same rules as in the AWS SDKs.
 struct AWSEndpoint: Sendable {
   private static let partitions: [(prefix: String, domain: String, dualStack: String)] = [
     ("cn-", "amazonaws.com.cn", "api.amazonwebservices.com.cn"),
@@ -10,7 +10,7 @@ struct AWSEndpoint: Sendable {
   ]
 
   private(set) var scheme = "https"
-  /// With its port.
+  /// The host, including the port if there is one.
   private(set) var host: String
   /// Percent-encoded, and without a trailing slash.
   private(set) var path = ""
@@ -56,6 +56,7 @@ struct AWSEndpoint: Sendable {
     return isDualStack ? partition?.dualStack ?? "api.aws" : partition?.domain ?? "amazonaws.com"
   }
 
+  /// Returns whether `name` is valid as a DNS label in the host of a virtual-hosted bucket.
   private static func isLabel(_ name: Substring) -> Bool {
     (3...63).contains(name.count) && name.first != "-" && name.last != "-"
       && name.allSatisfy { $0.isLowercase || $0.isNumber || $0 == "-" }

@@ -2,9 +2,10 @@
 struct AWSProfile {
   private var settings: [String: String] = [:]
 
-  /// A setting that is indented under `s3 =` gets a key such as `s3.addressing_style`.
+  /// Parses one section of the file `text`. A setting that is indented under `s3 =` gets a key such as
+  /// `s3.addressing_style`.
   ///
-  /// - Parameter name: a profile's matches both `[name]` and `[profile name]`.
+  /// - Parameter name: the name of the section. For a profile, it matches both `[name]` and `[profile name]`.
   init(named name: String, kind: String = "profile", in text: [UInt8]) {
     var isSelected = false
     var parent: (key: String, indent: Int)?

@@ -1,7 +1,7 @@
 internal import Flags
 internal import Loop
 
-/// The AWS variables of the environment, and the selected profile of the files in `~/.aws`.
+/// The AWS configuration from the `AWS_*` environment variables and from the selected profile in `~/.aws`.
 struct AWSSettings: Sendable {
   enum CredentialSource: Sendable {
     case keys(SignatureV4.Credentials)
@@ -10,16 +10,17 @@ struct AWSSettings: Sendable {
   }
 
   let region: String
-  /// PEM text.
+  /// The custom CA bundle as PEM text, if one is configured.
   let authorities: String?
+  /// Looks up an environment variable. An empty value counts as unset.
   private let variable: @Sendable (String) -> String?
   private let profileName: String
-  /// From the `credentials` file, then from `config`.
+  /// The selected profile from the `credentials` file, followed by the same profile from the `config` file.
   private let profiles: [AWSProfile]
-  /// The section that the profile names in `services`.
+  /// The `[services]` section that the profile's `services` setting names.
   private let services: AWSProfile?
 
-  /// Reads files, so it blocks.
+  /// Reads the configuration files, and therefore blocks.
   init(
     environment: @escaping @Sendable (String) -> String? = { FlagScanner.environment($0) },
     read: (_ path: String) -> [UInt8]? = { try? File.contents(at: $0) }
@@ -42,20 +43,20 @@ struct AWSSettings: Sendable {
     guard Self.isRegion(region) else { throw StoreSetupError("'\(region)' is not an AWS region") }
   }
 
-  /// A region becomes part of a host name.
+  /// Returns whether `text` is safe to use as a region, which becomes part of a host name.
   static func isRegion(_ text: String) -> Bool {
     !text.isEmpty && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-" || $0 == "_") }
   }
 
   subscript(key: String) -> String? { profiles[0][key] ?? profiles[1][key] }
 
-  /// Nil if it is not set.
+  /// Returns the value of a Boolean setting, or nil if the setting is absent.
   func isEnabled(_ key: String) -> Bool? { option(key).map { $0.lowercased() == "true" } }
 
-  /// Nil for AWS itself.
+  /// Returns the custom endpoint URL for a service, or nil if the default AWS endpoint applies.
   func endpointURL(of service: String) throws(StoreSetupError) -> String? {
     guard isEnabled("ignore_configured_endpoint_urls") != true else { return nil }
-    // The last two are the form of awscli-plugin-endpoint, which boto3 ignores.
+    // The last two candidates are the settings of awscli-plugin-endpoint, which boto3 ignores.
     let candidates = [
       variable("AWS_ENDPOINT_URL_\(service.uppercased())"), variable("AWS_ENDPOINT_URL"),
       services?["\(service).endpoint_url"], self["endpoint_url"], self["\(service).endpoint_url"],
@@ -66,8 +67,8 @@ struct AWSSettings: Sendable {
     throw StoreSetupError("the AWS profile '\(profileName)' names [services \(name)]; add that to ~/.aws/config")
   }
 
-  /// Keys come first wherever they are, so that a node which has them keeps its identity after an upgrade. Instance
-  /// metadata is never asked.
+  /// Returns the source of the credentials. Static keys from any location take precedence over other sources, so that a
+  /// node that has such keys keeps its identity after an upgrade. The instance metadata service is never queried.
   func credentialSource() throws(StoreSetupError) -> CredentialSource {
     let found = [Self.keys { variable($0.uppercased()) }] + profiles.map { profile in Self.keys { profile[$0] } }
     if let keys = found.compactMap(\.self).first { return .keys(keys) }
@@ -96,7 +97,8 @@ struct AWSSettings: Sendable {
         + "~/.aws/credentials, with keys, credential_process or web_identity_token_file")
   }
 
-  /// A setting that the variable `AWS_KEY` overrides.
+  /// Returns a profile setting, unless the corresponding environment variable (`AWS_` plus the uppercased key)
+  /// overrides it.
   private func option(_ key: String) -> String? { variable("AWS_\(key.uppercased())") ?? self[key] }
 
   private static func keys(_ setting: (String) -> String?) -> SignatureV4.Credentials? {

@@ -1,6 +1,6 @@
 /// Splits a line into words by the quoting rules of a POSIX shell. Nothing is expanded.
 enum CommandWords {
-  /// Nil if a quote is not closed, or the line ends with a backslash.
+  /// Returns the words, or nil if a quote is not closed or the line ends with a backslash.
   static func split(_ line: String) -> [String]? {
     var words: [String] = []
     var word: String?

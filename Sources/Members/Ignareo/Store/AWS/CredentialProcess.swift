@@ -4,23 +4,24 @@ internal import Loop
 
 /// One run of an AWS profile's `credential_process`, which prints credentials as JSON.
 ///
-/// Its arguments and output may hold secrets, so errors quote neither. Its standard error is the node's, where the
-/// user sees a request to log in.
-/// Guarded by: the loop's thread.
+/// The command's arguments and output may contain secrets, so error messages quote neither. The command inherits the
+/// node's standard error, so that the user sees any prompt to log in.
+///
+/// Guarded by: the event loop's thread.
 final class CredentialProcess: ChildProcessDelegate {
   private static let timeoutSeconds = 45
   private static let outputBytes = 64 << 10
 
   private let words: [String]
   private var output: [UInt8] = []
-  /// Why it was killed.
+  /// The reason why the process was killed. Nil if it was not killed.
   private var excess: String?
   private var waiter: UnsafeContinuation<ProcessTermination, Never>?
 
   init(_ words: [String]) { self.words = words }
 
   func credentials(on loop: EventLoop) async throws(StoreSetupError) -> SignatureV4.Credentials {
-    // The shell only searches PATH: it does not interpret the words.
+    // The shell is used only to search PATH. It does not interpret the words.
     var command = ProcessCommand(
       executable: "/bin/sh", arguments: ["sh", "-c", #"exec "$@""#, "credential_process"] + words,
       environment: ProcessCommand.environment())

@@ -4,8 +4,8 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// Exchanges an OpenID Connect token, such as that of a Kubernetes service account, for temporary credentials: the
-/// action `AssumeRoleWithWebIdentity` of STS.
+/// Exchanges an OpenID Connect token, such as that of a Kubernetes service account, for temporary AWS credentials. It
+/// uses the STS action `AssumeRoleWithWebIdentity`.
 struct WebIdentity: Sendable {
   private static let timeout = Duration.seconds(10)
   private static let transientCodes: Set = ["IDPCommunicationError", "Throttling"]
@@ -13,10 +13,13 @@ struct WebIdentity: Sendable {
   let tokenFile: String
   let role: String
   let session: String
+  /// The URL of the STS endpoint.
   let url: String
+  /// The custom CA bundle as PEM text, if one is configured.
   let authorities: String?
 
-  /// Call it on the transport's loop. The file is read each time, because its issuer rotates it.
+  /// Requests credentials from STS. Must be called on the transport's event loop. The token file is read on every call,
+  /// because its issuer rotates the token.
   func credentials(_ transport: S3Transport, readingOn thread: BackgroundThread) async throws(StoreSetupError)
     -> SignatureV4.Credentials
   {
