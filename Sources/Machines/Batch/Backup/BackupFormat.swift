@@ -1,17 +1,21 @@
 import Clockwork
 
-/// A backup is a plain tar archive (POSIX ustar) of a data directory, with regular files only. Its last member,
-/// `checksum`, has the CRC-32C of all bytes before that member's header.
+/// The format of a backup, which is a plain tar archive (POSIX ustar) of a coordinator's data directory, with regular
+/// files only. The last member (file in the archive), `checksum`, holds the CRC-32C of all bytes before that member's
+/// header.
 package enum BackupFormat {
   static let blockBytes = 512
   static let checksumName = "checksum"
-  /// The files at the top of the directory that are copied; not `secrets`, `peers` or the locks.
+  /// The top-level files of the data directory that a backup includes. `secrets`, `peers` and lock files are excluded.
   package static let metadataNames = ["format", "identity", "term", "worked"]
-  /// Makes a coordinator start with its batches paused, also if the archive was extracted with `tar`.
+  /// A marker file that makes a coordinator start with its batches paused, even if the archive was extracted with
+  /// `tar`.
   package static let markerName = "restored"
-  /// Only in an incomplete backup: a line for each directory that the coordinator could not read.
+  /// A file that exists only in an incomplete backup. It lists the directories that the coordinator could not read, one
+  /// per line.
   package static let omittedName = "omitted"
 
+  // Byte ranges of the size, modification time and checksum fields in a tar header.
   private static let sizeField = 124..<136
   private static let timeField = 136..<148
   private static let sumField = 148..<156
@@ -23,7 +27,8 @@ package enum BackupFormat {
     let time: Int
   }
 
-  /// Only names that a coordinator writes, so that none can leave the directory.
+  /// Whether `name` is the path of a file that a coordinator writes. Accepting only these paths prevents path
+  /// traversal.
   static func isMember(_ name: String) -> Bool {
     let parts = name.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     guard parts.count == 3 else { return metadataNames.contains(name) || name == markerName || name == omittedName }
@@ -41,16 +46,19 @@ package enum BackupFormat {
       block.replaceSubrange(offset..<offset + bytes.count, with: bytes)
     }
     put(header.name.utf8.prefix(100), at: 0)
+    // The mode, user ID and group ID.
     for (offset, value) in [(100, 0o600), (108, 0), (116, 0)] { put(field(value, width: 8), at: offset) }
     put(field(header.size, width: sizeField.count), at: sizeField.lowerBound)
     put(field(header.time, width: timeField.count), at: timeField.lowerBound)
+    // The checksum field counts as eight spaces while the sum is computed. The type flag "0" (regular file) follows it.
     put("        0".utf8, at: sumField.lowerBound)
     put("ustar\u{0}00".utf8, at: 257)
     put(field(block.reduce(0) { $0 + Int($1) }, width: sumField.count - 1), at: sumField.lowerBound)
     return block
   }
 
-  /// Nil unless it is, to the byte, a header that `bytes(of:)` writes: links, devices and extended names are not.
+  /// Parses a header block. Returns nil unless the block is byte for byte what `bytes(of:)` writes, which rules out
+  /// links, devices and extended names.
   static func header(in block: [UInt8]) -> Header? {
     guard let size = number(block[sizeField]), let time = number(block[timeField]) else { return nil }
     let name = String(decoding: block.prefix(100).prefix { $0 != 0 }, as: UTF8.self)
@@ -58,7 +66,8 @@ package enum BackupFormat {
     return bytes(of: header) == block ? header : nil
   }
 
-  /// Octal, or GNU tar's base 256 for what does not fit, such as a size from 8 GiB.
+  /// Encodes a numeric field in octal, or in GNU tar's base 256 if the value does not fit, such as a size of 8 GiB or
+  /// more.
   private static func field(_ value: Int, width: Int) -> [UInt8] {
     let digits = Array(String(value, radix: 8).utf8)
     guard digits.count >= width else { return repeatElement(0x30, count: width - 1 - digits.count) + digits + [0] }

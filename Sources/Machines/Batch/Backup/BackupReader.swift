@@ -1,14 +1,17 @@
-/// Reads an archive in `BackupFormat`, in pieces of any size. Its contents are verified only once `finish` returns.
+/// An incremental parser for a backup, which is a tar archive in `BackupFormat`. The input can be split anywhere. The
+/// contents are verified only once `finish` returns without throwing.
 package struct BackupReader: Sendable {
   package enum Event: Equatable, Sendable {
-    /// A relative path that stays within the data directory.
+    /// The start of a member (a file in the archive), with a relative path that stays within the data directory.
     case member(String)
+    /// The next bytes of the current member.
     case data(ArraySlice<UInt8>)
   }
 
   package enum Failure: Error, Equatable, CustomStringConvertible {
     case notABackup
     case corrupt(offset: Int)
+    /// The archive contains a file that does not belong in a data directory.
     case foreignMember(offset: Int)
     case wrongChecksum
     case truncated(offset: Int)
@@ -28,13 +31,14 @@ package struct BackupReader: Sendable {
     case header
     case data(left: Int, padding: Int)
     case padding(left: Int)
-    /// Nothing is left to choose: the checksum's member and the end of the archive.
+    /// All remaining bytes are known in advance: the contents of the checksum member and the end-of-archive blocks.
     case trailer(expected: ArraySlice<UInt8>)
   }
 
   private var state = State.header
+  /// The bytes of the current header received so far.
   private var block: [UInt8] = []
-  /// Of all bytes before `block`.
+  /// The CRC-32C of all bytes before `block`.
   private var checksum: UInt32 = 0
   private var byteCount = 0
 
@@ -70,7 +74,9 @@ package struct BackupReader: Sendable {
     throw byteCount < BackupFormat.blockBytes ? .notABackup : .truncated(offset: byteCount)
   }
 
-  /// - Returns: nil for the checksum's.
+  /// Parses the complete header in `block`.
+  ///
+  /// - Returns: the member's name, or nil for the checksum member.
   private mutating func readHeader() throws(Failure) -> String? {
     let (bytes, offset) = (exchange(&block, with: []), byteCount - BackupFormat.blockBytes)
     guard let header = BackupFormat.header(in: bytes) else {

@@ -1,13 +1,15 @@
-/// Writes an archive in `BackupFormat`, piece by piece.
+/// Writes a backup, which is a tar archive in `BackupFormat`, incrementally into a buffer that the caller drains with
+/// `takeOutput`.
 package struct BackupWriter: Sendable {
   private let time: Int
   private var output: [UInt8] = []
   private var checksum: UInt32 = 0
+  /// The number of zero bytes to write after the current member (file in the archive) to fill its last block.
   private var padding = 0
-  /// What the current member still lacks.
+  /// The number of bytes of the current member that have not been appended yet.
   package private(set) var missingBytes = 0
 
-  /// - Parameter time: of all members, in Unix seconds.
+  /// - Parameter time: the modification time of all members, in Unix seconds.
   package init(time: Int) { self.time = max(0, time) }
 
   package var pendingBytes: Int { output.count }
@@ -35,7 +37,7 @@ package struct BackupWriter: Sendable {
     emit([UInt8](repeating: 0, count: 2 * BackupFormat.blockBytes))
   }
 
-  /// What was written since the last call.
+  /// Removes and returns the bytes written since the last call.
   package mutating func takeOutput() -> [UInt8] { exchange(&output, with: []) }
 
   private mutating func emit(_ bytes: [UInt8]) {

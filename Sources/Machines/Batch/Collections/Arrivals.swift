@@ -1,12 +1,16 @@
-/// When the tasks of a batch arrived, in milliseconds after its acceptance. It has one entry for each addition.
+/// The arrival time of each task of a batch, in milliseconds after the batch was accepted. Tasks that were added
+/// together share one entry.
 struct Arrivals: Sendable {
   private var entries = Pieces<(first: Int, milliseconds: Int64)>()
 
-  /// - Parameter index: of the addition's first task; not less than that of any earlier one.
+  /// Records that the tasks from `index` on arrived at the given time.
+  ///
+  /// - Parameter index: the index of the first added task. It must not be less than in any earlier call.
   mutating func add(from index: Int, at milliseconds: Int64) {
     if entries.last?.milliseconds ?? 0 != milliseconds { entries.append((index, milliseconds)) }
   }
 
+  /// The arrival time of the task at `index`.
   subscript(index: Int) -> Int64 {
     var (low, high) = (0, entries.count)
     while low < high {

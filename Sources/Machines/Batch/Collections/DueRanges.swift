@@ -1,15 +1,16 @@
-/// Tasks for which a moment comes, in milliseconds after their batch's acceptance. Those that follow one another and
-/// have the same moment take 16 bytes together: most of a batch have.
+/// Maps task indexes to due times, such as the end of a delay or a deadline, in milliseconds after the batch was
+/// accepted. Consecutive tasks usually have the same due time, so they are stored as one range of 16 bytes.
 struct DueRanges: Sendable {
+  /// A range of task indexes with the same due time.
   struct Part: Comparable, Sendable {
     let due: Int64
     var first: UInt32
-    /// Behind the last one.
+    /// One past the last index.
     var end: UInt32
 
     static func < (left: Part, right: Part) -> Bool { (left.due, left.first) < (right.due, right.first) }
 
-    /// The same of tasks that stand so much further behind, and were accepted so much later.
+    /// Returns a copy with the indexes increased by `places` and the due time postponed by `milliseconds`.
     func moved(by places: Int, later milliseconds: Int64) -> Part {
       Part(due: due + milliseconds, first: first + UInt32(places), end: end + UInt32(places))
     }
@@ -19,7 +20,7 @@ struct DueRanges: Sendable {
 
   var isEmpty: Bool { parts.isEmpty }
 
-  /// - Parameter index: greater than all before.
+  /// - Parameter index: must be greater than all indexes appended so far.
   mutating func append(_ index: Int, due: Int64) {
     if let last = parts.last, last.due == due, last.end == index {
       parts[parts.count - 1].end += 1
@@ -28,7 +29,7 @@ struct DueRanges: Sendable {
     }
   }
 
-  /// - Parameter part: behind all before.
+  /// - Parameter part: must start after all ranges appended so far.
   mutating func append(_ part: Part) { parts.append(part) }
 
   func due(of index: UInt32) -> Int64? {
@@ -41,10 +42,11 @@ struct DueRanges: Sendable {
     return nil
   }
 
-  /// Tasks from this one on were accepted so much later than the batch.
+  /// Postpones the due times of the tasks from `index` on, because those tasks were accepted `milliseconds` later than
+  /// the batch.
   mutating func delay(from index: Int, by milliseconds: Int64) {
     if let place = parts.lastIndex(where: { $0.first < index }), parts[place].end > index {
-      // It goes on over what came before.
+      // This range starts before `index` and extends past it, so split it.
       var later = parts[place]
       (parts[place].end, later.first) = (UInt32(index), UInt32(index))
       parts.insert(later, at: place + 1)
@@ -55,7 +57,7 @@ struct DueRanges: Sendable {
     }
   }
 
-  /// Takes away those from this one on.
+  /// Removes the tasks whose index is `count` or greater.
   mutating func shorten(to count: Int) {
     while let last = parts.last, last.end > count {
       guard last.first < count else {

@@ -1,9 +1,9 @@
 import Clockwork
 
-/// Counts of values in log-linear buckets: 64 to each power of two, so that a quantile is at most 0.8 % from the truth.
-/// Histograms of parts add up to exactly the histogram of the whole.
+/// A histogram with log-linear buckets, 64 per power of two, so that a quantile has a relative error of at most 0.8%.
+/// Merging histograms loses no precision.
 ///
-/// After HdrHistogram (Gil Tene). Values are whole and positive; the largest is known exactly.
+/// Modeled on HdrHistogram (Gil Tene). Values are unsigned integers, and the maximum is tracked exactly.
 package struct Histogram: Sendable, Equatable {
   private static let subBits = 6
   private static let subBuckets = 1 << subBits
@@ -13,7 +13,7 @@ package struct Histogram: Sendable, Equatable {
 
   package init() {}
 
-  /// One that was kept: what is beyond all buckets or adds up to more than the count can hold is left out.
+  /// Restores a saved histogram. Ignores buckets that are out of range or that would overflow the total count.
   package init(buckets kept: [(bucket: Int, count: UInt64)], maximum: UInt64) {
     for (bucket, number) in kept where (0..<Self.bucketLimit).contains(bucket) && number <= UInt64.max - count {
       counts.add(number, to: bucket)
@@ -23,12 +23,12 @@ package struct Histogram: Sendable, Equatable {
 
   private static let bucketLimit = bucket(of: .max) + 1
 
-  /// The buckets that hold something, ascending: what `init(buckets:maximum:)` takes.
+  /// The non-empty buckets in ascending order, in the form that `init(buckets:maximum:)` takes.
   package var filled: [(bucket: Int, count: UInt64)] { counts.nonEmptyBuckets }
 
   package var count: UInt64 { counts.total }
 
-  /// - Returns: the bucket that it fell into, for who counts the same in a coarser way.
+  /// - Returns: the value's bucket, so that a caller that keeps other counts by bucket need not compute it again.
   @discardableResult
   package mutating func record(_ value: UInt64) -> Int {
     let bucket = Self.bucket(of: value)
@@ -42,7 +42,7 @@ package struct Histogram: Sendable, Equatable {
     maximum = max(maximum, other.maximum)
   }
 
-  /// The value that at least `part` (0 to 1) of all do not exceed; nil when there are none.
+  /// The value at the given quantile (0 to 1), or nil if the histogram is empty.
   package func quantile(_ part: Double) -> UInt64? {
     guard count > 0 else { return nil }
     let rank = counts.rank(of: part)
@@ -50,7 +50,8 @@ package struct Histogram: Sendable, Equatable {
     return min(Self.middle(of: bucket), maximum)
   }
 
-  /// Values below 64 have a bucket each; above, the six bits behind the leading one choose it.
+  /// Each value below 64 has its own bucket. For larger values, the position of the leading one bit and the six bits
+  /// after it select the bucket.
   package static func bucket(of value: UInt64) -> Int {
     guard value >= UInt64(subBuckets) else { return Int(value) }
     let exponent = 63 - value.leadingZeroBitCount

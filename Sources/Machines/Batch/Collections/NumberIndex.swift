@@ -1,13 +1,14 @@
-/// Finds numbers by the hash of what they stand for, in open addressing with linear probing: at most 11 bytes a
-/// number, where a dictionary would keep every key a second time.
+/// A hash index over elements that the caller stores elsewhere and identifies by number. It uses open addressing with
+/// linear probing and holds only the numbers, at most 11 bytes each, whereas a dictionary would hold a second copy of
+/// every key.
 struct NumberIndex: Sendable {
   private static let empty = UInt32.max
 
-  /// A power of two, at most three quarters full.
+  /// The hash table. Its size is a power of two, and it is at most three quarters full.
   private var places: [UInt32] = []
   private var count = 0
 
-  /// The number with this hash that `matches`.
+  /// Returns the number that was inserted with this hash and satisfies `matches`, if any.
   func number(hash: UInt64, where matches: (UInt32) -> Bool) -> UInt32? {
     guard !places.isEmpty else { return nil }
     var place = Int(truncatingIfNeeded: hash) & (places.count - 1)
@@ -18,7 +19,8 @@ struct NumberIndex: Sendable {
     return nil
   }
 
-  /// Adds a number that is not there yet. `hashOf` gives the hash of those that are, when they must move.
+  /// Inserts a number that is not in the index yet. `hashOf` returns the hash for an existing number, which is needed
+  /// when the table grows.
   mutating func insert(_ number: UInt32, hash: UInt64, hashOf: (UInt32) -> UInt64) {
     if count * 4 >= places.count * 3 {
       let old = places

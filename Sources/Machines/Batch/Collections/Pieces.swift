@@ -1,5 +1,6 @@
-/// An array in pieces of 64 Ki elements. Growing it copies nothing and leaves no room unused but in the last piece: an
-/// array that doubles would copy ten million tasks while everybody waits, and hold them up to three times for a moment.
+/// An array stored in chunks of 65,536 elements. Growing it never copies a full chunk, and only the last chunk has
+/// unused capacity. A plain array that doubles would block the event loop while it copies ten million tasks, and would
+/// briefly need up to three times their memory.
 struct Pieces<Element: Sendable>: Sendable, RandomAccessCollection, MutableCollection {
   private static var bits: Int { 16 }
   private static var size: Int { 1 << bits }
@@ -10,7 +11,7 @@ struct Pieces<Element: Sendable>: Sendable, RandomAccessCollection, MutableColle
   var startIndex: Int { 0 }
   var endIndex: Int { count }
 
-  /// Traps outside the elements.
+  /// Traps if `index` is out of bounds.
   subscript(index: Int) -> Element {
     get { pieces[index >> Self.bits][index & (Self.size - 1)] }
     _modify { yield &pieces[index >> Self.bits][index & (Self.size - 1)] }
@@ -21,14 +22,15 @@ struct Pieces<Element: Sendable>: Sendable, RandomAccessCollection, MutableColle
     let piece = count >> Self.bits
     if piece == pieces.count {
       pieces.append([])
-      // A small batch is far from a whole piece; whatever has filled one has likely more to come.
+      // A small batch needs far less than a whole chunk, but an array that has filled one chunk is likely to keep
+      // growing.
       if piece > 0 { pieces[piece].reserveCapacity(Self.size) }
     }
     pieces[piece].append(element)
     count += 1
   }
 
-  /// Takes the last elements away, down to so many.
+  /// Removes elements from the end until at most `wanted` remain.
   mutating func shorten(to wanted: Int) {
     guard wanted < count else { return }
     pieces.removeLast(pieces.count - (wanted + Self.size - 1) >> Self.bits)

@@ -1,16 +1,17 @@
-/// A slot of a `SlotTable` and the generation of its occupant, so that a stale id finds nothing.
+/// The ID of an element in a `SlotTable`: a slot number plus a generation, so that a stale ID does not match a later
+/// element in the same slot.
 protocol SlotID: Hashable, Sendable {
   var slot: UInt32 { get }
   var generation: UInt32 { get }
   init(slot: UInt32, generation: UInt32)
 }
 
-/// Values in numbered slots that are reused.
+/// A slot map (generational arena), which stores values in numbered slots and reuses the slots of removed values.
 ///
 /// The elements are not optional, because reading one field of an optional element would copy all of it.
 struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
   private var elements: [Element] = []
-  /// Odd while the slot is in use.
+  /// The generation of each slot, which is odd while the slot is in use.
   private var generations: [UInt32] = []
   private var free: [Int] = []
   /// The placeholder in an empty slot.
@@ -18,7 +19,7 @@ struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
 
   init(vacant: Element) { self.vacant = vacant }
 
-  /// Ascending by slot.
+  /// The IDs of all elements, in ascending slot order.
   var ids: [ID] { elements.indices.compactMap(id(at:)) }
 
   /// One more than the highest slot that was ever in use.
@@ -42,7 +43,7 @@ struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
     free.append(Int(id.slot))
   }
 
-  /// Nil for an empty slot.
+  /// The ID of the element in `slot`, or nil if the slot is empty.
   func id(at slot: Int) -> ID? {
     generations[slot] & 1 == 1 ? ID(slot: UInt32(slot), generation: generations[slot]) : nil
   }

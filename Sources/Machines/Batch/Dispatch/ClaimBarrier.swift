@@ -1,33 +1,39 @@
 import Clockwork
 
-/// Keeps a new process from sending tasks until it has claimed every live node.
+/// Keeps a new coordinator process from sending tasks until it has claimed every live node. Claiming a node makes the
+/// node reject requests from earlier processes of the same coordinator.
 ///
-/// An earlier process may still run on a copy of the data, and can use any node until that one is claimed. A claim is a
-/// compare-and-set on the node's record, so once all are claimed, each task that the earlier process has sent is either
-/// in this journal or has shown up as newer data. With one node left out, both processes could send the same task.
+/// An earlier process may still be running on a copy of the data, and can use any node that is not claimed yet. A claim
+/// is a compare-and-set on the node's record of the coordinator's progress. So once all nodes are claimed, each task
+/// that the earlier process sent is either in this journal or has been detected as newer data. If even one node were
+/// left out, both processes could send the same task.
 struct ClaimBarrier: Sendable {
   private enum State: Sendable {
+    /// The barrier is needed but has not closed yet.
     case pending
+    /// Tasks are held back, at most until the given time.
     case closed(until: Instant)
     case open
   }
 
-  /// Only a node that gossip reports alive and that does not respond takes this long.
+  /// How long the barrier stays closed at most. Reached only if gossip reports a node as alive but the node does not
+  /// respond.
   static let timeout = Duration.seconds(20)
-  /// Gossip declares a node dead without an input if the node has never responded.
+  /// How often to check whether the barrier can open. Polling is needed because no event arrives when gossip declares a
+  /// node dead that has never responded.
   static let reviewInterval = Duration.milliseconds(250)
 
   private var state: State
-  /// Since it has closed.
+  /// The nodes claimed since the barrier closed.
   private var claimed: Set<String> = []
 
   init(isNeeded: Bool) { state = isNeeded ? .pending : .open }
 
   var isClosed: Bool { if case .closed = state { true } else { false } }
 
-  /// Closes at most once.
+  /// Closes the barrier, unless it is not needed or has closed before.
   ///
-  /// - Returns: whether it has closed now.
+  /// - Returns: whether this call closed the barrier.
   mutating func close(at now: Instant) -> Bool {
     guard case .pending = state else { return false }
     state = .closed(until: now + Self.timeout)
@@ -38,10 +44,13 @@ struct ClaimBarrier: Sendable {
     if isClosed { claimed.insert(node) }
   }
 
+  /// Opens the barrier if all live nodes are claimed or the timeout has passed.
+  ///
   /// - Parameters:
   ///   - alive: the nodes in the cluster.
-  ///   - waiting: the nodes that have responded and are not admitted, including claimed ones that have restarted.
-  /// - Returns: nil unless it opens now; then the nodes that it has given up on.
+  ///   - waiting: the nodes that have responded but are not cleared for use yet, including claimed nodes that have
+  ///     restarted.
+  /// - Returns: the nodes that the barrier stopped waiting for, or nil if this call did not open it.
   mutating func open(alive: [String], waiting: some Collection<String>, at now: Instant) -> [String]? {
     guard case .closed(let until) = state,
       waiting.isEmpty && !claimed.isEmpty && alive.allSatisfy(claimed.contains) || now >= until

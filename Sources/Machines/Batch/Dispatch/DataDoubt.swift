@@ -1,15 +1,19 @@
 package import Clockwork
 import JSON
 
-/// The webhooks, pools and dead letters of which another coordinator may have sent or used more than the journal says.
+/// Marks the data that is in doubt because another coordinator may have run on a copy of the journal. That coordinator
+/// may have sent webhooks, used items of pools (shared lists of values that tasks draw from) or retried dead letters (a
+/// queue's failed tasks) without this journal recording it.
 ///
-/// IDs grow with time, so the newest one stands for all that existed when the doubt arose.
+/// IDs increase with time, so each property holds the newest ID that existed when the doubt arose, and covers all older
+/// IDs too.
 package struct DataDoubt: Sendable, Equatable {
-  /// Webhooks of the batches up to this one are held.
+  /// Webhooks are held back for batches with IDs up to and including this one.
   package var lastBatch: UUIDv7?
-  /// No new batch takes from the pools up to this one.
+  /// New batches cannot take items from pools with IDs up to and including this one.
   package var lastPool: UUIDv7?
-  /// A retry warns of the dead letters of the segments up to this one.
+  /// A retry of dead letters warns the client if they belong to a segment (one of the batches that make up a queue)
+  /// with an ID up to and including this one.
   package var lastSegment: UUIDv7?
 
   package init(lastBatch: UUIDv7? = nil, lastPool: UUIDv7? = nil, lastSegment: UUIDv7? = nil) {
@@ -28,6 +32,7 @@ package struct DataDoubt: Sendable, Equatable {
     if let segment = other.lastSegment, !covers(segment: segment) { lastSegment = segment }
   }
 
+  /// Reads the IDs from the JSON form of a `JournalTerm`.
   init(term: JSONValue) {
     lastBatch = term["webhooks_in_doubt"]?.string.flatMap { UUIDv7($0) }
     lastPool = term["pools_in_doubt"]?.string.flatMap { UUIDv7($0) }

@@ -1,124 +1,145 @@
 package import Clockwork
 package import Messages
 
+/// The inputs and effects of `DispatchMachine`, the state machine that sends shards to nodes and collects their
+/// results.
+///
+/// A shard has a local `ShardID` and a `wireID`, by which its node knows it. An intent is a journal record, written
+/// before sending, that lists the shard's non-repeatable tasks (those that must not run twice). A takeover is the
+/// recovery, after a restart or failover, of the batches that an earlier coordinator process started.
 extension DispatchMachine {
   /// Indirect, like `Effect`, because a copy of any case would otherwise cost as much as that of the largest.
   package indirect enum Input: Sendable {
-    /// A batch that is safe in the journal.
+    /// A new batch is durable in the journal.
     case batchAdded(UUIDv7, TaskTable, BatchChange = BatchChange())
-    /// More tasks of an open batch, or the children of its results, safe in the journal.
+    /// More tasks are durable in the journal. They were added to an open batch, or are child tasks that results added.
     case tasksAdded(UUIDv7, TaskTable)
-    /// So many results with additions have no more tasks to add.
+    /// `count` results that carried child tasks have no more children left to add.
     case parentsSettled(UUIDv7, count: Int)
-    /// An open batch gets no more, and that is safe in the journal.
+    /// An open batch was closed to new tasks, and the closing is durable in the journal.
     case batchClosed(UUIDv7)
-    /// Nothing more of the batch is wanted.
+    /// Cancels the batch.
     case cancel(UUIDv7)
-    /// Ignored while `takeover` holds the batch.
+    /// Cancels some tasks of the batch. Ignored while the batch is waiting for its takeover.
     case cancelTasks(UUIDv7, TaskCancellation)
-    /// Whether the batch is paused: nothing new of it is sent then.
+    /// Pauses (true) or resumes (false) the batch. No new tasks of a paused batch are sent.
     case pause(UUIDv7, Bool)
-    /// New terms for the batch's tasks, safe in the journal.
+    /// New settings for the batch's tasks.
     case change(UUIDv7, BatchChange)
-    /// A batch that an earlier coordinator began.
+    /// A batch that an earlier coordinator started, recovered from the journal.
     case restored(RestoredBatch)
-    /// A key's target has asked an earlier coordinator to be left alone, and so much of that is left.
+    /// A target server asked an earlier coordinator to back off from the tasks with this rate limit key. `left` is the
+    /// remaining time.
     case keyPaused(TaskKey, left: Duration)
-    /// What is left of the interval of a slow rate that an earlier coordinator charged.
+    /// An earlier coordinator sent a task under a slow rate limit for this key. `left` is the remaining part of the
+    /// `interval` between tasks.
     case keyPaced(TaskKey, left: Duration, interval: Duration)
-    /// The cluster is joined: nodes can be asked.
+    /// The coordinator has joined the cluster and can query nodes.
     case joined
-    /// Whoever has not said by now what it holds of earlier batches is not waited for.
+    /// Passes the restored batches to the scheduler without waiting for further nodes to list their shards.
     case giveOut
 
-    /// A node that appeared, or what is known of it now.
+    /// A node has appeared, or its status has changed.
     case node(NodeReport)
-    /// It left in good order, and ends what it runs.
+    /// The node has left the cluster gracefully and is finishing its running tasks.
     case nodeLeft(NodeReport)
-    /// Gossip has declared it dead, which a network partition can cause too: `Effect.nodeForgotten` follows, unless it
-    /// returns within the grace period.
+    /// Gossip has declared the node dead, which a network partition can also cause. `Effect.nodeForgotten` follows
+    /// unless the node returns within the grace period (`--grace`).
     case nodeUnreachable(String)
-    /// Its process is known to be gone: another one has its name.
+    /// The node's process is known to be gone, because another process has taken its name.
     case nodeGone(String)
 
-    /// What `Effect.ask` was answered.
+    /// The response to `Effect.ask`, which lists the shards that the node retains.
     case kept(by: String, inquiry: Int, [RetainedShard])
+    /// The request of `Effect.ask` failed.
     case notAsked(String, inquiry: Int, why: String)
-    /// What `Effect.read` gave.
+    /// The result of `Effect.read`.
     case read(ShardID, ShardReading)
-    /// What `Effect.intend` asked for is durable.
+    /// The intent requested by `Effect.intend` is durable.
     case intended(ShardID)
+    /// An event on the shard's HTTP request.
     case heard(ShardID, ShardNews)
-    /// Whether the node has taken what `Effect.cancel` asked for.
+    /// The outcome of the `Effect.cancel` with this number. `isTaken` is whether the node accepted the cancellation.
     case cancelAnswered(Int, isTaken: Bool)
 
-    /// Whether there is no room for results: then nothing new is sent.
+    /// Whether the coordinator is out of capacity for results. No new tasks are sent while this is true.
     case full(Bool)
-    /// Whether the `Fence` still waits for claims: then nothing new is sent either.
+    /// Whether the `Fence` is still locking earlier coordinator processes out of the nodes. No new tasks are sent while
+    /// this is true.
     case held(Bool)
-    /// Another coordinator has the batches now. No later input has an effect.
+    /// Another coordinator has taken over the batches. All later inputs are ignored.
     case deposed
-    /// A moment asked for by `Effect.wake` has come.
+    /// The time requested by `Effect.wake` has come.
     case wake
   }
 
-  /// What the shell has to do, in this order.
+  /// Actions for the shell (the code that does the I/O) to perform, in the order in which they are emitted.
   package indirect enum Effect: Sendable {
-    /// Tasks of one batch have their one result each.
+    /// Record the final results of these tasks, which all belong to one batch.
     case ended([TaskEnd])
-    /// An attempt that was not its task's last, and the shard whose answer told of it.
+    /// An attempt failed but was not its task's last. `toldBy` is the wire ID of the shard whose response reported the
+    /// failure.
     case attemptFailed(FailedAttempt, toldBy: UUIDv7?)
-    /// A task's target wants to be left alone, also by a coordinator that is started again.
+    /// Record that tasks with a rate limit key must wait, so that the pause survives a coordinator restart.
     case paused(KeyPause)
-    /// A node went down under tasks: a coordinator that is started again is to count that, too.
+    /// Record that a node went down while running tasks, so that the loss still counts after a coordinator restart.
     case nodeLost(NodeLossReport)
-    /// The batch was paused for this reason, and must stay so after a restart.
+    /// The batch was paused for this reason, and must stay paused after a restart.
     case stopped(UUIDv7, reason: String)
     /// Every task of the batch has its result.
     case batchEnded(UUIDv7, BatchProgress)
 
-    /// The shard's tasks are wanted: `Input.read`.
+    /// Read the shard's tasks from the journal, then respond with `Input.read`.
     case read(Shard)
-    /// It is to be durable that these tasks go to the shard's node, before they do: `Input.intended`.
+    /// Durably record the intent to send these tasks to the shard's node, then respond with `Input.intended`.
     case intend(Shard, wireID: UUIDv7, [UInt32])
-    /// The journal says that these may have acted, and they surely have not.
+    /// Retract the intent for these tasks of the batch, because they certainly did not start.
     case takeBack(UUIDv7, [UInt32])
-    /// Of the tasks that were read these stay behind when the shard goes out.
+    /// Omit these tasks, which have already been read, from the shard's request.
     case leaveOut(ShardID, [UInt32])
-    /// The tasks that were read go to the shard's node, which hands back what it has not begun within that time.
+    /// Send the tasks that were read to the shard's node. The node returns any task that it has not started within
+    /// `beginWithin`.
     case post(Shard, wireID: UUIDv7, beginWithin: Duration?)
-    /// The node is asked for the shard's results, behind so many.
+    /// Re-attach to the shard on its node, and stream its results, skipping the first `after`.
     case attach(Shard, wireID: UUIDv7, after: Int)
-    /// Of this shard nothing more is to be heard.
+    /// Abort the shard's request, and deliver no more events for it.
     case breakOff(ShardID)
-    /// The node is to cancel tasks of the shard, or to hand them back: `Input.cancelAnswered`.
+    /// Ask the node to cancel tasks of the shard, or to return them unstarted, then respond with
+    /// `Input.cancelAnswered`.
     case cancel(Int, Shard, wireID: UUIDv7, ShardCancellation)
-    /// Once all that was told of the shard is durable, its node need not keep it any more.
+    /// Once all of the shard's results are durable, notify its node that it can discard them.
     case acknowledge(Shard, wireID: UUIDv7)
-    /// The node may forget a shard of which nothing is wanted.
+    /// Ask the node to discard a shard that is no longer needed.
     case forget(wireID: UUIDv7, node: String)
-    /// The node is to say which shards of this coordinator it keeps: `Input.kept` or `notAsked`.
+    /// Ask the node which shards of this coordinator it retains, then respond with `Input.kept` or `Input.notAsked`.
+    /// `inquiry` matches the response to the request.
     case ask(String, inquiry: Int)
-    /// Nothing is under way any more with a node that has left or is unreachable.
+    /// A node that has left or is unreachable has no more shards in flight.
     case nodeForgotten(String)
 
-    /// For people.
+    /// Log an event for operators.
     case tell(Story)
-    /// `Input.wake` is due then.
+    /// Deliver `Input.wake` at this time.
     case wake(at: Instant)
   }
 
-  /// What people who look after a cluster want to know.
+  /// Events that are logged for the cluster's operators.
   package enum Story: Sendable {
+    /// The shard's connection broke, and the coordinator is trying to re-attach.
     case detached(Shard, why: String)
     case attached(Shard)
     case over(Shard, ShardEnd, why: String)
     /// The batch's tasks cannot be read now.
     case withheld(Shard)
+    /// The request to list the node's retained shards failed.
     case notAsked(String, why: String)
+    /// The node gets no tasks, because it cannot reach hosts that its peers can reach.
     case ejected(EjectedNode)
+    /// The node fails some kinds of tasks, and still gets the others.
     case impaired(ImpairedNode)
+    /// An ejected or impaired node is back in normal use.
     case restored(node: String)
+    /// The scheduler ignored an input.
     case ignored(Scheduler.Ignored)
   }
 }

@@ -1,25 +1,30 @@
 import Clockwork
 
-/// How long a coordinator waits for its nodes, in one place.
+/// Timeouts and retry limits for a coordinator's requests to its nodes.
 package enum DispatchLimits {
-  /// The backoff between tries to re-attach to a shard whose exchange broke.
+  /// The initial and maximum backoff between tries to re-attach to a shard (resume its result stream) after its
+  /// connection broke.
   static let firstAttachPause: Duration = .milliseconds(100)
   static let longestAttachPause: Duration = .seconds(2)
-  /// The default of `--grace`. A shard of repeatable tasks never waits longer.
+  /// The default of `--grace`, which is how long a shard waits for an unreachable node. A shard whose tasks are all
+  /// safe to repeat never waits longer than this default.
   package static let defaultGrace: Duration = .seconds(60)
-  /// A try that hangs when the grace period ends may have begun during the outage, so a new one gets this much time.
+  /// The extra time for one last try when the grace period ends. A try that is hanging at that point may have started
+  /// during the outage, so its failure would prove nothing.
   static let lastTry: Duration = .seconds(3)
-  /// Tries in a row that find nobody listening where the node was: its process is gone, and the shard with it.
+  /// After this many consecutive refused connections, the node's process is considered gone, along with its shards.
   static let attachRefusals = 3
-  /// Of a time that a node tells so much surely has passed here: no two clocks go more differently.
+  /// A margin for clock drift. Of a duration that a node reports, at least this fraction has certainly passed on the
+  /// coordinator's clock.
   static let clockAgreement = 0.9
-  /// How soon a node that did not take a cancellation is asked again, and how often before the exchange is broken off.
+  /// The delay before resending a cancellation that a node did not accept, and the number of retries before the shard's
+  /// request is aborted.
   static let cancelRetry: Duration = .milliseconds(500)
   static let cancelRetries = 20
-  /// Tasks of a shard that one request cancels: its target stays short.
+  /// The maximum number of task indexes in one cancellation request, which keeps the URL short.
   package static let indicesCancelled = 200
-  /// A coordinator that is started again waits so long for the nodes to say what they hold.
+  /// How long a restarted coordinator waits for the nodes to list the shards that they retain.
   static let takeoverWait: Duration = .seconds(5)
-  /// A node that has left the cluster has so long to end what it runs.
+  /// How long a node that has left the cluster gets to finish its running tasks.
   static let leaveDeadline: Duration = .seconds(60)
 }

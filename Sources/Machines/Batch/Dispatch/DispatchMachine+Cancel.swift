@@ -1,20 +1,23 @@
 import Clockwork
 import Messages
 
-/// Cancellations on their way to the nodes.
+/// Cancels batches, shards and single tasks, and retries cancellation requests until the node accepts them. `ways`
+/// holds the state of each shard in flight. `takeover` holds batches that were restored from the journal until the
+/// nodes have listed the shards that they still run.
 extension DispatchMachine {
+  /// A pending cancellation request to a node.
   struct Cancellation: Sendable {
     let shard: ShardID
-    /// Nil for all of the shard.
+    /// The tasks to cancel, or nil for the whole shard.
     var indexes: [Int]?
-    /// Whether only what has not begun is taken back, to begin elsewhere.
+    /// Whether the node should only return the tasks that it has not started, so that they can run elsewhere.
     var handsBack = false
     var tries = 0
   }
 
   mutating func cancelBatch(_ id: UUIDv7, into effects: inout [Effect]) {
     guard takeover.cancel(id) else { return tell(.cancel(id)) }
-    // While no node has been heard of there is none to wait for.
+    // No node is known yet, so there is no shard listing to wait for.
     if expectedNodes == nil { giveOut(id, into: &effects) }
   }
 
@@ -28,8 +31,8 @@ extension DispatchMachine {
     }
   }
 
-  /// Tasks of a shard that have their result from elsewhere, or whose deadline has come. If the node cannot be asked
-  /// they run to their end.
+  /// Cancels tasks that already have a result from another node, or whose deadline has passed. Tasks that have not been
+  /// sent yet are omitted from the shard. If the node cannot be reached, the tasks run to completion.
   mutating func begin(_ cancellation: Cancellation, into effects: inout [Effect]) {
     guard let way = ways[cancellation.shard] else { return }
     guard way.isUnsent, let indexes = cancellation.indexes, !cancellation.handsBack else {
@@ -44,6 +47,7 @@ extension DispatchMachine {
     ask(lastCancellation, into: &effects)
   }
 
+  /// Sends or resends the cancellation with this number, or drops it if its shard has ended.
   mutating func ask(_ number: Int, into effects: inout [Effect]) {
     guard let cancellation = cancellations[number], let way = ways[cancellation.shard], let wireID = way.wireID else {
       cancellations[number] = nil
@@ -54,22 +58,25 @@ extension DispatchMachine {
     effects.append(.cancel(number, way.shard, wireID: wireID, wish))
   }
 
-  /// A node that does not know the shard may not have read it yet, and one that cannot be reached may be in a moment:
-  /// it is asked again, for single tasks as long as their shard lasts. For a whole shard the exchange is broken off in
-  /// the end: the node cancels by itself what nobody takes up again.
+  /// Handles the outcome of a cancellation request. A failed request is retried, because the node may not have read the
+  /// shard yet, or may be reachable again soon.
+  ///
+  /// A cancellation of single tasks is retried for as long as the shard lasts. For a whole shard, the shard's request
+  /// is eventually aborted instead, because a node cancels a shard on its own if no coordinator re-attaches to it.
   mutating func cancelAnswered(_ number: Int, _ isTaken: Bool, at now: Instant, into effects: inout [Effect]) {
     guard var cancellation = cancellations.removeValue(forKey: number), let way = ways[cancellation.shard] else {
       return
     }
-    // Giving up would end non-repeatable tasks as unknown. They get enough tries for an outage to be noticed, and then
-    // its grace period.
+    // Giving up would end non-repeatable tasks (those that must not run twice) as `unknown`. So their shard gets enough
+    // retries for an outage to be detected, and then waits out the grace period for unreachable nodes.
     let isAwaited = way.shard.entries.contains { !$0.isRepeatable }
     if isTaken {
-      // The attempts then end on the exchange.
+      // The canceled attempts' results arrive on the shard's response stream. Send the remaining indexes, if any.
       cancellation.indexes = cancellation.indexes.map { Array($0.dropFirst(DispatchLimits.indicesCancelled)) }
       if cancellation.indexes?.isEmpty == false { askToCancel(cancellation, into: &effects) }
     } else if cancellation.tries < DispatchLimits.cancelRetries * (isAwaited ? 2 : 1) || cancellation.indexes != nil {
-      // A node that has not come back yet is waited for by itself.
+      // Tries are not counted while the node has not been seen since the coordinator restarted, because that wait has
+      // its own timeout.
       if !way.isUnseen { cancellation.tries = isAwaited && way.outage.deadline != nil ? 0 : cancellation.tries + 1 }
       cancellations[number] = cancellation
       timers.add(now + DispatchLimits.cancelRetry, .cancel(number))

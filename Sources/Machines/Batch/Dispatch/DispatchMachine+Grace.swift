@@ -1,11 +1,15 @@
 import Clockwork
 
-/// Nodes that cannot be reached, but whose process may be alive.
+/// Handles nodes that are unreachable but whose process may still be alive. A shard on such a node waits for a grace
+/// period (`--grace`) while the coordinator tries to re-attach to it (resume its result stream). This matters most for
+/// non-repeatable tasks, which must not run twice and so cannot be sent elsewhere. `ways` holds the state of each shard
+/// in flight.
 extension DispatchMachine {
   /// Whether gossip has declared the node dead, and shards are waiting for its return.
   package func awaitsReturn(of node: String) -> Bool { nodes[node]?.isUnreachable == true }
 
-  /// Repeatable tasks are queued again at once. The node stays known while a shard waits for it.
+  /// Handles gossip declaring the node dead. Shards that are not worth waiting for are abandoned, so their tasks are
+  /// queued again at once. The node stays in `nodes` while a shard waits for it.
   mutating func markUnreachable(_ name: String, at now: Instant, into effects: inout [Effect]) {
     let out = shardsOut(on: name)
     let awaited = out.filter { isWorthWaiting(for: $0) }
@@ -23,7 +27,8 @@ extension DispatchMachine {
     }
   }
 
-  /// The node has responded. Tries that began during the outage may hang for many seconds, so they start over.
+  /// Handles a response from the node. Re-attach requests that began during the outage may hang for many seconds, so
+  /// they are restarted.
   mutating func markReachable(_ name: String, into effects: inout [Effect]) {
     for wireID in abandoned.remove(of: name) { effects.append(.forget(wireID: wireID, node: name)) }
     guard awaitsReturn(of: name) else { return }
@@ -31,13 +36,15 @@ extension DispatchMachine {
     for id in shardsOut(on: name) where ways[id]?.outage.deadline != nil { reattach(id, into: &effects) }
   }
 
-  /// Starts the grace period, unless it is running.
+  /// Starts the shard's grace period, unless it has already started.
   mutating func beginOutage(of id: ShardID, at now: Instant) {
     guard ways[id]?.outage.deadline == nil else { return }
     let wait = isWorthWaiting(for: id) ? grace : min(grace, DispatchLimits.defaultGrace)
     if let deadline = ways[id]?.outage.begin(at: now, grace: wait) { timers.add(deadline, .graceEnds(id)) }
   }
 
+  /// Called when the grace period expires. Allows one last try to re-attach, and abandons the shard if that try also
+  /// times out.
   mutating func endGrace(of id: ShardID, at now: Instant, into effects: inout [Effect]) {
     guard let way = ways[id], let deadline = way.outage.deadline, deadline <= now else { return }
     guard let extended = ways[id]?.outage.extend(at: now) else {
@@ -53,11 +60,13 @@ extension DispatchMachine {
     attach(id, into: &effects)
   }
 
-  /// Whether giving the shard up could end a task as `unknown` or `rejected`.
+  /// Whether abandoning the shard could end a task as `unknown` (a non-repeatable task) or as `rejected` (a task that
+  /// is running on trial because it is suspected of crashing nodes).
   func isWorthWaiting(for id: ShardID) -> Bool {
     ways[id]?.shard.entries.contains { !$0.isRepeatable } == true || scheduler.isDecisiveTrial(id)
   }
 
+  /// The shards that have been sent to the node and have not ended.
   private func shardsOut(on node: String) -> [ShardID] {
     ways.filter { $0.value.shard.node == node && $0.value.isOut }.keys.sorted { $0.slot < $1.slot }
   }

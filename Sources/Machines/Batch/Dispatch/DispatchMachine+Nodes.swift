@@ -1,13 +1,17 @@
 import Clockwork
 
-/// Nodes that come, leave in good order, or are gone.
+/// Tracks nodes as they join, leave gracefully or disappear, and keeps the scheduler informed. `ways` holds the state
+/// of each shard in flight. A shard is detached while its connection is broken and the coordinator is trying to resume
+/// its result stream.
 extension DispatchMachine {
+  /// Adds a node or updates its status.
   mutating func see(_ report: NodeReport, at now: Instant, into effects: inout [Effect]) {
     markReachable(report.name, into: &effects)
     if nodes[report.name] == nil {
       nodes[report.name] = KnownNode(report: report)
     } else {
-      // An intent names the process that was known then, so its shard must not go to another.
+      // A different `shardHistory` means that the node has restarted. The journal's record of an unsent shard names the
+      // old process, so the shard must not go to the new one.
       if nodes[report.name]?.report.shardHistory != report.shardHistory {
         withdrawUnsent(from: report.name, into: &effects)
       }
@@ -15,13 +19,15 @@ extension DispatchMachine {
       nodes[report.name]?.leavesBy = nil
     }
     describe(report.name)
-    // A repetition of this report would not prove that the process is still alive.
+    // The report is passed to the scheduler again later, and must not count then as new proof that the process is
+    // alive.
     nodes[report.name]?.report.process = nil
     attachUnseen(of: report.name, at: now, into: &effects)
     ask(report.name, at: now, into: &effects)
   }
 
-  /// Ends what it runs, for a while: it is gone when nothing of it is out.
+  /// Handles a graceful leave. The node gets until a deadline to finish its shards, and is removed as soon as none is
+  /// left.
   mutating func letLeave(_ report: NodeReport, at now: Instant, into effects: inout [Effect]) {
     var report = report
     report.availability = .draining
@@ -31,6 +37,7 @@ extension DispatchMachine {
     timers.add(now + DispatchLimits.leaveDeadline, .leave(report.name))
   }
 
+  /// Removes the node and emits `Effect.nodeForgotten`.
   mutating func endLeave(of name: String, into effects: inout [Effect]) {
     forget(name, into: &effects)
     effects.append(.nodeForgotten(name))
@@ -43,6 +50,7 @@ extension DispatchMachine {
     tell(.nodeGone(name: name))
   }
 
+  /// Ends the node's shards that have not been sent yet, so that the scheduler queues their tasks again.
   mutating func withdrawUnsent(from name: String, into effects: inout [Effect]) {
     let unsent = ways.filter { $0.value.shard.node == name && $0.value.isUnsent }
     for (id, way) in unsent.sorted(by: { $0.key.slot < $1.key.slot }) {
@@ -53,7 +61,8 @@ extension DispatchMachine {
     }
   }
 
-  /// The nodes whose tasks may still turn out lost: they have left with shards, or a shard's exchange has broken.
+  /// The nodes whose tasks may still turn out to be lost: nodes that have left with unfinished shards, and nodes with a
+  /// detached shard.
   package var unsettledNodes: Set<String> {
     let leaving = nodes.filter { $0.value.leavesBy != nil }.keys
     return Set(ways.values.lazy.filter(\.outage.isTold).map(\.shard.node)).union(leaving)
@@ -61,7 +70,7 @@ extension DispatchMachine {
 
   func hasShardOut(_ node: String) -> Bool { ways.values.contains { $0.shard.node == node && $0.isOut } }
 
-  // MARK: A node that is being reached again
+  // MARK: Detached shards
 
   mutating func noteDetached(_ shard: ShardID, from node: String) {
     let isFirst = nodes[node]?.detached.isEmpty ?? false
@@ -74,12 +83,13 @@ extension DispatchMachine {
     describe(node)
   }
 
-  /// Tells the scheduler what to think of a node: while the exchange of a shard is broken it gets nothing new.
+  /// Reports the node's status to the scheduler. A node with a detached shard is reported as suspect, so that it gets
+  /// no new tasks.
   mutating func describe(_ name: String) {
     guard let node = nodes[name] else { return }
     var report = node.report
     if !node.detached.isEmpty, report.availability == .open { report.availability = .suspect }
-    // Batches must not count on it for their task types.
+    // Batches must not rely on an unreachable node to run their task types.
     if node.isUnreachable { (report.availability, report.taskTypes) = (.suspect, []) }
     tell(.node(report))
   }

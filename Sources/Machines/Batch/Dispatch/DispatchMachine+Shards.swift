@@ -1,7 +1,12 @@
 import Clockwork
 import Messages
 
-/// A shard's way: read, written down, sent, taken up again, over.
+/// The life cycle of a shard: read its tasks from the journal, record the intent, send it, receive its results,
+/// re-attach (resume the result stream) if the connection breaks, and end it.
+///
+/// The intent is a journal record, written before sending, that lists the shard's non-repeatable tasks (those that must
+/// not run twice). `ways` holds the state of each shard in flight, and `wireID` is the ID by which the node knows the
+/// shard.
 extension DispatchMachine {
   mutating func prepare(_ shard: Shard, into effects: inout [Effect]) {
     guard nodes[shard.node] != nil else { return tell(.shardEnded(shard.id, .notSent)) }
@@ -9,9 +14,11 @@ extension DispatchMachine {
     effects.append(.read(shard))
   }
 
-  /// Whether the shard's tasks are wanted still.
+  /// Whether the shard is still waiting for its tasks to be read from the journal.
   package func awaitsTasks(of id: ShardID) -> Bool { if case .reading? = ways[id]?.phase { true } else { false } }
 
+  /// Handles the tasks read from the journal. Fails those that cannot be sent, requeues those that do not fit in the
+  /// request, and sends the others, after recording the intent if one is needed.
   mutating func take(
     _ reading: ShardReading, of id: ShardID, at now: Instant, into effects: inout [Effect]
   ) {
@@ -32,7 +39,7 @@ extension DispatchMachine {
       return tell(.shardEnded(id, .withheld))
     }
     if reading.count < entries.count {
-      // Backwards, for each goes to the front of its lane.
+      // Reversed to preserve their order, because the scheduler puts each task back at the front of its queue.
       let rest = entries[reading.count...].reversed().map { AttemptResult(index: Int($0.index), outcome: .notBegun) }
       tell(.attempts(id, rest))
       entries.removeSubrange(reading.count...)
@@ -57,9 +64,10 @@ extension DispatchMachine {
     effects.append(.post(shard, wireID: wireID, beginWithin: left))
   }
 
-  /// What is not wanted any more stays behind: from its node nobody could surely take it back.
+  /// Removes canceled tasks from the shard before it is sent, because canceling them on the node is not guaranteed to
+  /// succeed.
   ///
-  /// - Returns: whether anything goes out still.
+  /// - Returns: whether any tasks are left to send.
   private mutating func leaveOut(_ id: ShardID, into effects: inout [Effect]) -> Bool {
     guard let way = ways[id], !way.leftOut.isEmpty else { return true }
     ways[id]?.leftOut = []
@@ -78,10 +86,10 @@ extension DispatchMachine {
     return true
   }
 
-  /// Whether anything of it is to be heard still.
+  /// Whether the shard is still in flight.
   package func knows(_ id: ShardID) -> Bool { ways[id] != nil }
 
-  // MARK: What is heard
+  // MARK: Responses from the node
 
   mutating func hear(_ news: ShardNews, of id: ShardID, at now: Instant, into effects: inout [Effect]) {
     guard ways[id]?.isOpen == true else { return }
@@ -109,15 +117,17 @@ extension DispatchMachine {
     }
   }
 
-  /// Of what its node has handed back no attempt is noted: the journal is to know that it went nowhere.
+  /// Retracts the intent for tasks that the node returned unstarted. No attempt is recorded for such tasks, so the
+  /// journal would otherwise show that they may have run.
   private func noteHandedBack(_ ends: [AttemptResult], of id: ShardID, into effects: inout [Effect]) {
     guard ends.contains(where: \.wasHandedBack), let shard = ways[id]?.shard else { return }
     let back = Set(ends.filter(\.wasHandedBack).map { UInt32(clamping: $0.index) })
-    // A node that says it twice does not speak of the shard that the task went out with since.
+    // Ignore a duplicate report, because the task may have been sent in another shard since the first one.
     let indexes = shard.unrepeatable.filter { back.contains($0) && scheduler.isOut(Int($0), in: id) }
     if !indexes.isEmpty { effects.append(.takeBack(shard.batch, indexes)) }
   }
 
+  /// Handles the node's confirmation that it has the shard. `number` is how many results the node skips, if it says so.
   private mutating func noteTaken(_ id: ShardID, after number: Int?, into effects: inout [Effect]) {
     ways[id]?.sentAt = nil
     guard case .attaching? = ways[id]?.phase, let shard = ways[id]?.shard else { return }
@@ -142,15 +152,16 @@ extension DispatchMachine {
       if isPosting { return end(id, .notSent, why, into: &effects) }
       interrupt(id, why, isRefused: isRefused, at: now, into: &effects)
     case .refused(_, let why, let retryAfter, _, _) where isPosting:
-      // Whatever else than results it answers, it took nothing.
+      // Any response to the initial POST other than a result stream means that the node accepted no tasks.
       end(id, retryAfter.map { .refused(retryAfter: $0) } ?? .notSent, why, into: &effects)
     case .refused(let status, let why, _, _, _) where status >= 500 || status == 429:
       interrupt(id, why, isRefused: false, at: now, into: &effects)
     case .refused(404, _, _, _, let history?) where history == recipient(of: way):
       end(id, .notSent, "it never received the shard", into: &effects)
     case .refused(404, _, _, let knowledge, _):
-      // A node that does not know the shard was started anew, or forgot it, and what its tasks did is not known; unless
-      // it knows all that it took since before this was sent: it was never read, and never will be.
+      // The node does not know the shard, so it has restarted or discarded the shard, and the tasks may have run. The
+      // exception is a node that remembers every shard it accepted since before this one was sent. Such a node never
+      // read the shard, and never will.
       if let sentAt = way.sentAt, let knowledge, knowledge * DispatchLimits.clockAgreement > now - sentAt {
         return end(id, .notSent, "it never received the shard", into: &effects)
       }
@@ -159,13 +170,16 @@ extension DispatchMachine {
     }
   }
 
-  /// The `ShardHistory` that has the shard if any has. That of another process with the node's name proves nothing.
+  /// The ID of the `ShardHistory` (a node process's record of the shards it accepted) of the process that the shard was
+  /// sent to. Only that history can prove that the shard never arrived; the history of another process with the same
+  /// node name cannot.
   private func recipient(of way: ShardWay) -> UInt64? {
     way.shard.history ?? way.wireID.flatMap { intents.history(of: $0, in: way.shard.batch) }
   }
 
-  // MARK: Taking it up again
+  // MARK: Re-attaching
 
+  /// Handles a broken request. Schedules a re-attach after a backoff, or ends the shard if no tries are left.
   private mutating func interrupt(
     _ id: ShardID, _ why: String, isRefused: Bool, at now: Instant, into effects: inout [Effect]
   ) {
@@ -188,16 +202,16 @@ extension DispatchMachine {
     attach(id, into: &effects)
   }
 
-  /// Asks the shard's node for the results that have not been heard.
+  /// Asks the shard's node for the results that have not been received yet.
   mutating func attach(_ id: ShardID, into effects: inout [Effect]) {
     guard let way = ways[id], let wireID = way.wireID else { return }
     ways[id]?.phase = .attaching
     effects.append(.attach(way.shard, wireID: wireID, after: way.heard))
   }
 
-  // MARK: The end
+  // MARK: Ending a shard
 
-  /// Of a request that is still under way.
+  /// Aborts the shard's request, which may still be in progress, and ends the shard.
   mutating func give(up id: ShardID, _ end: ShardEnd, _ why: String, into effects: inout [Effect]) {
     effects.append(.breakOff(id))
     self.end(id, end, why, into: &effects)
@@ -221,8 +235,8 @@ extension DispatchMachine {
     if isDeparted, !hasShardOut(shard.node) { endLeave(of: shard.node, into: &effects) }
   }
 
-  /// Tasks that surely have not begun, though the intent to send them may be durable: a coordinator that is started
-  /// again need not give them up.
+  /// Retracts the intent for a shard whose tasks certainly did not start, so that a restarted coordinator can still run
+  /// them.
   mutating func takeBack(_ shard: Shard, into effects: inout [Effect]) {
     let indexes = shard.unrepeatable
     if !indexes.isEmpty { effects.append(.takeBack(shard.batch, indexes)) }

@@ -1,9 +1,14 @@
 import Clockwork
 import Messages
 
-/// What an earlier coordinator began.
+/// The takeover: after a restart or failover, the coordinator recovers the batches that an earlier process started. It
+/// holds them back in `takeover` while it asks each node which shards the node still has, so that running tasks are not
+/// sent twice. It then passes the batches to the scheduler and re-attaches to those shards (resumes their result
+/// streams).
+///
+/// An inquiry is one numbered request for a node's shards. `ways` holds the state of each shard in flight.
 extension DispatchMachine {
-  /// Whoever is there will be asked, but not waited for very long.
+  /// Asks all known nodes for their shards. The restored batches wait only briefly for the responses.
   mutating func beginTakeover(at now: Instant, into effects: inout [Effect]) {
     guard takeover.count > 0 else { return }
     takeover.begin()
@@ -13,20 +18,21 @@ extension DispatchMachine {
     giveOutIfReady(into: &effects)
   }
 
-  /// From the first node on, the others have so long to say what they hold.
+  /// Starts the timeout for the nodes' responses, once the first node is known.
   private mutating func limitWaiting(at now: Instant) {
     guard !takeover.isLimited else { return }
     takeover.isLimited = true
     timers.add(now + DispatchLimits.takeoverWait, .giveOut)
   }
 
-  /// Asks a node what it holds of an earlier coordinator, when it is seen for the first time.
+  /// Asks a node that is seen for the first time which shards it retains from an earlier coordinator.
   mutating func ask(_ node: String, at now: Instant, into effects: inout [Effect]) {
     guard let inquiry = takeover.beginInquiry(of: node) else { return }
     limitWaiting(at: now)
     effects.append(.ask(node, inquiry: inquiry))
   }
 
+  /// Handles a node's list of shards. The node is asked to discard shards of batches that are not being taken over.
   mutating func take(
     _ shards: [RetainedShard], keptBy node: String, _ inquiry: Int, into effects: inout [Effect]
   ) {
@@ -36,7 +42,7 @@ extension DispatchMachine {
     giveOutIfReady(into: &effects)
   }
 
-  /// Nothing is known of it: it may hold all that it had, and it may say so in a moment.
+  /// Schedules a retry of a failed inquiry, because the node may still have all its shards and may respond soon.
   mutating func askLater(
     _ node: String, _ inquiry: Int, _ why: String, at now: Instant, into effects: inout [Effect]
   ) {
@@ -54,8 +60,8 @@ extension DispatchMachine {
     if takeover.isReady(for: expectedNodes) { giveOut(into: &effects) }
   }
 
-  /// Gives the scheduler the batches that have waited, or this one alone. It sends nothing of one before it has all:
-  /// what runs of the others has its places at limits, too.
+  /// Passes the waiting batches to the scheduler, or only the batch `id` if one is given. Sending is suspended until
+  /// the scheduler has all of them, because the running tasks of every batch count toward the limits.
   mutating func giveOut(_ id: UUIDv7? = nil, into effects: inout [Effect]) {
     let batches = takeover.giveOut(id) { [nodes] in nodes[$0]?.report.shardHistory }
     guard !batches.isEmpty else { return }
@@ -73,8 +79,9 @@ extension DispatchMachine {
     }
   }
 
-  // MARK: Shards that nodes have from before
+  // MARK: Shards sent by an earlier coordinator
 
+  /// Starts tracking such a shard, and re-attaches to it as soon as its node is known.
   mutating func adopt(_ shard: Shard, _ wireID: UUIDv7, into effects: inout [Effect]) {
     takeover.noteOwn(wireID)
     let total = max(scheduler.taskCount(of: shard.batch) ?? 0, shard.entries.count)
@@ -90,14 +97,17 @@ extension DispatchMachine {
     }
   }
 
+  /// The adopted shards whose node has not been seen since this process started.
   private var unseen: [ShardID] {
     ways.filter { if case .unseen = $0.value.phase { true } else { false } }.keys.sorted { $0.slot < $1.slot }
   }
 
-  /// A node that has not come back by now has forgotten what it held.
+  /// Ends the takeover when the grace period (`--grace`) expires. A node that has not come back by then has discarded
+  /// its shards, so they end as broken.
   mutating func forgetUnseen(at now: Instant, into effects: inout [Effect]) {
     guard takeover.count == 0 else {
-      // What the scheduler makes of these is known when it has them.
+      // The shards of batches that are still waiting are adopted only once the scheduler has the batches. So pass them
+      // on first, then try again.
       giveOut(into: &effects)
       return timers.add(now + .nanoseconds(1), .forgetUnseen)
     }

@@ -1,55 +1,68 @@
 package import Clockwork
 
-/// Decides what happens between a coordinator, its journal and its nodes, around the `Scheduler`, which decides what
-/// goes where. A machine: inputs in, effects out. The order of its effects is its promise:
-/// - What must not run twice goes out only when it is durable that it does; what surely came nowhere is taken back.
-/// - An exchange that breaks is taken up again within the grace period. Until then the node gets nothing new, and
-///   nothing of the shard runs elsewhere, except its repeatable tasks once gossip declares the node dead.
-/// - Of what an earlier coordinator began, nothing is sent before the nodes have said what they hold of it.
+/// The state machine (inputs in, effects out) that drives shards between a coordinator, its journal and its nodes. It
+/// wraps the `Scheduler`, which decides which task goes to which node. The order of the effects guarantees the
+/// following:
+/// - A non-repeatable task (one that must not run twice) is sent only after the journal has durably recorded the intent
+///   to send it. The intent is retracted if the task certainly did not start.
+/// - If a shard's connection breaks, the machine tries to re-attach (resume the result stream) for a grace period.
+///   Meanwhile the node gets no new tasks, and none of the shard's tasks run elsewhere, except repeatable ones once
+///   gossip declares the node dead.
+/// - During a takeover (the recovery of batches that an earlier coordinator started), no task of those batches is sent
+///   until the nodes have listed the shards that they still have.
 package struct DispatchMachine: Sendable {
   struct KnownNode: Sendable {
-    /// What it was last said to be.
+    /// The latest status of the node.
     var report: NodeReport
-    /// Its shards whose exchange broke and is being taken up again.
+    /// The node's shards whose connection broke and that are being re-attached.
     var detached: Set<ShardID> = []
-    /// It has left the cluster, and has so long to end what it runs.
+    /// For a node that has left the cluster, the deadline to finish its running tasks.
     var leavesBy: Instant?
-    /// Gossip has declared it dead, and shards wait for its return.
+    /// Whether gossip has declared the node dead while shards wait for its return.
     var isUnreachable = false
   }
 
   enum TimerKind: Sendable {
+    /// The backoff before re-attaching to the shard has passed.
     case takeUp(ShardID)
     case graceEnds(ShardID)
+    /// Resend the cancellation with this number.
     case cancel(Int)
+    /// Ask the node again for its list of shards.
     case ask(String, inquiry: Int)
+    /// The node's `leavesBy` deadline has passed.
     case leave(String)
-    /// Batches of an earlier coordinator have waited long enough for what nodes say.
+    /// Restored batches have waited long enough for the nodes to list their shards.
     case giveOut
-    /// Nodes that have not come back by now have forgotten what they held.
+    /// The takeover ends, because nodes that have not come back by this time have discarded their shards.
     case forgetUnseen
   }
 
   package internal(set) var scheduler: Scheduler
   var nodes: [String: KnownNode] = [:]
+  /// The state of each shard in flight.
   var ways: [ShardID: ShardWay] = [:]
   private(set) var intents = InheritedIntents()
   var abandoned = AbandonedShards()
   /// How long non-repeatable tasks wait for an unreachable node.
   package var grace = DispatchLimits.defaultGrace
+  /// Pending cancellation requests to nodes, by number.
   var cancellations: [Int: Cancellation] = [:]
   var lastCancellation = 0
   package internal(set) var takeover = Takeover()
-  /// Nodes that are in the cluster now, as far as it knows; nil while it has heard of none. The shell keeps it true
+  /// The nodes known to be in the cluster, or nil if none has been discovered yet. The caller keeps this up to date
   /// while `takeover` holds batches.
   package var expectedNodes: [String]? = []
-  /// There is no room for results.
+  /// Whether the coordinator is out of capacity for results.
   private var isFull = false
+  /// Whether sending is suspended until earlier coordinator processes are locked out of the nodes.
   private var isHeld = false
+  /// Whether another coordinator has taken over.
   private var isDeposed = false
   var timers = Timers<TimerKind>()
-  /// For the scheduler, in their order, and what it asked for in the latest one.
+  /// Inputs queued for the scheduler, in order.
   private var inputs: [Scheduler.Input] = []
+  /// A reused buffer for the effects of the scheduler's latest input.
   private var asked: [Scheduler.Effect] = []
   private var schedulerWakesAt: Instant?
 
@@ -57,12 +70,12 @@ package struct DispatchMachine: Sendable {
     scheduler = Scheduler(seed: seed, ejectsNodes: ejectsNodes, suspendsNodes: suspendsNodes)
   }
 
-  /// Takes one input. Effects are appended in the order in which they are to be done.
+  /// Handles one input, and appends effects in the order in which they must be performed.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {
     if case .deposed = input { isDeposed = true }
     guard !isDeposed else { return }
     fireTimers(at: now, into: &effects)
-    // What comes now is held against what the scheduler knows.
+    // Apply the inputs that the timers queued first, because the new input is checked against the scheduler's state.
     if !inputs.isEmpty { runScheduler(at: now, into: &effects) }
     switch consume input {
     case .batchAdded(let id, let table, let change): add(id, table, change)
@@ -108,7 +121,7 @@ package struct DispatchMachine: Sendable {
 
   private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable, _ change: BatchChange) {
     guard !change.isEmpty else { return tell(.batchAdded(id, table)) }
-    // Nothing is to go out on the terms that were changed.
+    // Suspend sending until the change is applied, so that no task is sent with the old settings.
     tell(.full(true))
     tell(.batchAdded(id, table))
     tell(.change(id, change))
@@ -120,23 +133,23 @@ package struct DispatchMachine: Sendable {
   /// The `MessageVersion` of a node.
   package func version(of node: String) -> Int { nodes[node]?.report.version ?? 1 }
 
-  /// Batches that have not ended.
+  /// The number of batches that have not ended.
   package var runningBatches: Int { scheduler.batchCount + takeover.count }
 
-  /// Whether the journal may list non-repeatable tasks as sent that their node has not acknowledged. A successor can
-  /// tell whether they ran only if the node keeps a `ShardHistory`.
+  /// Whether the journal may list non-repeatable tasks as sent that their node has not acknowledged. A later
+  /// coordinator can determine whether such tasks ran only if the node keeps a `ShardHistory`.
   package var hasTasksInTransit: Bool {
     !isDeposed && ways.values.contains { ($0.isUnsent || $0.sentAt != nil) && !$0.shard.unrepeatable.isEmpty }
   }
 
-  /// When the batch's oldest task arrived that waits for its first attempt and never had a delay.
+  /// The arrival time of the batch's oldest task that is waiting for its first attempt and never had a delay.
   package mutating func oldestWaiting(in id: UUIDv7) -> Instant? {
     takeover.holds(id) ? takeover.oldestWaiting(in: id) : scheduler.oldestWaiting(in: id)
   }
 
   // MARK: The scheduler
 
-  /// Tells the scheduler something, behind what it was told before.
+  /// Queues an input for the scheduler. `runScheduler` delivers the queued inputs in order.
   mutating func tell(_ input: consuming Scheduler.Input) { inputs.append(input) }
 
   private mutating func runScheduler(at now: Instant, into effects: inout [Effect]) {
@@ -147,7 +160,8 @@ package struct DispatchMachine: Sendable {
     var next = 0
     while next < inputs.count {
       let input = inputs[next]
-      // Held here alone, so that the scheduler takes a batch's table over instead of copying it.
+      // Drop the array's reference, so that the scheduler can take ownership of a batch's task table without copying
+      // it.
       inputs[next] = .wake
       next += 1
       scheduler.handle(input, at: now, into: &asked)
@@ -156,6 +170,7 @@ package struct DispatchMachine: Sendable {
     inputs.removeAll(keepingCapacity: true)
   }
 
+  /// Processes the scheduler's effects, and combines consecutive results of one batch into a single `Effect.ended`.
   private mutating func takeAsked(at now: Instant, into effects: inout [Effect]) {
     var asked: [Scheduler.Effect] = []
     swap(&asked, &self.asked)

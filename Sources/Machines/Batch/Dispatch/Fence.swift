@@ -1,12 +1,20 @@
 package import Clockwork
 package import Messages
 
-/// Decides whether a coordinator may use the nodes, given that copies of its data may run elsewhere. A machine.
+/// The state machine that decides whether a coordinator process may use the nodes, given that other processes may be
+/// running on copies of its data (fencing).
 ///
-/// It inspects the nodes before it claims any. If one has seen newer data, or still hears from a twin, it claims none
-/// and has its batches paused. A claim erases that evidence, so none is made before the pause and the term are durable.
-/// No task is sent until the live nodes are claimed: see `ClaimBarrier`.
-/// Once a node has obeyed this process, a refusal from it means that there is a successor, which is never outbid.
+/// Each node obeys one process per coordinator identity: the holder of its claim. This machine first inspects each node
+/// (reads its claim record), then claims it (becomes the holder by compare-and-set), and then admits it (clears it for
+/// use). A term (`JournalTerm`) identifies this process by an epoch and a random token. A twin is another live process
+/// with the same identity.
+///
+/// - If a node has seen newer data, or is still in contact with a twin, no node is claimed. The unfinished batches are
+///   put in doubt, which pauses them because their tasks may have run elsewhere.
+/// - A claim erases that evidence, so no claim is made before the pause and the term are durable.
+/// - No task is sent until the live nodes are claimed; see `ClaimBarrier`.
+/// - Once a node has obeyed this process, a refusal from that node means that there is a successor. This process is
+///   then deposed, and never tries to win the node back with a higher epoch.
 package struct Fence: Sendable {
   private enum Phase: Sendable {
     case inspecting(request: Int)
@@ -16,11 +24,13 @@ package struct Fence: Sendable {
   }
 
   private struct Node: Sendable {
+    /// Whether the node supports claims. Nodes of older releases do not.
     let keepsClaims: Bool
+    /// Identifies the node's process, so that a restart can be detected.
     let process: UInt64?
     var isSkipped = false
     var phase = Phase.inspected(ClaimRecord())
-    /// As of its latest response.
+    /// Whether the node's latest response reported a live twin.
     var hearsTwin = false
 
     var isInspected: Bool { if case .inspected = phase { true } else { false } }
@@ -29,54 +39,66 @@ package struct Fence: Sendable {
 
   private enum Timer: Sendable {
     case inspect(String)
+    /// Retry saving the term.
     case store
-    /// Only makes the machine look at the time.
+    /// Only wakes the machine, so that it checks its deadlines again.
     case review
   }
 
+  /// An operator's decision to take over with this copy of the data.
   private struct Choice: Sendable {
+    /// Whether the items of pools (shared lists of values that tasks draw from) may be used, although another process
+    /// may have used them.
     let reusesItems: Bool
   }
 
-  /// How long the first nodes' responses wait for the others'. Longer than a probe.
+  /// How long to wait for the remaining nodes after the first one is seen. Longer than a node's liveness probe of a
+  /// twin.
   private static let checkWait = ClaimRequest.probeTimeout + .seconds(1)
   private static let inspectionPause = Duration.milliseconds(500)
   private static let storePause = Duration.seconds(1)
   private static let obedientKept = 100_000
 
   package private(set) var standing = Standing.checking
-  /// False while the batches may be another coordinator's, which sends their webhooks itself.
+  /// Whether webhooks may be sent. False while the batches may belong to another coordinator, which sends their
+  /// webhooks itself.
   package private(set) var sendsWebhooks = false
-  /// The nodes in the cluster; nil if none is known. The shell keeps it current while `watchesNodes`.
+  /// The nodes in the cluster, or nil if none is known. The caller keeps this up to date while `watchesNodes` is true.
   package var expectedNodes: [String]?
-  /// As it is stored, and as it has to be.
+  /// The term as it is durably saved.
   private var term: JournalTerm
+  /// The term including changes that still have to be saved.
   private var nextTerm: JournalTerm
+  /// The term that is being saved, if any.
   private var storing: JournalTerm?
-  /// By unfinished batch, the length of its results log when the process started.
+  /// The length of each unfinished batch's results log when the process started.
   private let durableBytes: [UUIDv7: Int]
-  /// The webhooks and pools that existed then.
+  /// The webhooks and pools that existed when the process started. They are put in doubt along with the batches.
   private let inherited: DataDoubt
   private var barrier: ClaimBarrier
   private var nextReview: Instant?
-  /// Those that are not admitted.
+  /// The nodes that are not admitted yet.
   private var nodes: [String: Node] = [:]
-  /// By node, the process that has obeyed, if known. It outlives membership, because a coordinator that was frozen
-  /// takes its nodes for dead.
+  /// The nodes that have obeyed this process, each with the ID of the node's process if known. Entries outlive cluster
+  /// membership, because a coordinator that was frozen considers its nodes dead.
   private var obedient: [String: UInt64?] = [:]
+  /// The progress of `Effect.doubt`, which pauses the unfinished batches.
   private var doubt: (isRequested: Bool, isDurable: Bool) = (false, false)
-  /// The operator has asked to take over, and the nodes are being inspected.
+  /// Set while the nodes are being inspected after an operator has asked to take over.
   private var choice: Choice?
-  /// It has found a twin or newer data, so becoming active overrules another coordinator.
+  /// Whether a twin or newer data was found, in which case becoming active overrules another coordinator.
   private var hasRival = false
-  /// The group's own database has lost commits. They are what nodes know of, and no other coordinator has them.
+  /// Whether the database that the coordinators share has lost commits. Newer data on a node then refers to those
+  /// commits, and does not indicate another coordinator.
   private let hasLostCommits: Bool
+  /// When the initial check stops waiting for more nodes to respond.
   private var checkEnds: Instant?
+  /// Until this time, webhooks are held back if there are nodes to check.
   private let quietUntil: Instant
   private var lastRequest = 0
   private var timers = Timers<Timer>()
 
-  /// Feed it `wake` first.
+  /// The first input must be `Input.wake`.
   package init(term: JournalTerm, durableBytes: [UUIDv7: Int], inherited: DataDoubt = DataDoubt(), at now: Instant) {
     (self.term, nextTerm, self.durableBytes, quietUntil) = (term, term, durableBytes, now + Self.checkWait)
     (self.inherited, hasLostCommits) = (inherited, term.isRestored && !term.mayHaveTwin)
@@ -187,10 +209,12 @@ package struct Fence: Sendable {
 
   private var twinWitness: String? { nodes.lazy.filter(\.value.hearsTwin).map(\.key).min() }
 
+  /// Whether this copy of the data may be outdated, as far as is known during the initial check.
   private func doubtsData(at now: Instant) -> Bool {
     hasRival || doubt.isRequested || now < quietUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
   }
 
+  /// Decides, once enough nodes have responded, whether this process becomes active or has found a twin or newer data.
   private mutating func check(at now: Instant, into effects: inout [Effect]) {
     if let node = twinWitness { return hold(.twin(node: node), .twin, into: &effects) }
     guard !nodes.isEmpty else { return }
@@ -215,13 +239,14 @@ package struct Fence: Sendable {
     if let choice = choice.take() { endDoubt(choice) }
   }
 
+  /// Stops short of claiming nodes, and puts the data in doubt.
   private mutating func hold(_ standing: Standing, _ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
     (self.standing, choice, hasRival) = (standing, nil, true)
     nextTerm.doubt.widen(to: inherited)
     requestDoubt(cause, into: &effects)
   }
 
-  /// The twin may have come back, so the nodes are inspected again.
+  /// Handles an operator's request to take over. The nodes are inspected again, because the twin may have come back.
   private mutating func takeOver(reusesItems: Bool, into effects: inout [Effect]) {
     if case .twin = standing { return }
     let choice = Choice(reusesItems: reusesItems || self.choice?.reusesItems == true)
@@ -277,8 +302,9 @@ package struct Fence: Sendable {
     return process == nil || process == nodes[name]?.process
   }
 
-  /// The node may have worked for a copy that was only tried. A real successor claims the other nodes too, and their
-  /// refusals depose this process. The node is inspected again, because a restart frees it.
+  /// Leaves unused a node that obeys another process. That process may have been only a trial run on a copy of the
+  /// data. A real successor would claim the other nodes too, and their refusals would depose this process. The node is
+  /// inspected again later, because restarting the node clears its claim.
   private mutating func skip(_ name: String, at now: Instant, into effects: inout [Effect]) {
     if nodes[name]?.isSkipped == false { effects.append(.skip(name)) }
     nodes[name]?.isSkipped = true
@@ -306,8 +332,9 @@ package struct Fence: Sendable {
     obedient.updateValue(process, forKey: name)
   }
 
-  /// A released node cannot be inspected. If it refuses before it has ever obeyed, it remembers a process of this
-  /// journal from a time when the clock was ahead and no term was stored.
+  /// Handles a node's refusal of a request. A node of an older release has no claim record to inspect, and reports no
+  /// token. If such a node refuses before it has ever obeyed, it remembers an earlier process of this journal whose
+  /// clock was ahead and that saved no term. Raising the epoch is then enough.
   private mutating func takeRefusal(by name: String, _ holder: ClaimHolder) {
     let isRival = holder.token.map { $0 != term.token && holder.epoch >= term.epoch } ?? (holder.epoch > term.epoch)
     guard isRival else { return }

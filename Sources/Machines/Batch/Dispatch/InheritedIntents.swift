@@ -1,10 +1,14 @@
 import Clockwork
 
-/// For each shard that an earlier coordinator journaled as sent, the `ShardHistory` whose proof of non-delivery counts.
+/// Maps each shard that an earlier coordinator recorded as sent (an intent) to the ID of the receiving node process's
+/// `ShardHistory`, which lists the shards that the process accepted. Only that history can prove that the shard never
+/// arrived.
 ///
-/// The proof covers only that shard. It shows that the tasks never ran because the journal has every later intent to
-/// send them, which does not hold for a batch in doubt.
+/// Such a proof covers only one shard. It implies that the tasks never ran only if the journal also has every later
+/// intent to send them. That is not guaranteed for a batch that another coordinator may have run from a copy of the
+/// data, so such a batch is removed from this map.
 struct InheritedIntents: Sendable {
+  /// History IDs by batch ID, then by the ID under which the node knows the shard.
   private var byBatch: [UUIDv7: [UUIDv7: UInt64]] = [:]
 
   mutating func add(_ batch: RestoredBatch) {

@@ -1,43 +1,52 @@
 package import Clockwork
 import JSON
 
-/// The time in which one coordinator process owns a journal. It is stored with the journal before any node hears of it,
-/// so a term that a node knows and the journal does not was begun from a newer copy of the data.
+/// The period during which one coordinator process owns a journal, like a term in Raft. Nodes use its epoch and token
+/// to reject earlier processes (fencing).
+///
+/// A term is saved with the journal before any node learns of it. So if a node knows a term that the journal does not,
+/// that term was started from a newer copy of the data.
 package struct JournalTerm: Sendable, Equatable {
+  /// A previous term of this journal.
   package struct Earlier: Sendable, Equatable {
     package let epoch: Int
     package let token: UInt64
   }
 
   static let earlierKept = 32
-  /// Leaves space to count on, whatever a node or a file claims.
+  /// Caps an epoch that a node or a file reports, so that incrementing it cannot overflow.
   private static let highestEpoch = 1 << 60
 
-  /// Names the journal to the nodes. Every copy of the data has the same one.
+  /// Identifies the journal to the nodes. All copies of the data have the same identity.
   package let identity: String
+  /// A number that increases with each term.
   package private(set) var epoch: Int
-  /// Random, because two copies of the data can issue the same epoch. It stays when the epoch is raised.
+  /// A random ID of this term, needed because two copies of the data can issue the same epoch. It does not change when
+  /// the epoch is raised.
   package let token: UInt64
-  /// The oldest first.
+  /// The most recent previous terms, oldest first.
   package private(set) var earlier: [Earlier] = []
-  /// A lower epoch on a node proves nothing: its term has left `earlier`, or an operator has overruled it.
+  /// Epochs below this value are ignored when a node reports them, because their terms have been dropped from `earlier`
+  /// or overruled by an operator.
   package private(set) var horizon = 0
   /// The data comes from a backup, and its unfinished batches have not been paused yet.
   package var isRestored = false
   /// The data was copied into a database and has not been active there yet. Its original may still run elsewhere.
   package var isImported = false
-  /// The database may be a copy of one that a live group still uses. Lasts until the nodes have shown otherwise.
+  /// The database may be a copy of one that other live coordinators still use. Cleared once the nodes have shown that
+  /// it is not.
   package var mayBeCopy = false
-  /// Lasts until an operator takes over.
+  /// The data that another coordinator may have acted on. Cleared when an operator takes over.
   package var doubt = DataDoubt()
-  /// A database has elected this coordinator, and fences its other owners. Not stored.
+  /// This coordinator was elected through a database, which keeps other coordinators from writing. Not stored.
   package var isElected = false
-  /// Storing the term has failed, and must succeed before a node is claimed. Not stored.
+  /// Saving the term has failed, and must succeed before this process takes control of a node. Not stored.
   package var isUnsaved = false
   /// The process has no history that could be compared with a node's. Not stored.
   package private(set) var isTransient = false
 
-  /// The epoch is at least the wall clock in milliseconds, because released coordinators use that.
+  /// Starts a new term. The epoch is at least the wall clock in milliseconds, because coordinators of older releases
+  /// use that as their epoch.
   package init(identity: String, after previous: JournalTerm?, now: Timestamp, token: UInt64) {
     (self.identity, self.token) = (identity, token)
     epoch = max((previous?.epoch ?? 0) + 1, Int(now.milliseconds))
@@ -50,30 +59,30 @@ package struct JournalTerm: Sendable, Equatable {
     horizon = max(horizon, earlier[0].epoch)
   }
 
-  /// For a journal in memory, and for a coordinator whose only node lives and ends with it.
+  /// A term for an in-memory journal, or for a coordinator whose only node starts and stops with it.
   package static func transient(identity: String, now: Timestamp, token: UInt64) -> JournalTerm {
     var term = JournalTerm(identity: identity, after: nil, now: now, token: token)
     term.isTransient = true
     return term
   }
 
-  /// Whether an earlier process that is frozen now could commit to its own files later.
+  /// Whether an earlier coordinator process that is currently frozen could later resume and commit to its own files.
   var mayHaveTwin: Bool { !isElected || isImported }
 
-  /// Whether this term, or one that led to it, has the token.
+  /// Whether the token belongs to this term or to one of its predecessors.
   func descends(from token: UInt64) -> Bool { token == self.token || earlier.contains { $0.token == token } }
 
   mutating func raise(above other: Int) { epoch = max(epoch, min(other, Self.highestEpoch) + 1) }
 
-  /// Makes this term the only one that counts from now on.
+  /// Raises the epoch above `other`, and moves `horizon` up so that all earlier terms are ignored.
   mutating func overrule(epoch other: Int) {
     raise(above: other)
     horizon = epoch
   }
 
-  // MARK: As text
+  // MARK: Serialization
 
-  /// One line of JSON.
+  /// The term as one line of JSON.
   package var text: String {
     JSONValue.object { object in
       object.member("identity", identity)

@@ -1,16 +1,19 @@
 import Clockwork
 
-/// A time in which a node cannot be reached: when to try again, and when no more.
+/// The retry state for a node that cannot be reached: exponential backoff, until a grace period expires.
 struct Outage: Sendable {
-  /// Whether its beginning was told and its end was not.
+  /// Whether the start of the outage has been logged and its end has not.
   var isTold = false
   /// When to stop waiting; nil while the node responds.
   private(set) var deadline: Instant?
   private var isExtended = false
   private var tries = 0
+  /// The number of consecutive refused connections.
   private var refusals = 0
 
-  /// - Returns: the deadline, unless the outage has begun before.
+  /// Starts the grace period.
+  ///
+  /// - Returns: the deadline, or nil if the outage had already begun.
   @discardableResult
   mutating func begin(at now: Instant, grace: Duration) -> Instant? {
     guard deadline == nil else { return nil }
@@ -18,21 +21,22 @@ struct Outage: Sendable {
     return deadline
   }
 
-  /// Makes time for a last try, once.
+  /// Extends the deadline to allow one last try.
   ///
-  /// - Returns: the new deadline.
+  /// - Returns: the new deadline, or nil if the deadline has been extended before.
   mutating func extend(at now: Instant) -> Instant? {
     guard !isExtended else { return nil }
     (deadline, isExtended, tries) = (now + DispatchLimits.lastTry, true, 0)
     return deadline
   }
 
-  /// The pause before the next try; nil when it is no use to wait any longer.
+  /// Records a failed try, and returns the delay before the next one, or nil to give up.
   ///
   /// - Parameters:
-  ///   - grace: how long to wait, if the outage begins now.
-  ///   - isRefused: the node's host says that nobody listens there: after a few of these the process is gone.
-  ///   - isLast: a try that fails is not made again.
+  ///   - grace: how long to keep trying, if this failure starts the outage.
+  ///   - isRefused: whether the connection was refused. After a few consecutive refusals, the node's process is
+  ///     considered gone.
+  ///   - isLast: whether to allow only a single retry.
   mutating func next(
     at now: Instant, grace: Duration = DispatchLimits.defaultGrace, isRefused: Bool, isLast: Bool
   ) -> Duration? {
@@ -44,7 +48,7 @@ struct Outage: Sendable {
     return min(DispatchLimits.longestAttachPause, DispatchLimits.firstAttachPause * (1 << min(tries - 1, 16)))
   }
 
-  /// The node has said something.
+  /// Ends the outage, because the node has responded.
   mutating func isOver() {
     guard deadline != nil else { return }
     (deadline, isExtended, tries, refusals) = (nil, false, 0, 0)

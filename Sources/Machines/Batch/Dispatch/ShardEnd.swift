@@ -1,28 +1,30 @@
 import Clockwork
 
-/// Why an exchange that carried a shard is over.
+/// The reason why a shard is no longer in flight on its node.
 package enum ShardEnd: Sendable, Equatable {
-  /// The node said that it has told everything.
+  /// The node reported that it has sent all results.
   case finished
-  /// The connection broke, or the node is gone: what was under way may have acted.
+  /// The connection broke, or the node is gone. Unfinished tasks may have had side effects.
   case broken
-  /// As `broken`, and the process that had it is gone: nobody listens there, or who answers now does not know it.
+  /// Like `broken`, but the node's process is known to be gone, because connections are refused or the process that
+  /// responds does not know the shard.
   case died
-  /// As `broken`, by a node that has left in good order: no task of it is to blame for that.
+  /// Like `broken`, but the node left the cluster gracefully, so no task is suspected of crashing it.
   case left
-  /// The node's answer could not be understood. As `broken`, but counted as an attempt of each task without an end: one
-  /// of them may be what makes the answer so.
+  /// The node's response could not be parsed. Like `broken`, but it counts as an attempt of each unfinished task,
+  /// because one of those tasks may have caused the malformed response.
   case garbled
-  /// Nothing of the shard reached a task: no connection was made, or the node answered with something else than 200.
+  /// No task started, because no connection was made or the node responded with a status other than 200.
   case notSent
-  /// The node took nothing and may be asked again later (503 with Retry-After).
+  /// The node accepted no tasks, and can be tried again later (503 with Retry-After).
   case refused(retryAfter: Duration)
-  /// It was not sent, for nothing of it is wanted any more.
+  /// The shard was not sent, because none of its tasks is needed any longer.
   case recalled
-  /// The coordinator itself could not send it: that says nothing of the node, and the batch rests for a while.
+  /// The coordinator could not send the shard for a reason of its own. The node is not at fault, and the batch backs
+  /// off for a while.
   case withheld
 
-  /// Whether none of its tasks can have begun.
+  /// Whether it is certain that none of the shard's tasks started.
   package var tookNothing: Bool {
     switch self {
     case .notSent, .refused, .recalled, .withheld: true

@@ -1,45 +1,50 @@
 package import Clockwork
 package import Messages
 
-/// What is heard of a request for a shard.
+/// An event on the HTTP request that sends a shard to its node, or that re-attaches to the shard to resume its result
+/// stream.
 package enum ShardNews: Sendable {
-  /// The node has the shard and gives its results: those behind so many, where it says so.
+  /// The node has the shard and starts to stream its results. `after` is the number of results that it skips, if it
+  /// says so.
   case taken(after: Int?)
   case results([AttemptResult])
-  /// Tasks of the shard that the node has and has not begun; it has begun all others.
+  /// The shard's tasks that the node has accepted but not started. The node has started all other tasks.
   case held([HeldTask])
-  /// The node says that it lives.
+  /// A heartbeat from the node.
   case alive
-  /// A result that cannot be read, and of which task it is, where that can be told. `isCut`: nothing behind it can be
-  /// read on this request.
+  /// A result could not be parsed. `index` is its task, if that can be determined. `isCut` is true if the remainder of
+  /// the response cannot be read either.
   case unreadable(index: Int?, why: String, isCut: Bool)
-  /// What it says makes no sense.
+  /// The response violates the protocol.
   case senseless(why: String)
+  /// The request has ended.
   case over(ShardAnswer)
 }
 
 /// How a request for a shard ended.
 package enum ShardAnswer: Sendable {
-  /// Everything was told.
+  /// The node has sent all results.
   case whole
-  /// The connection or the answer broke off. `isRefused`: nobody listens where the node was.
+  /// The connection failed or the response was cut short. `isRefused` is true if the connection was refused.
   case broken(why: String, isRefused: Bool)
-  /// Nothing can have come to the node.
+  /// The request certainly did not reach the node.
   case unsent(why: String, isRefused: Bool)
-  /// Another answer than results. `knowledge`: for so long the node knows every shard that it took.
-  /// `neverTakenBy`: the `ShardHistory` which proves that the node never took this one.
+  /// The node responded with an error status instead of results. `knowledge` is how far back in time the node remembers
+  /// every shard that it accepted. `neverTakenBy` is the ID of the node's `ShardHistory` (its record of accepted
+  /// shards), if that history proves that the node never accepted this shard.
   case refused(status: Int, why: String, retryAfter: Duration?, knowledge: Duration?, neverTakenBy: UInt64? = nil)
 }
 
-/// What the journal gave of a shard's tasks.
+/// The outcome of reading a shard's tasks from the journal.
 package struct ShardReading: Sendable {
-  /// The name under which the node is to know the shard.
+  /// The ID under which the node will know the shard.
   package var wireID: UUIDv7
-  /// Tasks whose record is damaged: no later try would find them.
+  /// The indexes of tasks whose record is corrupt, so that reading again would not help.
   package var lost: [Int]
-  /// Tasks that name code which their batch does not have.
+  /// The indexes of tasks that refer to uploaded code that their batch does not have.
   package var withoutCode: [Int] = []
-  /// How many of the others, from the first on, its request holds: none where the journal cannot be read now.
+  /// How many of the remaining tasks, counted from the first, the request contains. Zero if the journal cannot be read
+  /// at the moment.
   package var count: Int
 
   package init(wireID: UUIDv7, lost: [Int] = [], count: Int) {

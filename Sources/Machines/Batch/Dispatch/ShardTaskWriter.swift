@@ -2,17 +2,19 @@ import Fetch
 import JSON
 import Messages
 
-/// Writes the task lines of one shard. Tasks that differ only in their URL and id become `ShardVariant`s.
+/// Writes the tasks of one shard as NDJSON lines. To save space, tasks that differ only in their URL and ID are written
+/// as one template followed by short `ShardVariant` lines.
 package struct ShardTaskWriter {
-  /// Nil for a node that knows no templates.
+  /// Matches tasks against the current template. Nil if the node does not support templates.
   private var variants: URLVariants?
-  /// Sent with its first variant, since it may have none.
+  /// The current template, until it is written. It is written only before its first variant, because it may never have
+  /// one.
   private var unsentTemplate: ArraySlice<UInt8>?
 
   /// - Parameter version: the node's `MessageVersion`.
   package init(version: Int) { variants = version >= MessageVersion.templates ? URLVariants() : nil }
 
-  /// - Parameter task: the submitter's object.
+  /// - Parameter task: the task's JSON object, as the client submitted it.
   package mutating func write(index: UInt32, attempt: UInt16, task: ArraySlice<UInt8>, into bytes: inout [UInt8]) {
     if let variant = variants?.match(task) {
       if let template = unsentTemplate.take() { ShardVariant.write(template: template, into: &bytes) }

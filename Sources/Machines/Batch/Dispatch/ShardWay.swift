@@ -1,63 +1,67 @@
 import Clockwork
 
-/// A shard on its way to its node, and its results on their way back: on the request that carried it, or, where that
-/// broke, on those that take it up again.
+/// The coordinator's state for one shard in flight, from reading its tasks to receiving its last result. Results arrive
+/// on the request that sent the shard. If that request breaks, the coordinator re-attaches, which means that it resumes
+/// the result stream with a new request.
 struct ShardWay: Sendable {
   enum Phase: Sendable {
-    /// Its tasks are being read from the journal.
+    /// The shard's tasks are being read from the journal.
     case reading
-    /// That they are sent is on its way to the disk.
+    /// The journal is durably recording the intent to send the tasks.
     case intending
-    /// The request that carries it is under way.
+    /// The request that sends the shard is in progress.
     case posting
-    /// A request that takes it up again is under way.
+    /// A request that re-attaches to the shard is in progress.
     case attaching
-    /// For the moment to take it up again.
+    /// Backing off before the next try to re-attach.
     case waiting(until: Instant)
-    /// An earlier coordinator sent it to a node that has not been seen yet.
+    /// An earlier coordinator sent the shard to a node that this process has not seen yet.
     case unseen
   }
 
-  /// With the entries that are on their way.
+  /// The shard, without the entries of tasks that were dropped before sending.
   var shard: Shard
-  /// The name under which its node knows it; nil while it is being read.
+  /// The ID under which the node knows the shard. Nil while the tasks are being read.
   var wireID: UUIDv7?
   var phase: Phase
-  /// When it was sent; nil for one that its node had before, and once the node has said that it took it.
+  /// When the shard was sent. Nil if an earlier coordinator sent it, and once the node has confirmed that it accepted
+  /// the shard.
   var sentAt: Instant?
-  /// Results that were heard, by the node's count.
+  /// The number of results received, as the node counts them.
   private(set) var heard = 0
-  /// No shard of this name has more of them there: each is of a task of its own. What an earlier coordinator sent may
-  /// have more than entries, which are those whose results are wanted still.
+  /// An upper bound on the number of results that the node can have for this shard, at one per task. For a shard that
+  /// an earlier coordinator sent, the bound can exceed the number of entries, because the entries include only tasks
+  /// whose results are still needed.
   let resultsAtMost: Int
   var outage = Outage()
-  /// Tasks that stay behind when it goes out: nobody wants them any more.
+  /// Tasks that were canceled before the shard was sent, and must be omitted from its request.
   var leftOut: Set<UInt32> = []
-  /// Its batch was cancelled before its node was seen.
+  /// Whether the shard was canceled before its node was seen.
   var isUnwanted = false
 
-  /// One that its node does not have yet.
+  /// Tracks a new shard that has not been sent yet.
   init(_ shard: Shard) { (self.shard, phase, resultsAtMost) = (shard, .reading, shard.entries.count) }
 
-  /// One that its node may have from before.
+  /// Tracks a shard that an earlier coordinator sent, and that the node may still have.
   init(_ shard: Shard, wireID: UUIDv7, resultsAtMost: Int) {
     (self.shard, self.wireID, phase, self.resultsAtMost) = (shard, wireID, .unseen, resultsAtMost)
   }
 
-  /// A node that tells what it told before changes nothing.
+  /// Counts received results and ends any outage. The count is capped, in case the node repeats results.
   mutating func hear(_ results: Int) {
     heard = min(heard + results, resultsAtMost)
     outage.isOver()
   }
 
-  /// The node begins behind so many results. False for a number that cannot be: it would be asked for again and again.
+  /// Records that the node's stream resumes after `number` results. Returns false if that number is impossible, because
+  /// the coordinator would otherwise request it again and again.
   mutating func skip(to number: Int) -> Bool {
     guard (heard...resultsAtMost).contains(number) else { return false }
     heard = number
     return true
   }
 
-  /// Whether its node may have got it.
+  /// Whether this process has sent the shard or re-attached to it, so that the node may have it.
   var isOut: Bool {
     switch phase {
     case .posting, .attaching, .waiting: true
@@ -65,7 +69,7 @@ struct ShardWay: Sendable {
     }
   }
 
-  /// Whether a request for it is under way.
+  /// Whether a request for the shard is in progress.
   var isOpen: Bool {
     switch phase {
     case .posting, .attaching: true
@@ -73,10 +77,10 @@ struct ShardWay: Sendable {
     }
   }
 
-  /// Whether its node has not been seen yet.
+  /// Whether the shard's node has not been seen yet.
   var isUnseen: Bool { if case .unseen = phase { true } else { false } }
 
-  /// Whether nothing of it can have come to its node.
+  /// Whether it is certain that no part of the shard has reached its node.
   var isUnsent: Bool {
     switch phase {
     case .reading, .intending: true

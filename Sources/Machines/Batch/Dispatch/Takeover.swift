@@ -1,7 +1,7 @@
 package import Clockwork
 import Messages
 
-/// A batch that an earlier coordinator began, as its logs say.
+/// A batch that an earlier coordinator started, as recovered from the journal.
 package struct RestoredBatch: Sendable {
   package let id: UUIDv7
   package let recovery: BatchRecovery
@@ -13,43 +13,45 @@ package struct RestoredBatch: Sendable {
   }
 }
 
-/// Batches that an earlier coordinator began, until it is known what nodes hold of them still: then the scheduler gets
-/// them, and what runs is not sent a second time.
+/// Holds the batches that an earlier coordinator started until the nodes have reported which of their shards they still
+/// have. Only then does the scheduler get the batches, so that running tasks are not sent a second time.
 ///
-/// Each node of the cluster is asked which shards it has, and asked again while that fails and it may have them still.
-/// A task that may not run twice, and that went to a node which does not answer, waits for that node as long as it
-/// would keep the shard.
+/// Each node in the cluster is asked for its shards (an inquiry). A failed inquiry is retried for as long as the node
+/// may still have them. If a task that must not run twice was sent to a node that does not respond, the task waits for
+/// as long as that node would retain the shard.
 package struct Takeover: Sendable {
+  /// A batch that is held back, with the changes that were made to it in the meantime.
   private struct Waiting: Sendable {
     let batch: RestoredBatch
     var isCancelled: Bool
     var isPaused: Bool
     var change: BatchChange
-    /// The tasks that were added meanwhile.
+    /// The tasks that were added while the batch was held back.
     var additions: [TaskTable] = []
+    /// The number of results that have finished adding their child tasks while the batch was held back.
     var settledParents = 0
     var isOpen: Bool
-    /// The arrival of its oldest task that waits for a first attempt.
+    /// The arrival time of the batch's oldest task that is waiting for its first attempt.
     var oldestWaiting: Instant?
   }
 
-  /// What the scheduler is to know of a batch.
+  /// A batch in the form in which it is passed to the scheduler.
   struct GivenOut: Sendable {
     let id: UUIDv7
     let table: TaskTable
-    /// Results that are certain without it.
+    /// Results that recovery has already determined, without the scheduler.
     let ends: [TaskEnd]
     let isCancelled: Bool
     let isPaused: Bool
     let change: BatchChange
     let additions: [TaskTable]
     let settledParents: Int
-    /// It was closed after the additions.
+    /// Whether the batch was closed to new tasks while it was held back. The closing applies after `additions`.
     let isClosed: Bool
   }
 
-  /// How far a node is with saying what it holds. Only what has been said settles what became of a task: a node that
-  /// could not be asked may have all of it.
+  /// The state of the request for one node's shards. Only a response can settle what happened to a task, because a node
+  /// that has not responded may still have all its shards.
   private struct Inquiry: Sendable {
     let number: Int
     var outage = Outage()
@@ -57,20 +59,21 @@ package struct Takeover: Sendable {
   }
 
   private var waiting: [UUIDv7: Waiting] = [:]
-  /// The batches that wait, in the order in which they came.
+  /// The IDs of the waiting batches, in the order in which they were added.
   private var order: [UUIDv7] = []
-  /// By batch, what nodes say that they hold.
+  /// The shards that nodes have reported, by batch.
   private var kept: [UUIDv7: [AdoptedShard]] = [:]
-  /// By node, the latest inquiry.
+  /// The latest inquiry to each node.
   private var inquiries: [String: Inquiry] = [:]
   private var lastInquiry = 0
-  /// Whether nodes that appear may hold something from before.
+  /// Whether the takeover is in progress, so that a newly seen node may have shards from an earlier coordinator.
   private(set) var isUnderWay = false
-  /// Whether the batches wait no longer than a while for the nodes that are there.
+  /// Whether the timeout for the nodes' responses has been started.
   var isLimited = false
-  /// Names of the shards that this process sent or took up since it began.
+  /// The IDs of the shards that this process has sent or re-attached to since the takeover began.
   private var own: Set<UUIDv7> = []
-  /// By node that has not been seen yet, the shards that were adopted on it. Some may have ended since.
+  /// The shards that this process has taken over on nodes that it has not seen yet, by node. Some of the shards may
+  /// have ended since.
   private var awaited: [String: [ShardID]] = [:]
 
   package var count: Int { waiting.count }
@@ -83,7 +86,7 @@ package struct Takeover: Sendable {
       oldestWaiting: batch.recovery.table.firstQueuedArrival.map { batch.acceptedAt + .milliseconds($0) })
   }
 
-  /// Whether the scheduler does not have it yet.
+  /// Whether the batch is still held back from the scheduler.
   package func holds(_ id: UUIDv7) -> Bool { waiting[id] != nil }
 
   func oldestWaiting(in id: UUIDv7) -> Instant? { waiting[id]?.isCancelled == false ? waiting[id]?.oldestWaiting : nil }
@@ -95,34 +98,34 @@ package struct Takeover: Sendable {
     waiting[id]?.additions.append(part)
   }
 
-  /// False for a batch that the scheduler has.
+  /// Adds to the batch's `settledParents`. Returns false if the batch is not held here.
   mutating func settleParents(_ count: Int, of id: UUIDv7) -> Bool {
     waiting[id]?.settledParents += count
     return holds(id)
   }
 
-  /// False for a batch that the scheduler has.
+  /// Marks the batch as closed. Returns false if the batch is not held here.
   mutating func close(_ id: UUIDv7) -> Bool {
     guard holds(id) else { return false }
     waiting[id]?.isOpen = false
     return true
   }
 
-  /// False for a batch that the scheduler has.
+  /// Marks the batch as canceled. Returns false if the batch is not held here.
   mutating func cancel(_ id: UUIDv7) -> Bool {
     guard holds(id) else { return false }
     waiting[id]?.isCancelled = true
     return true
   }
 
-  /// False for a batch that the scheduler has.
+  /// Pauses or resumes the batch. Returns false if the batch is not held here.
   mutating func pause(_ id: UUIDv7, _ isPaused: Bool) -> Bool {
     guard holds(id) else { return false }
     waiting[id]?.isPaused = isPaused
     return true
   }
 
-  /// False for a batch that the scheduler has.
+  /// Applies new settings to the batch. Returns false if the batch is not held here.
   mutating func change(_ id: UUIDv7, _ change: BatchChange) -> Bool {
     guard holds(id) else { return false }
     waiting[id]?.change.merge(change)
@@ -137,15 +140,15 @@ package struct Takeover: Sendable {
 
   mutating func awaitNode(_ node: String, for shard: ShardID) { awaited[node, default: []].append(shard) }
 
-  /// Ascending by slot.
+  /// Removes and returns the shards that were waiting for the node to appear, in ascending slot order.
   mutating func removeShards(awaiting node: String) -> [ShardID] {
     guard isUnderWay else { return [] }
     return awaited.removeValue(forKey: node)?.sorted { $0.slot < $1.slot } ?? []
   }
 
-  // MARK: What the nodes say
+  // MARK: Inquiries
 
-  /// - Returns: the number of a new inquiry, where this node is to be asked now.
+  /// - Returns: the number of a new inquiry, or nil if the node does not need to be asked.
   mutating func beginInquiry(of node: String) -> Int? {
     guard isUnderWay, inquiries[node] == nil else { return nil }
     lastInquiry += 1
@@ -153,17 +156,20 @@ package struct Takeover: Sendable {
     return lastInquiry
   }
 
-  /// Whether that is still the node's life that was asked.
+  /// Whether the inquiry is the latest one to the node, and so was sent to the node's current process.
   func isCurrent(_ inquiry: Int, of node: String) -> Bool { inquiries[node]?.number == inquiry }
 
-  /// A node that was started again has a new life: what it said before is not so any more.
+  /// Discards the node's inquiry, because the response of a node that restarts is no longer valid.
   mutating func forget(_ node: String) { inquiries[node] = nil }
 
-  /// What it holds from before is whatever this process has not sent or taken up, also under a later epoch than ours:
-  /// the clock was ahead then.
+  /// Returns the shards that came from an earlier coordinator, which are all those that this process has not sent or
+  /// re-attached to. A shard's epoch (fencing number) is ignored, because an earlier coordinator whose clock was ahead
+  /// may have used a higher one.
   func fromBefore(_ shards: [RetainedShard]) -> [RetainedShard] { shards.filter { !own.contains($0.id) } }
 
-  /// - Returns: shards of batches that do not wait here any more, or never did.
+  /// Records the shards that a node has reported.
+  ///
+  /// - Returns: the shards whose batch is not held here.
   mutating func take(_ shards: [RetainedShard], of node: String) -> [RetainedShard] {
     inquiries[node]?.hasAnswered = true
     var strays: [RetainedShard] = []
@@ -178,17 +184,20 @@ package struct Takeover: Sendable {
     return strays
   }
 
-  /// The pause before a node that could not be asked is asked again; nil when it would have forgotten what it held.
+  /// The delay before retrying a failed inquiry, or nil if the node would have discarded its shards by now.
   mutating func pauseBeforeAsking(_ node: String, grace: Duration, at now: Instant) -> Duration? {
     inquiries[node]?.outage.next(at: now, grace: grace, isRefused: false, isLast: false)
   }
 
-  /// Whether all have answered who are there; nil stands for a cluster of which nothing is known.
+  /// Whether batches are waiting and all the given nodes have responded. `nodes` is nil if the cluster's members are
+  /// not known yet.
   func isReady(for nodes: [String]?) -> Bool {
     isUnderWay && !waiting.isEmpty && nodes?.allSatisfy { inquiries[$0]?.hasAnswered ?? false } ?? false
   }
 
-  /// Hands each batch out, once; or this one alone.
+  /// Removes and returns all waiting batches, or only the batch `id` if one is given.
+  ///
+  /// - Parameter history: returns the ID of a node's current `ShardHistory` (its record of accepted shards).
   mutating func giveOut(_ id: UUIDv7?, history: (String) -> UInt64?) -> [GivenOut] {
     let chosen = order.filter { id == nil || $0 == id }
     order.removeAll { id == nil || $0 == id }

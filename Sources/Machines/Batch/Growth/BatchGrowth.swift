@@ -1,16 +1,23 @@
 package import JSON
 import Messages
 
-/// The durable counts of the tasks that a batch's results have added or skipped.
+/// The durable counts of the child tasks that a batch's results have added or skipped, as a crawl does for the links on
+/// a page.
+///
+/// A result is expanded once its children are in the batch's task log. Results are identified by `seq`, their sequence
+/// number in the batch. Breadth-first results, whose children wait for the current crawl level to finish, are tracked
+/// separately.
 package struct BatchGrowth: Sendable, Equatable {
-  /// The additions of all results up to this `seq` are in the task log; breadth-first ones, up to that one.
+  /// All results up to and including this `seq` are expanded, except breadth-first ones.
   private var through = 0
+  /// All breadth-first results up to and including this `seq` are expanded.
   private var breadthFirstThrough = 0
-  /// Tasks that results have added.
+  /// The number of tasks that results have added.
   package internal(set) var added = 0
-  /// Added tasks that had a quota, including those of the batch that this one retries.
+  /// The number of added tasks that count toward a quota (`max_pages`), including those of the batch that this batch
+  /// retries.
   var quotaUsed = 0
-  /// By reason, how many distinct tasks were not added.
+  /// The number of distinct tasks that were not added, by reason.
   package private(set) var skipped: [String: Int] = [:]
 
   package init() {}
@@ -35,7 +42,7 @@ package struct BatchGrowth: Sendable, Equatable {
 
   func hasExpanded(_ seq: Int, isBreadthFirst: Bool) -> Bool { seq <= (isBreadthFirst ? breadthFirstThrough : through) }
 
-  /// The same counts, with no result after that `seq` taken for expanded.
+  /// Returns the same counts, but with every result after `seq` marked as not expanded.
   func rewound(to seq: Int) -> BatchGrowth {
     var growth = self
     (growth.through, growth.breadthFirstThrough) = (min(through, seq), min(breadthFirstThrough, seq))
@@ -46,14 +53,14 @@ package struct BatchGrowth: Sendable, Equatable {
     if cursor.isBreadthFirst { breadthFirstThrough = cursor.seq } else { through = cursor.seq }
   }
 
-  /// A reason beyond the limit is not counted.
+  /// Adds to the count for `reason`. A new reason is ignored once the limit on distinct reasons is reached.
   mutating func countSkipped(_ count: Int, for reason: String) {
     guard skipped[reason] != nil || skipped.count < TaskAdditions.reasonLimit else { return }
     let sum = skipped[reason, default: 0] + count
     skipped[reason] = sum > 0 ? sum : nil
   }
 
-  /// The members that a batch's document shows.
+  /// Writes the JSON members that appear in the batch's status document.
   package func writeCounts(into object: inout JSONWriter) {
     if added > 0 { object.member("added", added) }
     writeSkipped(into: &object)

@@ -2,39 +2,44 @@ package import Clockwork
 package import JSON
 package import Messages
 
-/// The durable additions of some results, which are to become tasks. Any thread can do that, since it means parsing
-/// thousands of them.
+/// A unit of work that turns the additions of some durable results (the child tasks that they ask to add, such as a
+/// page's links) into a `TaskOffer` (a group of tasks to append to the batch atomically). It can run on any thread,
+/// because it may have to parse thousands of tasks. Results are identified by `seq`, their sequence number in the
+/// batch.
 package struct Expansion: Sendable {
-  /// How far one of the `Outbox`'s queues is expanded.
+  /// The last expanded result in one of the `Outbox`'s two queues (breadth-first or immediate).
   struct Cursor: Sendable {
     let seq: Int
     let isBreadthFirst: Bool
   }
 
-  /// Of the tasks that one result adds. Each `again` child is a whole copy of its parent, so they can be far larger
-  /// than their additions.
+  /// The maximum total size of the tasks that one result adds. A child of the `again` kind is a full copy of its parent
+  /// with some changes, so the tasks can be far larger than the additions that describe them.
   private static let bytesPerResult = 128 << 20
-  /// A child lies a few levels deep in its additions.
+  /// The JSON nesting limit for additions. It exceeds the usual limit because each child task is nested a few levels
+  /// deep in them.
   static let depthLimit = JSONLimits.depth + 8
 
   package let batch: UUIDv7
   private let group: [PendingAdditions]
-  /// Once an offer has so many bytes of tasks, further results wait for the next expansion.
+  /// Once the offer has this many bytes of tasks, the remaining results wait for the next expansion.
   private let offerBytes: Int
 
   init(batch: UUIDv7, _ group: [PendingAdditions], offerBytes: Int) {
     (self.batch, self.group, self.offerBytes) = (batch, group, offerBytes)
   }
 
-  /// The indexes of the tasks whose results these are.
+  /// The indexes of the tasks that produced the results.
   package var parents: [Int] { group.map(\.parent) }
-  /// The `seq`s of those results, ascending.
+  /// The `seq`s of the results, in ascending order.
   package var seqs: [Int] { group.map(\.seq) }
   package var byteCount: Int { group.reduce(0) { $0 + $1.byteCount } }
 
+  /// Builds the offer of child tasks.
+  ///
   /// - Parameters:
-  ///   - results: the records with these `seqs`.
-  ///   - parent: a task as it was submitted; nil if its record is corrupt.
+  ///   - results: the journal records of the results in `seqs`.
+  ///   - parent: returns the task with the given index as it was submitted, or nil if its record is corrupt.
   package func offer(of results: [JournalRecord], parent: (Int) -> JSONValue?) -> TaskOffer {
     offer(of: results) { index in
       let parent = ParentTask(parent(index))
@@ -42,7 +47,7 @@ package struct Expansion: Sendable {
     }
   }
 
-  /// - Parameter resolver: for a parent's index, the function that makes tasks of its children.
+  /// - Parameter resolver: given a parent's index, returns the function that turns each of its children into a task.
   package func offer(
     of results: [JournalRecord], resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec
   ) -> TaskOffer {
@@ -64,7 +69,7 @@ package struct Expansion: Sendable {
     return offer
   }
 
-  /// - Returns: the size of the tasks.
+  /// - Returns: the total size of the appended tasks, in bytes.
   private static func append(
     _ children: [ChildTask], of parent: Int, _ resolve: (ChildTask) throws(TaskSpecError) -> TaskSpec,
     to offer: inout TaskOffer
@@ -89,7 +94,8 @@ package struct Expansion: Sendable {
     return bytes
   }
 
-  /// An invalid child gets an index and a result like any other, with its `id` if that is valid.
+  /// A placeholder task for an invalid child, so that the child gets an index and a result like any other task. It
+  /// keeps the child's `id` if that is valid.
   private static func standIn(id: JSONValue?) -> TaskSpec {
     let named = JSONValue.object {
       $0.member("task", "invalid")

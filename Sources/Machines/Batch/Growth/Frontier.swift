@@ -1,17 +1,21 @@
 import JSON
 import Messages
 
-/// Decides which tasks a batch takes: the first of each `once` key, within its quotas. It also counts what was skipped.
+/// Decides which tasks a batch accepts, like the frontier of a crawler. It accepts only the first task with each `once`
+/// key (a deduplication key), enforces the quotas on child tasks (tasks that results add), and counts skipped tasks.
 ///
-/// Its state is a function of the task log. Changes are staged until their offer is durable, because a result may drop
-/// a child as a duplicate only if the other task cannot be rolled back.
+/// The state can be rebuilt from the batch's task log alone. Tasks arrive in offers (groups that are appended
+/// atomically). An offer's changes are staged until the offer is durable, because a result may drop a child as a
+/// duplicate only if the original task can no longer be rolled back.
 struct Frontier: Sendable {
   /// The staged changes of one offer.
   struct Update: Sendable {
+    /// The `once` keys of the accepted tasks.
     fileprivate(set) var takenKeys: [OnceKey] = []
-    /// Keys that no task has: for skipped tasks, which can thus still be taken later, and for `SiteSlots`.
+    /// Synthetic keys that belong to no task. They mark skipped tasks without using up the task's own key, so that the
+    /// task can still be accepted later. `SiteSlots` also uses them to count tasks per site.
     fileprivate(set) var derivedKeys: [OnceKey] = []
-    /// Nil for a client's offer.
+    /// The updated counts of added and skipped children. Nil for an offer from a client.
     var growth: BatchGrowth?
     var context: JSONValue?
     var code: [ShippedCode] = []
@@ -21,13 +25,15 @@ struct Frontier: Sendable {
     mutating func restore(_ keys: some Sequence<OnceKey>) { takenKeys += keys }
   }
 
-  /// Beyond so many, skipped tasks are not remembered, and count each time that they are found.
+  /// The maximum number of skipped tasks to remember. Any further skipped task is counted again each time it is found.
   private static let skipKeyLimit = 4_000_000
 
   private var keys = OnceSet()
   private var stagedKeys: Set<OnceKey> = []
   private(set) var growth = BatchGrowth()
+  /// The value that a result has set for all later tasks of the batch, such as robots.txt rules.
   private(set) var context: BatchContext?
+  /// The code that the client has uploaded for the batch's tasks.
   private(set) var code = BatchCode()
 
   /// Whether a retry of the batch has anything to inherit.
@@ -35,7 +41,8 @@ struct Frontier: Sendable {
 
   // MARK: Durable state
 
-  /// For a submission, which is accepted or dropped as a whole.
+  /// Records the key of a task in the batch's initial submission. No staging is needed, because a submission is
+  /// accepted or dropped as a whole.
   ///
   /// - Returns: false for a duplicate.
   mutating func takeSubmitted(_ key: OnceKey) -> Bool { keys.insert(key) }
@@ -55,10 +62,10 @@ struct Frontier: Sendable {
 
   func hasTaken(_ key: OnceKey) -> Bool { keys.contains(key) }
 
-  /// Whether the site has no free slot.
+  /// Whether the site has reached its quota.
   func hasExhausted(_ quota: SiteQuota) -> Bool { SiteSlots(quota).isFull(given: keys.contains) }
 
-  /// The keys that are neither in the batch nor counted as skipped.
+  /// Returns the keys that are neither in the batch nor already counted as skipped.
   func unseen(among skipped: [OnceKey]) -> [OnceKey] {
     let salts = growth.skipped.keys.map(Self.salt)
     return skipped.filter { key in !keys.contains(key) && !salts.contains { keys.contains(Self.skipKey(key, $0)) } }
@@ -68,6 +75,8 @@ struct Frontier: Sendable {
 
   private func contains(_ key: OnceKey) -> Bool { keys.contains(key) || stagedKeys.contains(key) }
 
+  /// Stages the task's key, if it has one.
+  ///
   /// - Returns: false for a duplicate.
   mutating func take(_ key: OnceKey?, staging update: inout Update) -> Bool {
     guard let key else { return true }
@@ -76,7 +85,10 @@ struct Frontier: Sendable {
     return true
   }
 
+  /// Stages a child task, unless it is a duplicate or exceeds a quota.
+  ///
   /// - Parameter fits: whether the batch has capacity for another task.
+  /// - Returns: whether the child was accepted.
   mutating func takeChild(
     _ key: OnceKey?, quota: Int?, siteQuota: SiteQuota?, fits: Bool, staging update: inout Update
   ) -> Bool {
@@ -98,7 +110,7 @@ struct Frontier: Sendable {
     return true
   }
 
-  /// A task counts once, under the first reason.
+  /// Counts a skipped task. A task with a key is counted only once, under the first reason for which it was skipped.
   mutating func skip(_ key: OnceKey?, for reason: String, staging update: inout Update) {
     if let key {
       guard !contains(key), skipReason(of: key, update) == nil else { return }

@@ -2,8 +2,9 @@ import Clockwork
 import JSON
 import Messages
 
-/// Copies what a retry inherits from the task log of the original batch, so that it adds no task a second time
-/// and has the code of its tasks.
+/// Copies the state that a retry batch inherits from the task log of the original batch: deduplication keys, quota
+/// usage, the context (a value shared by all tasks) and uploaded code. With this state, the retry does not add a child
+/// task that the original already had, and has the code that its tasks need.
 package struct GrowthHistory {
   /// How many keys one record of the retry's log holds.
   private static let keysPerRecord = 8_192
@@ -14,9 +15,9 @@ package struct GrowthHistory {
 
   package init() {}
 
-  /// Takes the next record of the original's task log.
+  /// Consumes the next record of the original batch's task log.
   ///
-  /// - Returns: a record for the retry's log, when one is due.
+  /// - Returns: a record to append to the retry's log, if one is ready.
   package mutating func take(_ record: JournalRecord) -> JournalRecord? {
     switch record {
     case .task(let task): if let key = task.once { keys.append(key) }
@@ -29,7 +30,7 @@ package struct GrowthHistory {
     return keys.count < Self.keysPerRecord ? nil : .keys(exchange(&keys, with: []))
   }
 
-  /// The remaining records.
+  /// Returns the remaining records to append to the retry's log.
   package func finish(amendment: TaskAmendment? = nil) -> [JournalRecord] {
     let context = context.map { JSONValue(trusted: $0[...]) }.map { amendment?.applied(toContext: $0) ?? $0 }
     return [.keys(keys), .growth(growth.forRetry.json.bytes)] + (context.map { [.context($0.bytes)] } ?? [])

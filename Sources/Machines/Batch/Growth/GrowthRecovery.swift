@@ -2,28 +2,35 @@ import Clockwork
 import JSON
 import Messages
 
-/// Rebuilds a batch's `Frontier` from its task log, and finds the additions in its result log that are not tasks yet.
+/// Recovers the state of a batch whose results add child tasks, as in a crawl. It rebuilds the batch's `Frontier`
+/// (deduplication keys and counts) from the task log. It also finds the results in the result log that are not expanded
+/// yet, meaning that their children are not in the task log. Results are identified by `seq`, their sequence number in
+/// the batch.
 struct GrowthRecovery: Sendable {
   private(set) var frontier = Frontier()
-  /// The changes since the last `accepted` record. They apply only if another one follows.
+  /// The changes since the last `accepted` record, which is the task log's commit marker. They apply only if another
+  /// such record follows.
   private var staged = Frontier.Update()
   private var hasAcceptance = false
-  /// The `Outbox`'s two queues. A standby may read a result before the tasks that were made of it.
+  /// The results that are not expanded yet, in the `Outbox`'s two queues: immediate (0) and breadth-first (1). A
+  /// standby coordinator may read a result before it reads the result's children, so `accept` removes entries again.
   private var queues = [FIFO<PendingAdditions>(), FIFO<PendingAdditions>()]
 
-  /// The task log's counts, if they name results that the result log has lost. New results get the same `seq`s, and
-  /// would look expanded after another crash. So a `growth` record in the result log revokes these counts before them.
+  /// The task log's counts, if they mark results as expanded that the result log has lost. New results will reuse those
+  /// `seq`s, and would wrongly look expanded after another crash. To prevent that, the coordinator revokes these counts
+  /// by writing them to the result log, as a `growth` record, before any new result.
   private(set) var outdated: BatchGrowth?
 
   var pending: [PendingAdditions] { Array(queues.joined()) }
 
   mutating func take(keys: some Sequence<OnceKey>) {
     guard !hasAcceptance else { return staged.restore(keys) }
-    // A submission may have millions, and without its acceptance there is no batch.
+    // The keys of the initial submission are not staged. There may be millions, and the batch is discarded anyway if no
+    // `accepted` record follows.
     for key in keys { _ = frontier.takeSubmitted(key) }
   }
 
-  /// - Returns: false for a record that no coordinator wrote.
+  /// - Returns: false if the record is malformed.
   mutating func take(growth json: ArraySlice<UInt8>) -> Bool {
     staged.growth = (try? JSONValue.parse(json)).flatMap(BatchGrowth.init)
     return staged.growth != nil
@@ -36,6 +43,7 @@ struct GrowthRecovery: Sendable {
 
   mutating func take(_ code: ShippedCode) { staged.code.append(code) }
 
+  /// Handles an `accepted` record, which commits the staged changes.
   mutating func accept() {
     hasAcceptance = true
     frontier.commit(exchange(&staged, with: Frontier.Update()))
@@ -48,15 +56,18 @@ struct GrowthRecovery: Sendable {
     }
   }
 
-  /// - Parameter seq: that of the last result before the record.
-  /// - Returns: false for a record that no coordinator wrote.
+  /// Handles a `growth` record in the result log; see `outdated`.
+  ///
+  /// - Parameter seq: the `seq` of the last result before the record.
+  /// - Returns: false if the record is malformed.
   mutating func take(revocation json: ArraySlice<UInt8>, after seq: Int) -> Bool {
     guard let revoked = (try? JSONValue.parse(json)).flatMap(BatchGrowth.init) else { return false }
-    // Any later counts in the task log are about the new results.
+    // If the counts differ, the task log's counts were written after the revocation, and refer to the new results.
     if revoked == frontier.growth { rewind(to: seq) }
     return true
   }
 
+  /// Called at the end of the result log, with the `seq` of its last result.
   mutating func endResults(through seq: Int) {
     guard frontier.growth.rewound(to: seq) != frontier.growth else { return }
     outdated = frontier.growth

@@ -1,6 +1,6 @@
 import Messages
 
-/// A set of keys that only grows, at 10 to 19 bytes a key.
+/// An insert-only set of the deduplication keys (`OnceKey`) of a batch's tasks. It uses 10 to 19 bytes per key.
 ///
 /// Extendible hashing (Fagin et al., 1979) over segments with linear probing: a full segment splits alone, so no
 /// insertion rehashes more than one segment. The keys are already hashes. Their high bits choose the segment, and their
@@ -10,14 +10,14 @@ struct OnceSet: Sendable {
     /// Zero marks an empty slot. The length is a power of two.
     private(set) var slots: [UInt64]
     private var count = 0
-    /// How many high bits its keys have in common.
+    /// The number of high bits that all keys in the segment share.
     let depth: Int
 
     init(slots: Int, depth: Int) { (self.slots, self.depth) = (Array(repeating: 0, count: slots), depth) }
 
     var isFull: Bool { count >= slots.count - slots.count / 8 }
 
-    /// The key's slot, or the empty one where it belongs.
+    /// The slot that holds the key, or the empty slot where the key would be inserted.
     func slot(of hash: UInt64) -> Int {
       let mask = slots.count - 1
       var slot = Int(truncatingIfNeeded: hash) & mask
@@ -35,11 +35,12 @@ struct OnceSet: Sendable {
   }
 
   private static let segmentSlots = 4_096
-  /// Keys that were chosen to share their high bits must not inflate the directory. Their segment grows instead.
+  /// The maximum depth, so that keys crafted to share their high bits cannot inflate the directory. A segment at this
+  /// depth grows instead of splitting.
   private static let depthLimit = 20
 
   private var segments: [Segment] = []
-  /// By the first `depth` bits of a key, its segment.
+  /// Maps the top `depth` bits of a key to the index of its segment.
   private var directory: [Int32] = [0]
   private var depth = 0
   private(set) var count = 0

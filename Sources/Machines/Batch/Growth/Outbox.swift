@@ -2,20 +2,24 @@ import Clockwork
 import JSON
 import Messages
 
-/// Carries additions from a batch's result log to its task log, exactly once: a transactional outbox.
+/// A transactional outbox that moves additions (the child tasks that a result asks to add, such as a page's links) from
+/// a batch's result log to its task log exactly once.
 ///
-/// A result's record contains its additions, so both are durable together. They are then expanded into tasks, one group
-/// at a time. Breadth-first additions wait for their level, and the others overtake them: a redirect's target belongs
-/// to the current level. Each of the two queues keeps the order of `seq`. The task log names the last `seq` that it has
-/// of each, and recovery continues after those.
+/// A result's record contains its additions, so both become durable together. The additions are then expanded (turned
+/// into tasks), one group of results at a time. Breadth-first additions wait until the current crawl level is complete.
+/// Other additions overtake them, because the target of a redirect, for example, belongs to the current level.
+///
+/// Each of the two queues is ordered by `seq`, the result's sequence number. The task log records the last expanded
+/// `seq` of each queue, and recovery continues from there.
 struct Outbox {
   private struct Queue {
     var entries = FIFO<PendingAdditions>()
-    /// The keys of the entries' children, and of the sites at which these free a slot, up to `keyLimit`. They only
-    /// decide which children stay out of the result log.
+    /// The deduplication keys of the queued children, and the keys of the sites whose quota those children free up, at
+    /// most `keyLimit` across both queues. The keys are only an optimization that keeps redundant children out of the
+    /// result log.
     var keys: Set<OnceKey> = []
 
-    /// The first entries up to that `seq`, with about so many bytes.
+    /// The leading entries up to and including `seq`, limited to about `limit` bytes.
     func prefix(through seq: Int, bytes limit: Int) -> [PendingAdditions] {
       var bytes = 0
       return Array(
@@ -25,14 +29,14 @@ struct Outbox {
         })
     }
 
-    /// - Returns: how many entries it has removed.
+    /// - Returns: the number of entries removed.
     mutating func remove(through seq: Int) -> Int {
       let count = entries.count
       while let first = entries.first, first.seq <= seq {
         _ = entries.popFirst()
         for key in first.keys { keys.remove(key) }
       }
-      // A queue keeps some of what it has handed out.
+      // Release the storage that the emptied queue still holds.
       if entries.isEmpty { self = Queue() }
       return count - entries.count
     }
@@ -42,9 +46,11 @@ struct Outbox {
 
   private let limits: JournalMachine.Limits
   private var immediate = Queue()
+  /// The breadth-first additions.
   private var nextLevel = Queue()
+  /// The expansion in progress, if any.
   private(set) var underWay: Expansion?
-  /// The last `seq` of the latest level that was complete.
+  /// The last `seq` of the most recently completed level.
   private var levelEnd = 0
 
   init(_ restored: [PendingAdditions], _ limits: JournalMachine.Limits) {
@@ -52,16 +58,17 @@ struct Outbox {
     for additions in restored { append(additions) }
   }
 
-  /// Queues what is new among a result's additions. Most links of a page lead to known pages, or to a site
-  /// that has reached its quota.
+  /// Queues a result's additions, without the children that are certain to be dropped. This saves much space, because
+  /// most links of a page lead to known pages, or to a site that has reached its quota.
   ///
-  /// - Returns: what the result's record has to contain; nil if nothing is new.
+  /// - Returns: the JSON to include in the result's record, or nil if nothing is new.
   mutating func add(_ additions: TaskAdditions, of end: TaskEnd, seq: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
     var (children, reserved) = ([ChildTask](), [OnceKey]())
     var surplus: [OnceKey] = []
     for child in additions.children {
       if let quota = child.siteQuota, quota.replaced != nil {
-        // It frees a slot even as a duplicate, and the site's later children may take that.
+        // The target of a redirect frees one unit of its site's quota even if it is a duplicate, and later children of
+        // the site may use that unit.
         if reserve(quota.site, for: additions) { reserved.append(quota.site) }
       } else if let key = child.once {
         if frontier.hasTaken(key) || isQueued(key, before: additions) { continue }
@@ -122,9 +129,9 @@ struct Outbox {
     return underWay
   }
 
-  /// The expansion is durable in the task log, as far as its offer went.
+  /// Completes the current expansion, whose tasks are durable in the task log for the results up to `cursor`.
   ///
-  /// - Returns: how many results it was for.
+  /// - Returns: the number of results that were expanded.
   mutating func settle(through cursor: Expansion.Cursor) -> Int {
     underWay = nil
     return cursor.isBreadthFirst ? nextLevel.remove(through: cursor.seq) : immediate.remove(through: cursor.seq)

@@ -2,21 +2,23 @@ import Fetch
 import JSON
 import Messages
 
-/// A task as it was submitted, from which its children inherit.
+/// A finished task, as it was submitted, whose result adds child tasks to the batch. It builds each child's full
+/// specification by filling in the fields that the child inherits.
 struct ParentTask {
-  /// Split once, since a result may have thousands of children.
+  /// A JSON member of the parent, parsed once because a result may have thousands of children.
   private struct Member {
     let name: JSONKey
     let value: JSONValue
-    /// Nil unless it is an object that changes are merged into.
+    /// The nested members, or nil unless the value is an object into which a child's changes are merged.
     let members: [Member]?
   }
 
-  /// A task's fields, its arguments, and the members of an argument such as `vars`.
+  /// Changes are merged three levels deep: a task's fields, its arguments, and the members of an argument such as
+  /// `vars`.
   private static let mergeDepth = 3
   private static let uninherited = ["once", "delay_s", "start_at"]
 
-  /// Nil if its record is corrupt.
+  /// The parent's inheritable fields, or nil if its journal record is corrupt.
   private let fields: [Member]?
   private let byteCount: Int
 
@@ -40,14 +42,16 @@ struct ParentTask {
     }
   }
 
-  /// A limit has no null members, and a child has no other way to remove one of its parent's.
+  /// Removes null members from the task's `limit` (its rate and concurrency limits). Null is not valid there, but it is
+  /// the only way for a child to remove a member that it inherits.
   private static func droppingNullsOfLimit(_ task: JSONValue) -> JSONValue {
     guard let members = task["limit"]?.members, members.contains(where: \.value.isNull) else { return task }
     let limit = JSONValue.object { for (name, value) in members where !value.isNull { $0.member(name, value) } }
     return task.setting("limit", to: members.allSatisfy(\.value.isNull) ? nil : limit)
   }
 
-  /// A child keeps to its parent's limit, so that a polite job stays polite as it grows.
+  /// Builds a child that is a new task instead of a modified copy of the parent. The child inherits the parent's
+  /// `limit`, so that a rate-limited job stays rate-limited as it grows.
   private func spec(ofNew task: JSONValue) throws(TaskSpecError) -> TaskSpec {
     func parent(_ name: String) -> JSONValue? { fields?.first { $0.name == name && !$0.value.isNull }?.value }
     var names = ["task", "attempts", "priority", "where"]
@@ -86,12 +90,13 @@ struct ParentTask {
     unused.write(into: &object)
   }
 
-  /// The members of an object that are still to be merged. Of two with one name, the last value counts.
+  /// The members of a JSON object that have not been merged yet. If a name occurs twice, the last value wins.
   private struct Changes {
-    /// Hashing pays only for more names than this.
+    /// The first members, up to this count, are searched linearly, because hashing is slower for so few names.
     private static let searchLimit = 8
 
     private var members: [(name: JSONKey, value: JSONValue?)] = []
+    /// The indexes of the members beyond `searchLimit`, by name.
     private var laterIndexes: [String: Int] = [:]
 
     init(_ object: JSONValue) {

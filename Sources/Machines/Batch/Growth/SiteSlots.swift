@@ -1,15 +1,18 @@
 import Messages
 
-/// Counts a site's children in the set of a batch's keys: the k-th also takes a key that is derived from the site and
-/// k. A second series counts the slots that were freed. Both counts are thus committed, recovered and inherited with
-/// the other keys, and need no record of their own.
+/// Enforces a crawl's per-site page limit (`SiteQuota`), under which each child task of a site takes one slot.
 ///
-/// Journals store these keys, so their derivation cannot change.
+/// The counts are encoded in the batch's set of deduplication keys (`OnceKey`). The site's k-th child inserts an extra
+/// key that is derived from the site and k. A second series of keys counts the slots that redirects have freed. Both
+/// counts are thus committed, recovered and inherited by retries along with the other keys, and need no journal record
+/// of their own. In each method, `has` tests whether the set contains a key.
+///
+/// Journals store these keys, so their derivation must not change.
 struct SiteSlots {
   private enum Series: UInt64 {
     case taken = 1
     case freed = 2
-    /// Not counted: one for each task whose slot was freed.
+    /// One marker key for each task whose slot was freed, so that no slot is freed twice. These keys are not counted.
     case replaced = 3
   }
 
@@ -17,7 +20,8 @@ struct SiteSlots {
 
   init(_ quota: SiteQuota) { self.quota = quota }
 
-  /// The keys that free the slot of `SiteQuota.replaced`; none if that is already free.
+  /// The keys to insert in order to free the slot of the redirected task (`SiteQuota.replaced`). Empty if there is no
+  /// such task or its slot is already free.
   func keysToFree(given has: (OnceKey) -> Bool) -> [OnceKey] {
     guard let mark = quota.replaced.map({ key(.replaced, $0.hash) }), !has(mark) else { return [] }
     return [mark, key(.freed, count(.freed, has) + 1)]
@@ -25,10 +29,10 @@ struct SiteSlots {
 
   func isFull(given has: (OnceKey) -> Bool) -> Bool { has(key(.taken, UInt64(quota.limit) + count(.freed, has))) }
 
-  /// The key that the batch takes along with the next child.
+  /// The key to insert when the site's next child is accepted.
   func nextKey(given has: (OnceKey) -> Bool) -> OnceKey { key(.taken, count(.taken, has) + 1) }
 
-  /// The keys of a series are taken in order, so exponential search finds the last one.
+  /// The number of keys in a series. The keys are inserted in order, so an exponential search finds the last one.
   private func count(_ series: Series, _ has: (OnceKey) -> Bool) -> UInt64 {
     var present: UInt64 = 0
     var absent: UInt64 = 1

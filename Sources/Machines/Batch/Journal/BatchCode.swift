@@ -1,6 +1,7 @@
 package import Messages
 
-/// The durable `ShippedCode` of a running batch, by hash.
+/// The code that clients have uploaded for a running batch's tasks and that is durable in the journal, keyed by its
+/// SHA-256 hash.
 package struct BatchCode: Sendable {
   private var stored: [String: ShippedCode] = [:]
   package private(set) var byteCount = 0

@@ -1,19 +1,22 @@
 import Clockwork
 
-/// Whether a batch or a pool takes more. It changes when the request arrives, before that is durable.
+/// Whether a batch accepts more tasks, or a pool (a shared list of items that tasks draw from) more items. The state
+/// changes as soon as a request arrives, before the change is durable.
 package enum IntakeState: Sendable { case open, closed, cancelled }
 
-/// A log that grows by offers.
+/// A journal log that grows by offers. An offer is a group of tasks or items that is appended atomically.
 protocol IntakeLog {
   associatedtype Offer
-  /// How many tasks or items it holds at most.
+  /// The maximum number of tasks or items in the log.
   static var capacity: Int { get }
+  /// The record that closes the log to further offers.
   static var closing: JournalRecord { get }
   var writer: LogWriter { get set }
 
-  /// Writes one turn's share of an offer, and after the last share the record that accepts all of it.
+  /// Writes as much of an offer as one event loop iteration allows. After the last part, writes the record that marks
+  /// the whole offer as accepted.
   ///
-  /// - Returns: where to continue; nil when the offer is written.
+  /// - Returns: the position at which to continue, or nil if the offer is completely written.
   mutating func write(
     _ offer: inout Offer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int?
@@ -21,33 +24,36 @@ protocol IntakeLog {
   mutating func didTruncate(to mark: LogWriter.Mark)
 }
 
-/// The offers to one batch or pool, and its closing, on their way into its log: one after the other, so that a crash
-/// leaves at most one incomplete offer, at the end, where recovery cuts it off.
+/// Queues the offers to one batch or pool, and the request to close it, and writes them to its log one at a time. A
+/// crash therefore leaves at most one incomplete offer, at the end of the log, where recovery truncates it.
 struct Intake<Log: IntakeLog> {
   struct Entry {
-    /// Nil for the closing.
+    /// Nil if the entry closes the log.
     var offer: Log.Offer?
-    /// Several if more than one client asked to close, and none for the children of results.
+    /// The client requests to acknowledge. There are several if more than one client asked to close the log, and none
+    /// for child tasks that results add.
     var requests: [JournalMachine.Request]
-    /// The capacity that is reserved for it until it is written.
+    /// The capacity reserved for the offer until it is written.
     fileprivate var reserved = 0
-    /// Nil until its first record is written.
+    /// The log position at which the entry starts. Nil until its first record is written.
     fileprivate var mark: LogWriter.Mark?
 
-    /// The number of its first task or item.
+    /// The index of the offer's first task or item.
     var first: Int { mark?.total ?? 0 }
   }
 
   private(set) var log: Log
   private(set) var state: IntakeState
-  /// Tasks or items, including those that are not durable yet.
+  /// The number of tasks or items, including those that are not durable yet.
   private(set) var offered: Int
   private let limits: JournalMachine.Limits
-  /// Not durable yet, oldest first.
+  /// The entries that are not durable yet, oldest first.
   private var entries: [Entry] = []
-  /// How many of the entries are written, and where the next one continues.
+  /// The number of entries that are completely written.
   private var written = 0
+  /// The position within the next entry's offer at which writing continues.
   private var position = 0
+  /// Whether writing is suspended until `resume` is called in a later event loop iteration.
   private var hasYielded = false
 
   init(_ log: Log, _ state: IntakeState, _ limits: JournalMachine.Limits) {
@@ -68,7 +74,7 @@ struct Intake<Log: IntakeLog> {
     enqueue(offer, reserving: count, [request], into: &output)
   }
 
-  /// Takes an offer in any state.
+  /// Queues an offer without checking the state or the capacity.
   mutating func enqueue(
     _ offer: consuming Log.Offer, reserving count: Int, _ requests: [JournalMachine.Request] = [],
     into output: inout JournalOutput
@@ -93,7 +99,7 @@ struct Intake<Log: IntakeLog> {
     write(into: &output)
   }
 
-  /// Commits what the log has so far, whoever wrote it.
+  /// Commits everything written to the log so far, including records that were not part of an offer.
   mutating func commit(then step: JournalOutput.Step, into output: inout JournalOutput) {
     output.append(log.writer.takeChunk())
     output.commit(log.writer.log, then: step)
@@ -114,7 +120,7 @@ struct Intake<Log: IntakeLog> {
     }
   }
 
-  /// The oldest entry is durable.
+  /// Removes and returns the oldest entry, which has become durable.
   mutating func settle() -> Entry {
     written -= 1
     let entry = entries.removeFirst()
@@ -122,14 +128,15 @@ struct Intake<Log: IntakeLog> {
     return entry
   }
 
-  /// Refuses all entries. Their clients may send them again, so they hear of it only after the truncation.
+  /// Rejects all pending entries and truncates the log. Clients may resend a rejected offer, so they get the rejection
+  /// only after the truncation is complete.
   ///
-  /// - Parameter retry: an effect for after the truncation.
+  /// - Parameter retry: an effect to emit after the truncation.
   mutating func rollBack(retry: JournalMachine.Effect? = nil, into output: inout JournalOutput) {
     guard let mark = entries.first?.mark else { return }
     let refused = requests
     if closing != nil, state == .closed { state = .open }
-    // The `resume` of a refused offer may still come, and does no harm.
+    // A `resume` call for a rejected offer may still arrive, which is harmless.
     (entries, written, position, hasYielded) = ([], 0, 0, false)
     output.abandonCommits(of: log.writer.log)
     output.append(log.writer.takeChunk())

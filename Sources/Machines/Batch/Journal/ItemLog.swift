@@ -1,28 +1,31 @@
 import Clockwork
 
-/// Items that are offered to a pool together: all of them are accepted, or none.
+/// A group of items to add to a pool (a shared list of values that tasks draw from). Either all of the items are
+/// accepted, or none.
 package struct ItemOffer {
   fileprivate var items: [ArraySlice<UInt8>]
   fileprivate let use: Pool.Use
+  /// Where the items came from. It is recorded with them, so that they are not added twice.
   let origin: ItemOrigin?
   let count: Int
 
-  /// - Parameter use: how the pool's items are used, unless that is decided already.
+  /// - Parameter use: the pool's usage mode, which applies only if the pool does not have one yet.
   package init(_ items: [ArraySlice<UInt8>], _ use: Pool.Use, from origin: ItemOrigin?) {
     (self.items, self.use, self.origin, count) = (items, use, origin, items.count)
   }
 }
 
-/// Writes the item log of a pool.
+/// Writes a pool's item log, which is the journal log that holds its items.
 struct ItemLog: IntakeLog {
-  /// What an item costs a turn in addition to its bytes.
+  /// A fixed cost per item that is added to the item's size when limiting the work done in one event loop iteration.
   private static let overheadBytes = 256
   static let capacity = PoolLimits.items
   static var closing: JournalRecord { .poolClosed }
 
   var writer: LogWriter
   private(set) var manifest: PoolManifest
-  /// Where the record begins with which an offer decided the pool's use.
+  /// The log offset of the record with which an offer set the pool's usage mode. Truncating that record resets the
+  /// mode.
   private var decidedAt: Int?
 
   init(_ manifest: PoolManifest, total: Int) {

@@ -1,23 +1,29 @@
 package import Clockwork
 
+/// The inputs and effects of `JournalMachine`, the state machine that orders journal writes and the actions that depend
+/// on them. Its shell performs the I/O, and the store is the journal's storage backend (files or PostgreSQL).
+///
+/// A pool is a shared list of items that tasks draw from; an item is settled when a task's use of it ends. An offer is
+/// a group of tasks or items that is appended atomically. `seq` is a result's sequence number in its batch. To publish
+/// is to make durable data visible to clients.
 extension JournalMachine {
-  /// The shell's number for an input that gets exactly one `Effect.acknowledge`.
+  /// An ID that the shell assigns to an input. Each request gets exactly one `Effect.acknowledge`.
   package struct Request: Hashable, Sendable {
     private let number: Int
 
     package init(_ number: Int) { self.number = number }
   }
 
-  /// Why nothing of a request was kept.
+  /// Why a request was rejected. Nothing of a rejected request remains in the journal.
   package enum Refusal: Sendable { case closed, full, storeFailed }
 
-  /// Everything that was appended to a log before this is to become durable.
+  /// A request to make everything durable that has been appended to the log so far.
   package struct Commit: Sendable {
     package let log: LogID
     let number: Int
   }
 
-  /// A truncation or a drop.
+  /// Identifies an `Effect.truncate` or an `Effect.drop`.
   package struct Erasure: Hashable, Sendable {
     let number: Int
   }
@@ -42,28 +48,29 @@ extension JournalMachine {
   package indirect enum Input {
     // From clients.
     case submit(Submission, Request)
-    /// - Parameter at: from when their delays and deadlines count after a restart.
+    /// - Parameter at: the time from which the tasks' delays and deadlines are measured after a restart.
     case addTasks(UUIDv7, TaskOffer, at: Timestamp, Request)
     case addItems(UUIDv7, ItemOffer, Request)
-    /// A batch or a pool takes no more.
+    /// Closes a batch to new tasks, or a pool to new items.
     case close(UUIDv7, Request)
     case cancel(UUIDv7, Request)
-    /// - Parameter isPaused: nil leaves that as it is.
+    /// - Parameter isPaused: whether to pause or resume the batch, or nil to do neither.
     case change(UUIDv7, BatchChange, isPaused: Bool?, Request)
     case createPool(PoolManifest)
     case removePool(UUIDv7, Request)
 
-    // From recovery. A pool comes before the batches that deliver their results to it.
+    // From recovery. A pool is restored before the batches that deliver their results to it.
     case poolRestored(PoolRecovery)
     case batchRestored(RestoredBatch)
 
     // From the dispatch machine and the pool machine.
-    /// These non-repeatable tasks are about to go to the shard's node.
+    /// Records the intent to send these non-repeatable tasks (tasks that must not run twice) to the shard's node.
     case intend(Shard, wireID: UUIDv7, [UInt32])
-    /// Another record for a batch's result log. If it does not commit, it becomes durable with the next one that does.
+    /// Appends a record to a batch's result log. If `commits` is false, the record becomes durable with the log's next
+    /// commit.
     case record(UUIDv7, JournalRecord, commits: Bool)
     case results(UUIDv7, ResultGroup)
-    /// Acknowledged when all results of the batch so far are durable, or all settlements of the pool.
+    /// Acknowledged once all results of the batch so far, or all settlements of the pool so far, are durable.
     case barrier(UUIDv7, Request)
     /// Every task of the batch has its result.
     case batchEnded(UUIDv7, BatchProgress)
@@ -73,57 +80,60 @@ extension JournalMachine {
     case committed(Commit)
     case erased(Erasure)
     case resume(UUIDv7)
-    /// Stops coalescing the batch's results. It may come at any time.
+    /// Stops waiting for more results of the batch, and writes the buffered ones. This input is allowed at any time.
     case flush(UUIDv7)
     case encoded(ResultRecords.Encoded)
     case delivered(UUIDv7, through: Int)
-    /// - Parameter at: as for `addTasks`.
+    /// - Parameter at: the same as for `addTasks`.
     case expanded(UUIDv7, TaskOffer, at: Timestamp)
     case concluded(UUIDv7, BatchOutcome)
 
-    /// The store cannot write now. Submissions, offers and closings that are not durable are refused; the rest waits.
+    /// The store cannot write at the moment. Submissions, offers and close requests that are not durable yet are
+    /// rejected. All other writes wait.
     case storeFailed
   }
 
-  /// What the shell has to do, in this order.
+  /// Actions for the shell to perform, in the order in which they are emitted.
   package indirect enum Effect {
     // For the store.
     case create(LogID)
     case append(LogChunk)
-    /// Responds with `Input.committed`.
+    /// Commit the log, then respond with `Input.committed`.
     case commit(Commit)
-    /// Removes so many bytes from the end, which leaves `total` tasks or items. Responds with `Input.erased` once no
-    /// later coordinator can find them.
+    /// Remove `bytes` bytes from the end of the log, which leaves `total` tasks or items. Respond with `Input.erased`
+    /// once no later coordinator can find the removed records.
     case truncate(LogID, bytes: Int, total: Int, Erasure)
-    /// The same for all logs of a batch or a pool.
+    /// Delete all logs of a batch or a pool, then respond as for `truncate`.
     case drop(UUIDv7, Erasure)
 
     // Work for the shell.
-    /// Responds with `Input.resume` in a later turn of the loop.
+    /// Respond with `Input.resume` in a later event loop iteration.
     case yield(UUIDv7)
-    /// Results may wait for more. Responds with `Input.flush`, at once or within the commit interval.
+    /// Results are buffered so that more can share their commit. Respond with `Input.flush`, at once or within the
+    /// commit interval.
     case coalesce(UUIDv7)
-    /// Responds with `Input.encoded`.
+    /// Encode the results as records, then respond with `Input.encoded`.
     case encode(ResultRecords)
-    /// Offers the values of the first of these results to the batch's `results_to` pool, with `ItemOrigin.results`.
-    /// Responds with `Input.delivered` once they are acknowledged.
+    /// Offer the values of the results in this `seq` range, or of a prefix of the range, to the batch's `results_to`
+    /// pool, with `ItemOrigin.results`. Respond with `Input.delivered` once the offer is acknowledged.
     case deliver(UUIDv7, after: Int, through: Int)
-    /// Reads the records of these results and of their tasks. Responds with `Input.expanded`.
+    /// Read the records of these results and of their tasks, and build the child tasks that the results add. Respond
+    /// with `Input.expanded`.
     case expand(Expansion)
-    /// All results are published and delivered. Responds with `Input.concluded` once the batch's items are settled and
-    /// its `results_to` pool is closed, if that is due.
+    /// All results are published and delivered. Settle the batch's items, close its `results_to` pool if necessary,
+    /// then respond with `Input.concluded`.
     case conclude(UUIDv7, BatchProgress)
 
-    // For the rest of the coordinator.
-    /// The batch takes no more tasks, although that is not durable yet.
+    // For other parts of the coordinator.
+    /// The batch accepts no more tasks, although that change is not durable yet.
     case intakeStopped(UUIDv7)
     case publish(UUIDv7, Publication)
     case schedule(DispatchMachine.Input)
-    /// The request is durable, or nothing of it is left.
+    /// The request is durable or, if there is a refusal, has left nothing in the journal.
     case acknowledge(Request, Refusal?)
   }
 
-  /// What is durable now of a batch or a pool, and may be seen.
+  /// A change to a batch or a pool that has become durable and can be shown to clients.
   package enum Publication {
     case batch(BatchManifest, total: Int)
     case tasks(PublishedTasks)
@@ -136,38 +146,41 @@ extension JournalMachine {
   package struct PublishedTasks {
     package let indexes: Range<Int>
     package let hasIDs: Bool
+    /// The idempotency key of the request that added the tasks, if it had one.
     package let addition: BatchManifest.Addition?
-    /// For the request that is acknowledged next.
+    /// The response to the request that added the tasks, which is acknowledged next.
     package let receipt: TaskReceipt
+    /// The pool items that each task took.
     package let taken: [[ItemUse]]
-    /// Those that are never sent. Their results are published later.
+    /// The counts of the tasks that fail without being sent. Their results are published later.
     package let refused: TaskCounts
   }
 
   package struct PublishedResults {
     package let lines: [ResultLine]
-    /// The last `seq`.
+    /// The `seq` of the last result.
     package let through: Int
     package let counts: TaskCounts
-    /// The memory that the lines keep alive.
+    /// The number of bytes that the lines keep allocated.
     package let byteCount: Int
-    /// What becomes of the items that the tasks took; empty for a batch without pools.
+    /// For each task, what happens to the pool items that it took. Empty for a batch without pools.
     package let itemsEnds: [(index: Int, end: ItemsEnd)]
   }
 
   package struct Limits: Sendable {
-    /// Of an offer, how much is written in one turn of the loop.
+    /// How much of an offer is written in one event loop iteration.
     package var tasksPerTurn = 2_000
     package var taskBytesPerTurn = 4 << 20
     package var itemBytesPerTurn = 1 << 20
-    /// So many results, or bytes of them, do not wait for more.
+    /// Buffered results are written without waiting for more once they reach this count or size.
     package var coalescedResults = 1_024
     package var coalescedBytes = 512 << 10
-    /// Results that have waited are encoded together up to about these sizes.
+    /// Queued results are encoded together, in groups of up to about this count and size.
     package var groupResults = 2_000
     package var groupBytes = 1 << 20
-    /// Additions are expanded together up to about this size, and up to about that size of the tasks that they make.
+    /// The approximate maximum size of the results whose child tasks are built in one `Expansion`.
     package var expansionBytes = 1 << 20
+    /// The approximate maximum size of the child tasks that one `Expansion` produces.
     package var offerBytes = 8 << 20
 
     package init() {}

@@ -2,20 +2,26 @@ package import Clockwork
 import JSON
 package import Messages
 
-/// Decides what is written to the journal, and what may happen once it is durable. The order of its effects is its
-/// promise:
-/// - Tasks and items are published, scheduled and acknowledged only when they are durable, and a batch only when the
-///   pools that it names are.
-/// - A request is refused for a failing store only when nothing of it is left there.
-/// - A non-repeatable task is sent only when the intent to send it is durable.
-/// - Results are published only when they are durable, in their order of arrival, with consecutive `seq`s.
-/// - The tasks that a result adds are durable with it, and reach the task log once. The batch does not end before.
-/// - A batch's end is written only when its results, their delivery to a pool and the uses of its items are durable.
+/// The state machine that decides what is written to the journal, and what may happen once it is durable.
+///
+/// The store is the journal's storage backend. A pool is a shared list of items that tasks draw from. An offer is a
+/// group of tasks or items that is appended atomically. `seq` is a result's sequence number in its batch. To publish is
+/// to make data visible to clients.
+///
+/// The order of the effects guarantees the following:
+/// - Tasks and items are published, scheduled and acknowledged only after they are durable. A batch also waits until
+///   the pools that it names are durable.
+/// - A request is rejected because of a store failure only after all its records have been removed.
+/// - A non-repeatable task (one that must not run twice) is sent only after the intent to send it is durable.
+/// - Results are published only after they are durable, in their order of arrival, with consecutive `seq`s.
+/// - The child tasks that a result adds become durable with the result, and are written to the task log exactly once.
+///   The batch does not end before then.
+/// - A batch's end is written only after its results, their delivery to a pool and its uses of items are durable.
 package struct JournalMachine {
   private struct PendingBatch {
     var submission: Submission
     let request: Request
-    /// Pools whose commit it waits for.
+    /// The number of pools whose commit the batch is still waiting for.
     var pools: Int
   }
 
@@ -23,7 +29,7 @@ package struct JournalMachine {
   private var submissions: [UUIDv7: PendingBatch] = [:]
   private var batches: [UUIDv7: JournaledBatch] = [:]
   private var pools: [UUIDv7: Intake<ItemLog>] = [:]
-  /// By pool and batch, the last `seq` that an earlier coordinator delivered.
+  /// The last `seq` that an earlier coordinator delivered to a pool, by pool and then by batch.
   private var delivered: [UUIDv7: [UUIDv7: Int]] = [:]
   private var output = JournalOutput()
 
@@ -31,42 +37,42 @@ package struct JournalMachine {
 
   // MARK: Queries
 
-  /// Of a batch or a pool; closed for one that has ended or was removed.
+  /// Whether a batch or a pool accepts more offers. Returns `closed` if it has ended or was removed.
   package func intakeState(of id: UUIDv7) -> IntakeState { batches[id]?.intakeState ?? pools[id]?.state ?? .closed }
 
-  /// The tasks of a batch or the items of a pool, including those that are not durable yet.
+  /// The number of tasks of a batch, or items of a pool, including those that are not durable yet.
   package func offered(to id: UUIDv7) -> Int { batches[id]?.offered ?? pools[id]?.offered ?? 0 }
 
   package func use(ofPool id: UUIDv7) -> Pool.Use? { pools[id]?.log.manifest.use }
 
-  /// Nil for a batch that has ended.
+  /// The counts of the child tasks that the batch's results have added or skipped. Nil if the batch has ended.
   package func growth(of id: UUIDv7) -> BatchGrowth? { batches[id]?.frontier.growth }
 
   package func context(of id: UUIDv7) -> BatchContext? { batches[id]?.frontier.context }
 
-  /// Empty for a batch that has ended.
+  /// The code that was uploaded for the batch's tasks. Empty if the batch has ended.
   package func code(of id: UUIDv7) -> BatchCode { batches[id]?.frontier.code ?? BatchCode() }
 
-  /// The memory that the code of all running batches takes.
+  /// The total size of the uploaded code of all running batches.
   package var codeBytes: Int { batches.values.reduce(0) { $0 + $1.frontier.code.byteCount } }
 
   /// Whether a retry of a running batch has a `GrowthHistory` to inherit.
   package func hasHistory(_ id: UUIDv7) -> Bool { batches[id]?.frontier.hasHistory ?? false }
 
-  /// Whether no offer to the pool is under way.
+  /// Whether no offer to the pool is in progress.
   package func isIdle(pool id: UUIDv7) -> Bool { pools[id]?.isIdle ?? true }
 
-  /// Whether nothing waits for the store.
+  /// Whether no write to the store is pending.
   package var isIdle: Bool { output.isIdle }
 
-  /// Results that have arrived and are not appended yet, and the bytes of their values.
+  /// The number of results that have arrived but are not appended yet, and the size of their values.
   package var queued: (results: Int, bytes: Int) { output.queued }
 
   // MARK: Inputs
 
-  /// Takes one input, and appends its effects in the order in which they are to be performed.
+  /// Handles one input, and appends its effects in the order in which they must be performed.
   ///
-  /// - Parameter time: the wall clock, by which the `start_at` of added tasks becomes a delay.
+  /// - Parameter time: the wall clock time, used to convert the `start_at` of added tasks into a delay.
   package mutating func handle(_ input: consuming Input, at time: Timestamp, into effects: inout [Effect]) {
     swap(&effects, &output.effects)
     defer { swap(&effects, &output.effects) }
@@ -132,13 +138,15 @@ package struct JournalMachine {
     }
   }
 
-  /// For frequent inputs: `batches[id]?` moves the large batch out of the dictionary and back.
+  /// Mutates a batch in place. Frequent inputs use this, because `batches[id]?` moves the large value out of the
+  /// dictionary and back.
   private mutating func update(_ id: UUIDv7, _ change: (inout JournaledBatch, inout JournalOutput) -> Void) {
     if let index = batches.index(forKey: id) { change(&batches.values[index], &output) }
   }
 
   private mutating func acknowledge(_ request: Request) { output.emit(.acknowledge(request, nil)) }
 
+  /// Rejects all submissions and offers that are not durable yet.
   private mutating func rollBack() {
     for (id, pending) in exchange(&submissions, with: [:]).sorted(by: { $0.key < $1.key }) {
       output.abandonCommits(of: LogID(id, .tasks))
@@ -158,6 +166,7 @@ package struct JournalMachine {
     writeAcceptanceIfDue(of: id)
   }
 
+  /// Writes the record that marks the batch as accepted, once all its pools are durable.
   private mutating func writeAcceptanceIfDue(of id: UUIDv7) {
     guard submissions[id]?.pools == 0, let manifest = submissions[id]?.submission.manifest else { return }
     output.append(submissions[id]?.submission.log.accept(manifest))
@@ -168,7 +177,8 @@ package struct JournalMachine {
     guard var pending = submissions.removeValue(forKey: id) else { return }
     let (manifest, log, change) = (pending.submission.manifest, pending.submission.log, pending.submission.change)
     var batch = JournaledBatch(manifest, log, delivers: resultsPool(of: manifest) != nil, limits)
-    // Not before: recovery takes a result log without an accepted batch for corruption.
+    // The change is written only after acceptance, because recovery treats a result log without an accepted batch as
+    // corruption.
     if !change.isEmpty {
       batch.append(.changed(change.bytes[...]), into: &output)
       batch.commit(then: nil, into: &output)
@@ -225,7 +235,8 @@ package struct JournalMachine {
     for request in entry.requests { acknowledge(request) }
   }
 
-  /// They need no commit while their batch runs: its result log says the same.
+  /// Records that tasks have finished using items. No commit is needed while their batch runs, because its result log
+  /// has the same information.
   private mutating func append(_ settlements: [ItemSettlement], to pool: UUIDv7) {
     guard pools[pool] != nil else { return }
     var writer = LogWriter(LogID(pool, .uses))

@@ -1,30 +1,40 @@
 import Clockwork
 
-/// The effects of the current input, and what the `JournalMachine` does when the store has completed earlier ones.
+/// Collects the `JournalMachine`'s effects for the current input, and remembers what to do when the store (the
+/// journal's storage backend) completes an earlier commit or erasure (a truncation or deletion of logs).
 struct JournalOutput {
-  /// What follows a commit. It concerns the owner of the log, unless it names a batch.
+  /// The action to take when a commit completes. It applies to the batch or pool (a shared list of items that tasks
+  /// draw from) that owns the log, unless the case carries a batch ID.
   enum Step {
     case acknowledge(JournalMachine.Request)
-    /// A pool that this submission names exists durably.
+    /// A pool that this submitted batch refers to is durable.
     case poolKept(UUIDv7)
+    /// A submitted batch is durable, and can be acknowledged and scheduled.
     case accept
+    /// The oldest pending offer (a group of added tasks or items) is durable.
     case settleOffer
+    /// The intent to send the shard is durable, so the shard can be sent.
     case send(ShardID)
+    /// The results are durable, and can be shown to clients.
     case publish(JournalMachine.PublishedResults)
+    /// All results of the batch are durable, so the batch can be finalized.
     case conclude(BatchProgress)
-    /// A log is durable that the end of this batch depends on.
+    /// One of the logs that must be durable before this batch's end is written has become durable.
     case prerequisiteKept(UUIDv7)
+    /// The batch's end is durable.
     case end(BatchOutcome)
   }
 
   var effects: [JournalMachine.Effect] = []
   private var steps: [LogID: [(commit: Int, step: Step)]] = [:]
+  /// The effects to emit when each pending erasure completes.
   private var erasures: [JournalMachine.Erasure: [JournalMachine.Effect]] = [:]
+  /// The last number assigned to a commit or an erasure.
   private var lastNumber = 0
-  /// Results that have arrived and are not appended yet, and the bytes of their values.
+  /// The number of results that have arrived but are not appended yet, and the size of their values.
   private(set) var queued = (results: 0, bytes: 0)
 
-  /// Whether nothing waits for the store.
+  /// Whether no write to the store is pending.
   var isIdle: Bool { steps.isEmpty && erasures.isEmpty && queued.results == 0 }
 
   mutating func didQueue(_ group: ResultGroup) {
@@ -47,8 +57,8 @@ struct JournalOutput {
     effects.append(.commit(JournalMachine.Commit(log: log, number: lastNumber)))
   }
 
-  /// A log is durable as a prefix, so a commit also completes the earlier ones of its log. That keeps the steps in
-  /// order however the store orders its completions.
+  /// Removes and returns the steps of this commit and of all earlier commits of the same log. A commit makes the whole
+  /// log durable up to that point, so the steps stay in order even if the store reports completions out of order.
   mutating func takeSteps(through commit: JournalMachine.Commit) -> [(commit: Int, step: Step)] {
     guard var waiting = steps.removeValue(forKey: commit.log) else { return [] }
     guard let later = waiting.firstIndex(where: { $0.commit > commit.number }) else { return waiting }
@@ -58,9 +68,11 @@ struct JournalOutput {
     return due
   }
 
-  /// The log is truncated or dropped: completions of its commits so far prove nothing.
+  /// Discards the pending steps of a log that is being truncated or deleted, because its earlier commits no longer
+  /// prove that their data exists.
   mutating func abandonCommits(of log: LogID) { steps[log] = nil }
 
+  /// Registers an erasure. When it completes, the requests are acknowledged with `refusal`, and then `last` is emitted.
   mutating func erasure(
     for requests: [JournalMachine.Request], _ refusal: JournalMachine.Refusal?, then last: JournalMachine.Effect? = nil
   ) -> JournalMachine.Erasure {

@@ -1,6 +1,7 @@
 package import Clockwork
 
-/// The records of what the dispatch machine reports.
+/// Builds journal records for the events that `DispatchMachine` reports: a failed attempt, a pause of the tasks that
+/// share a rate limit key, and a node that went down while running tasks.
 extension JournalRecord {
   package init(_ failed: FailedAttempt, _ note: AttemptNote) {
     self = .attempt(index: failed.index, attempts: UInt16(clamping: failed.attemptsCounted), detail: note.bytes[...])

@@ -1,19 +1,26 @@
 import Clockwork
 import Messages
 
-/// A batch in the `JournalMachine`, from its acceptance until its end is durable.
+/// The `JournalMachine`'s state for one batch, from its acceptance until its end is durable.
+///
+/// Tasks are added in offers (groups that are appended atomically). A result can add child tasks, which wait in
+/// `outbox` until they are expanded (turned into an offer). A result is published (made visible to clients) once it is
+/// durable, and `seq` is its sequence number. If the batch has a `results_to` pool (a shared list of items that tasks
+/// draw from), the results' values are then delivered to that pool.
 struct JournaledBatch {
   private enum Stage {
     case running
-    /// All results are published; some are not in their pool yet.
+    /// All results are published, but some have not been delivered to the `results_to` pool yet.
     case delivering(BatchProgress)
+    /// Waiting for the response to `Effect.conclude`.
     case concluding
-    /// So many logs must become durable before the end is written.
+    /// `prerequisites` more logs must become durable before the batch's end is written.
     case ending(BatchOutcome, prerequisites: Int)
   }
 
-  /// How far the values of its results have got into the `results_to` pool.
+  /// The progress of delivering result values to the `results_to` pool.
   private struct Delivery {
+    /// The `seq` of the last delivered result.
     var through: Int
     var isUnderWay = false
   }
@@ -22,22 +29,25 @@ struct JournaledBatch {
   private var intake: Intake<TaskLog>
   private var results: ResultLog
   private var outbox: Outbox
-  /// Durable tasks, and the last durable `seq`.
+  /// The number of durable tasks.
   private var total: Int
+  /// The `seq` of the last durable result.
   private var published = 0
   private var delivery: Delivery?
-  /// A cancellation waits for earlier requests, so that the scheduler gives their tasks results too.
+  /// Whether a cancellation is waiting for earlier requests to add their tasks, so that the scheduler cancels those
+  /// tasks too.
   private var isCancelWaiting = false
   private var stage = Stage.running
 
-  /// - Parameter delivers: whether its `results_to` pool exists.
+  /// - Parameter delivers: whether the batch has a `results_to` pool that exists.
   init(_ manifest: BatchManifest, _ log: TaskLog, delivers: Bool, _ limits: JournalMachine.Limits) {
     (self.manifest, total, results) = (manifest, log.writer.total, ResultLog(manifest, limits))
     (intake, outbox) = (Intake(log, manifest.isOpen ? .open : .closed, limits), Outbox([], limits))
     delivery = delivers ? Delivery(through: 0) : nil
   }
 
-  /// - Parameter delivered: the last `seq` that its `results_to` pool has; nil without such a pool.
+  /// - Parameter delivered: the `seq` of the last result in the batch's `results_to` pool, or nil if there is no such
+  ///   pool.
   init(
     _ manifest: BatchManifest, _ recovery: borrowing BatchRecovery, delivered: Int?, _ limits: JournalMachine.Limits
   ) {
@@ -78,6 +88,7 @@ struct JournaledBatch {
 
   mutating func resume(into output: inout JournalOutput) { intake.resume(into: &output) }
 
+  /// Called when the oldest pending offer, or the request to close the batch, has become durable.
   mutating func settleOffer(at time: Timestamp, into output: inout JournalOutput) {
     var entry = intake.settle()
     if let staged = entry.offer.take() {
@@ -105,11 +116,12 @@ struct JournaledBatch {
     output.emit(.publish(id, .tasks(tasks)))
     staged.table.anchor(at: time)
     output.emit(.schedule(.tasksAdded(id, staged.table)))
-    // After the scheduler has the tasks: these results may use up the last items, which closes the batch.
+    // Add these results only after the scheduler has the tasks, because they may use up a pool's last items, which
+    // closes the batch.
     if !refused.ends.isEmpty { add(refused, into: &output) }
   }
 
-  /// No client would send the children of results again, so they are expanded anew.
+  /// Rejects the offers that are not durable. Child tasks are expanded again, because no client would resend them.
   mutating func rollBack(into output: inout JournalOutput) {
     let hasChildren = intake.offers.contains { $0.offer.cursor != nil }
     intake.rollBack(retry: hasChildren ? outbox.underWay.map { .expand($0) } : nil, into: &output)
@@ -131,7 +143,7 @@ struct JournaledBatch {
 
   // MARK: Control
 
-  /// Takes effect at once, also while the store cannot write; only the acknowledgement waits for the commit.
+  /// Cancels the batch at once, even while the journal cannot be written. Only the acknowledgment waits for the commit.
   mutating func cancel(_ request: JournalMachine.Request, into output: inout JournalOutput) {
     results.append(.cancelled, into: &output)
     if manifest.isOpen { output.emit(.intakeStopped(id)) }
@@ -147,7 +159,7 @@ struct JournaledBatch {
     output.emit(.schedule(.cancel(id)))
   }
 
-  /// Takes effect at once, like a cancellation.
+  /// Changes the batch's settings, or pauses or resumes it. Like a cancellation, this takes effect at once.
   mutating func change(
     _ change: BatchChange, isPaused: Bool?, _ request: JournalMachine.Request, into output: inout JournalOutput
   ) {
@@ -201,7 +213,8 @@ struct JournaledBatch {
     deliver(into: &output)
   }
 
-  /// One delivery at a time, and only of durable results: the pool's log names the last `seq` that it has.
+  /// Starts the next delivery, or concludes the batch if it has ended and everything is delivered. Deliveries run one
+  /// at a time and include only durable results, because the pool's log records the last `seq` that it has received.
   mutating func deliver(into output: inout JournalOutput) {
     if let delivery, delivery.isUnderWay || delivery.through < published {
       if !delivery.isUnderWay { output.emit(.deliver(id, after: delivery.through, through: published)) }
@@ -212,14 +225,15 @@ struct JournaledBatch {
     }
   }
 
-  // MARK: The end
+  // MARK: Ending the batch
 
   mutating func conclude(_ progress: BatchProgress, into output: inout JournalOutput) {
     stage = .delivering(progress)
     deliver(into: &output)
   }
 
-  /// Recovery does not read the logs of an ended batch, so its pools must have on record which items it used.
+  /// Commits the logs that must be durable before the batch's end is written. Recovery does not read the logs of an
+  /// ended batch, so its pools must first have recorded which items it used.
   mutating func end(_ outcome: consuming BatchOutcome, into output: inout JournalOutput) {
     if frontier.hasHistory || frontier.growth != BatchGrowth() { outcome.growth = frontier.growth }
     let pools = manifest.joining?.sources.map(\.pool) ?? []

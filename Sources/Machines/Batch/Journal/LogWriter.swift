@@ -1,15 +1,17 @@
 package import Clockwork
 
-/// Names one log of a batch or a pool.
+/// Identifies one of the journal's append-only logs. Each log belongs to a batch or to a pool (a shared list of items
+/// that tasks draw from).
 package struct LogID: Hashable, Comparable, Sendable {
-  /// The raw values are stored, in file names and in the database.
+  /// A batch has the logs `tasks`, `results` and `ended`, and a pool has `items` and `uses`. The raw values are
+  /// persisted in file names and in the database.
   package enum Kind: String, CaseIterable, Sendable {
     case tasks, results, ended, items, uses
 
     fileprivate var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
   }
 
-  /// The batch or the pool.
+  /// The ID of the batch or pool.
   package let owner: UUIDv7
   package let kind: Kind
 
@@ -20,29 +22,31 @@ package struct LogID: Hashable, Comparable, Sendable {
   }
 }
 
-/// Whole records to append to a log, and what a reader's index needs to find them again.
+/// Complete records to append to a log, with the information needed to index them for readers.
 package struct LogChunk: Sendable {
   package let log: LogID
   package let bytes: [UInt8]
-  /// How many tasks, items or results the log holds with this chunk.
+  /// The number of tasks, items or results in the log once this chunk is appended.
   package var total = 0
-  /// Where some of them begin, counted from the chunk's first byte.
+  /// The offsets of a sample of the chunk's tasks, items or results, relative to the chunk's first byte.
   var offsets: [SparsePlaces.Place] = []
   /// For each result in the chunk, the index of its task.
   package var indexes: [UInt32] = []
-  /// For each task or item in the chunk.
+  /// For each task or item in the chunk, a size estimate for its future result.
   var expectedResults: [ExpectedResults.Size] = []
 }
 
+/// `SparsePlaces` is a sparse index from the numbers of a log's records to their byte offsets.
 extension SparsePlaces {
-  /// Takes note of a chunk that was appended at this offset.
+  /// Indexes a chunk that was appended to the log at `offset`.
   package mutating func note(_ chunk: LogChunk, at offset: Int) {
     for sample in chunk.offsets { note(sample.number, at: offset + sample.offset) }
   }
 }
 
 extension [SparsePlaces.Place] {
-  /// Samples as densely as `SparsePlaces` ever does, which then keeps its own spacing across chunks.
+  /// Adds a record's offset unless it is too close to the previous one. This uses the smallest spacing that
+  /// `SparsePlaces` ever needs, and that index thins out the samples further.
   mutating func sample(_ number: Int, at offset: Int) {
     if let last, offset - last.offset < RecordLimits.densePlaceBytes { return }
     append(SparsePlaces.Place(number: number, offset: offset))
@@ -54,11 +58,11 @@ struct LogWriter {
   /// A position to which the log can be truncated.
   struct Mark {
     let total: Int
-    /// Counted from where this writer began.
+    /// The byte offset, relative to where this writer started.
     let offset: Int
   }
 
-  /// A buffer of this size is due to be appended.
+  /// The buffer size at which `takeFullChunk` returns a chunk.
   static let chunkBytes = 64 << 10
 
   let log: LogID
@@ -93,14 +97,14 @@ struct LogWriter {
 
   mutating func takeFullChunk() -> LogChunk? {
     guard records.bytes.count >= Self.chunkBytes else { return nil }
-    // More is likely to follow, and a buffer that grows copies its contents.
+    // More records are likely to follow, so reserve capacity to avoid copying as the buffer grows.
     defer { records.bytes.reserveCapacity(Self.chunkBytes + Self.chunkBytes / 8) }
     return takeChunk()
   }
 
-  /// Call it with an empty buffer.
+  /// Rewinds the writer to `mark`. The buffer must be empty.
   ///
-  /// - Returns: how many bytes the store must remove from the end of the log.
+  /// - Returns: the number of bytes that must be removed from the end of the stored log.
   mutating func truncate(to mark: Mark) -> Int {
     precondition(records.bytes.isEmpty, "\(log) is truncated with \(records.bytes.count) bytes in its buffer")
     total = mark.total

@@ -1,9 +1,11 @@
 import Clockwork
 
-/// Writes the result log of a batch. Results keep their order of arrival while a group waits for more or is being
-/// encoded, and a commit that must include them waits with them. Other records do not wait.
+/// Writes the result log of a batch. Results are buffered so that several share a commit, then encoded by the caller,
+/// and appended in their order of arrival. Each gets a consecutive sequence number (`seq`). A commit that must include
+/// the buffered results waits for them. All other records are appended without waiting.
 struct ResultLog {
-  /// A group, and the steps that follow once it is durable. Later results may join it, so that a step adds no commit.
+  /// A group of results, and the steps (follow-up actions) to take once the group is durable. Later results can still
+  /// join the group, so a step does not split the results into more commits.
   private struct Entry {
     var group: ResultGroup
     var steps: [JournalOutput.Step] = []
@@ -11,24 +13,27 @@ struct ResultLog {
 
   private enum Phase {
     case idle
-    /// So much waits for `Input.flush`.
+    /// Results with this count and total size are buffered until `Input.flush`.
     case coalescing(results: Int, bytes: Int)
     case encoding(Entry)
   }
 
   private let created: Timestamp
+  /// Whether the batch's tasks take items from pools (shared lists of values).
   private let usesItems: Bool
   private let limits: JournalMachine.Limits
-  /// For the records that are not results.
+  /// Writes the records that are not results.
   private var writer: LogWriter
   private var entries: [Entry] = []
   private var phase = Phase.idle
-  /// Results that have arrived, and the last `seq` that one of them has got.
+  /// The number of results that have arrived.
   private(set) var received = 0
+  /// The last `seq` assigned to a result.
   private var lastSeq = 0
+  /// The number that stands for each node's name in result records.
   private var nodes: [String: UInt16] = [:]
   private var nextNode: UInt16 = 0
-  /// Consecutive results mostly share their node.
+  /// Caches the last lookup in `nodes`, because consecutive results usually come from the same node.
   private var lastNode: (name: String, number: UInt16)?
 
   init(_ manifest: BatchManifest, _ limits: JournalMachine.Limits) {
@@ -58,9 +63,10 @@ struct ResultLog {
 
   // MARK: Results
 
-  /// A commit costs far more than a result, so a few results may wait for more. The last ones of a batch never wait.
+  /// Queues results for writing. A commit costs far more than a result, so a small number of results may wait for more.
+  /// The last results of a batch never wait.
   ///
-  /// - Parameter total: the batch's tasks.
+  /// - Parameter total: the number of tasks in the batch.
   mutating func add(_ group: ResultGroup, of total: Int, into output: inout JournalOutput) {
     enqueue(group)
     received += group.ends.count
@@ -79,7 +85,7 @@ struct ResultLog {
     }
   }
 
-  /// Consecutive groups are encoded together, but large values by themselves.
+  /// Merges the group into the last queued one, unless that would exceed the size limits.
   private mutating func enqueue(_ group: ResultGroup) {
     guard let last = entries.indices.last, entries[last].group.ends.count < limits.groupResults,
       entries[last].group.byteCount + group.byteCount <= limits.groupBytes
@@ -87,7 +93,7 @@ struct ResultLog {
     entries[last].group.append(group)
   }
 
-  /// Commits after all results that have arrived.
+  /// Takes the step once all results that have arrived so far are committed.
   mutating func commitAfterResults(then step: JournalOutput.Step, into output: inout JournalOutput) {
     if let last = entries.indices.last { return entries[last].steps.append(step) }
     guard case .encoding(var entry) = phase else { return commit(then: step, into: &output) }
@@ -104,7 +110,7 @@ struct ResultLog {
       preconditionFailure("results through \(encoded.chunk.total) of \(batch.text) were not asked to be encoded")
     }
     let group = entry.group
-    // First, because it names the nodes of these results.
+    // Append the buffered records first, because they define the node numbers that these results use.
     output.append(writer.takeChunk())
     output.append(encoded.chunk)
     let results = JournalMachine.PublishedResults(
@@ -136,7 +142,8 @@ struct ResultLog {
   }
 
   private mutating func add(node name: String) -> UInt16 {
-    // Further names are only in the results' lines; the counts by node of a restarted coordinator lack them.
+    // Once the numbers run out, further node names appear only in the results' JSON lines. A restarted coordinator then
+    // omits those nodes from its per-node counts.
     guard nextNode < UInt16.max else { return .max }
     nodes[name] = nextNode
     writer.append(.node(number: nextNode, name: name))

@@ -1,16 +1,16 @@
 package import Clockwork
 import Messages
 
-/// Results of one batch that arrived together.
+/// Results of one batch that arrived together. A result can carry additions, which are child tasks to add to the batch.
 package struct ResultGroup: Sendable {
   package private(set) var ends: [TaskEnd]
   package private(set) var counts = TaskCounts()
-  /// The size of their values, errors, output and additions.
+  /// The total size of the results' values, errors, output and additions.
   package private(set) var byteCount = 0
-  /// The `arrivalMilliseconds` of its youngest task.
+  /// The greatest `arrivalMilliseconds` among the results' tasks.
   package private(set) var latestArrivalMilliseconds: Int64 = 0
   private var hasAdditions = false
-  /// By task index, the additions that its record is to contain.
+  /// The encoded additions to include in each result's record, by task index.
   private(set) var additions: [Int: [UInt8]] = [:]
 
   package init(_ ends: [TaskEnd]) {
@@ -23,10 +23,11 @@ package struct ResultGroup: Sendable {
     }
   }
 
-  /// Replaces each result's additions with what its record is to contain.
+  /// Moves each result's additions into `additions`, in encoded form.
   ///
-  /// - Parameter transform: gets them with their result and its position.
-  /// - Returns: for how many results it returned nil.
+  /// - Parameter transform: receives the additions, their result and the result's position in the group. It returns the
+  ///   JSON to record, or nil to drop the additions.
+  /// - Returns: the number of results whose additions were dropped.
   mutating func stageAdditions(_ transform: (TaskAdditions, TaskEnd, _ position: Int) -> [UInt8]?) -> Int {
     guard exchange(&hasAdditions, with: false) else { return 0 }
     var dropped = 0
@@ -50,7 +51,7 @@ package struct ResultGroup: Sendable {
   }
 }
 
-/// The `id` and `meta` of a task, as JSON, which its result repeats. Each is empty if the task has none.
+/// The `id` and `meta` of a task as JSON, which are echoed in its result. Each is empty if the task has none.
 package struct TaskEcho: Sendable {
   private let id: [UInt8]
   private let meta: [UInt8]
@@ -64,8 +65,9 @@ package struct TaskEcho: Sendable {
   }
 }
 
-/// One result as its reader sees it.
+/// One result in the form in which clients read it.
 package struct ResultLine: Sendable {
+  /// The result's sequence number in its batch.
   package let seq: Int
   package let status: TaskState
   /// NDJSON, line break included.
@@ -76,26 +78,29 @@ package struct ResultLine: Sendable {
   }
 }
 
-/// The results that come next in a batch's log, numbered. Any thread can encode them, since large values and large
-/// groups take too long for the event loop.
+/// The next results to append to a batch's result log, with their sequence numbers assigned. They can be encoded on any
+/// thread, because large values and large groups would block the event loop for too long.
 package struct ResultRecords: Sendable {
   package struct Encoded: Sendable {
     let chunk: LogChunk
-    /// Slices of the chunk.
+    /// The results' lines, whose bytes are slices of the chunk.
     package let lines: [ResultLine]
   }
 
   package let batch: UUIDv7
   package let group: ResultGroup
+  /// For each result, the number that stands for its node in the log.
   let nodes: [UInt16?]
   let firstSeq: Int
+  /// When the batch was created.
   let created: Timestamp
+  /// Whether the batch's tasks take items from pools (shared lists of values).
   let usesItems: Bool
 
-  /// - Parameter echoes: one for each result; empty if the batch has none.
+  /// - Parameter echoes: one for each result, or empty if no task of the batch has an `id` or a `meta`.
   package func encode(_ echoes: [TaskEcho]) -> Encoded {
     let ends = group.ends
-    // With capacity for all of it: an array that grows copies its contents.
+    // Reserve the full size up front, to avoid copying as the array grows.
     var records = RecordWriter()
     records.bytes.reserveCapacity(echoes.reduce(group.byteCount) { $0 + $1.count } + envelopeBytes)
     var (offsets, ranges) = ([SparsePlaces.Place](), [Range<Int>]())
@@ -127,7 +132,7 @@ package struct ResultRecords: Sendable {
       })
   }
 
-  /// What the records hold in addition to values and echoes.
+  /// An estimate of the records' size, excluding values and echoes.
   private var envelopeBytes: Int { group.ends.reduce(0) { $0 + 256 + ($1.node?.utf8.count ?? 0) } }
 }
 

@@ -1,22 +1,29 @@
 package import Clockwork
 
-/// Decides which finished batch retention deletes next: the one that finished first, unless a client still needs it.
+/// Decides which finished batch to delete next under the retention limits. That is the batch that finished first,
+/// unless a client still needs it.
 ///
-/// Such a batch is *spared* for a while. The largest spared batch may exceed the size limit, so that a batch which
-/// fills the limit by itself can be read without stopping all others. Times are in milliseconds.
+/// A batch that a client still needs is *spared* (exempt from deletion) for a while. The largest spared batch may
+/// exceed the size limit, so that a batch that fills the limit by itself can be read without blocking all other
+/// batches. Times are in milliseconds.
 package struct RetentionQueue: Sendable {
   /// How clients have read a batch's results.
   package struct Reads: Sendable {
+    /// The number of open result streams.
     package var streams = 0
+    /// The time of the latest read.
     package var latest: Int64 = 0
+    /// Whether a client has read the last result.
     package var reachedEnd = false
 
     package init() {}
   }
 
+  /// A finished batch's size, and how it is still being used.
   package struct Usage: Sendable {
     package let bytes: Int
     let reads: Reads
+    /// Whether the batch's webhook has not been delivered yet.
     let awaitsCallback: Bool
 
     package init(bytes: Int, reads: Reads = Reads(), awaitsCallback: Bool = false) {
@@ -26,12 +33,13 @@ package struct RetentionQueue: Sendable {
     var isUnread: Bool { reads.streams > 0 || !reads.reachedEnd }
   }
 
+  /// `fits` means that nothing has to be deleted. `full` means that the limit is exceeded but no batch can be deleted.
   package enum Decision: Equatable, Sendable {
     case fits, full
     case delete(UUIDv7)
   }
 
-  /// Nil for a batch that has been deleted.
+  /// Returns a batch's usage, or nil if the batch has been deleted.
   package typealias Lookup = (UUIDv7) -> Usage?
 
   private struct Entry: Comparable, Sendable {
@@ -43,19 +51,20 @@ package struct RetentionQueue: Sendable {
     func idleTime(_ usage: Usage, at now: Int64) -> Int64 { now - max(endedAt, usage.reads.latest) }
   }
 
-  /// From a batch's end or latest read.
+  /// How long a batch is spared, measured from its end or its latest read.
   package static let sparedFor: Int64 = 600_000
-  /// For this long, an unread spared batch takes precedence over new work.
+  /// How long an unread spared batch takes precedence over new work, measured like `sparedFor`.
   package static let blocksFor: Int64 = 60_000
-  /// Each decision looks at all spared batches.
+  /// The maximum number of spared batches, which is small because each decision examines all of them.
   private static let mostSpared = 64
 
   private let limit: Int
   private let headroom: Int
   private var queue = MinHeap<Entry>()
   private var spared: [Entry] = []
-  /// Due for deletion, but a webhook or a response was still under way.
+  /// Batches that are due for deletion, but had a webhook or a response in progress when their turn came.
   private var deferred: [Entry] = []
+  /// The time of the latest batch submission.
   private var submittedAt = Int64.min
 
   /// - Parameter headroom: the most by which a spared batch may exceed the limit.
@@ -65,14 +74,15 @@ package struct RetentionQueue: Sendable {
 
   package mutating func noteEnd(of id: UUIDv7, at time: Int64) { queue.insert(Entry(endedAt: time, id: id)) }
 
-  /// Frees the entries of batches that were purged before their turn.
+  /// Removes the entries of batches that were already deleted by other means.
   package mutating func compact(keeping exists: (UUIDv7) -> Bool) {
     let entries = queue.elements
     queue = MinHeap()
     for entry in entries where exists(entry.id) { queue.insert(entry) }
   }
 
-  /// What to do while all batches together have `bytes`. The answer stays the same until the caller acts on it.
+  /// Decides what to do when all batches together occupy `bytes`. The decision stays the same until the caller acts on
+  /// it.
   package mutating func decide(bytes: Int, at now: Int64, _ lookup: Lookup) -> Decision {
     guard bytes > limit else { return .fits }
     while true {
@@ -80,7 +90,8 @@ package struct RetentionQueue: Sendable {
       if bytes - min(largest, headroom) <= limit { return .fits }
       deferred.removeAll { lookup($0.id) == nil }
       if let entry = deferred.first(where: { lookup($0.id).map { !isBusy($0) } == true }) { return .delete(entry.id) }
-      // Deleting the only spared batch frees nothing that counts, unless it exceeds the headroom.
+      // The largest spared batch does not count toward the limit, so deleting the only spared batch helps only if it
+      // exceeds the headroom.
       if let expendable, spared.count > 1 || largest > headroom { return .delete(expendable) }
       guard spared.count < Self.mostSpared, !queue.isEmpty else {
         return deferred.first.map { .delete($0.id) } ?? .full
@@ -89,7 +100,7 @@ package struct RetentionQueue: Sendable {
     }
   }
 
-  /// Up to `count` batches that finished before `time`, which the caller must delete.
+  /// Returns up to `count` batches that finished before `time`. The caller must delete them.
   package mutating func takeEnded(before time: Int64, count: Int, at now: Int64, _ lookup: Lookup) -> [UUIDv7] {
     func isDue(_ entry: Entry) -> Bool {
       guard entry.endedAt < time, let usage = lookup(entry.id), !usage.awaitsCallback else { return false }
@@ -108,7 +119,8 @@ package struct RetentionQueue: Sendable {
 
   /// Stops sparing the batches whose time is up.
   ///
-  /// - Returns: the size of the largest other one, and the first that must yield to new work.
+  /// - Returns: the size of the largest batch that is still spared, and the first spared batch that may be deleted to
+  ///   make space for new work.
   private mutating func reviewSpared(at now: Int64, _ lookup: Lookup) -> (largest: Int, expendable: UUIDv7?) {
     var (largest, expendable) = (0, UUIDv7?.none)
     let entries = spared
@@ -127,11 +139,12 @@ package struct RetentionQueue: Sendable {
     return (largest, expendable)
   }
 
-  /// The first queued batch that may be deleted; nil once one has been spared, or none is left.
+  /// Returns the first queued batch that may be deleted. Returns nil after sparing a batch, or if the queue is empty.
   private mutating func advance(at now: Int64, _ lookup: Lookup) -> UUIDv7? {
     while let entry = queue.first {
       if let usage = lookup(entry.id) {
-        // The turn of a large batch, or of one that only concurrent batches displace, comes as soon as it finishes.
+        // Spare a batch that is being read. Also spare a large batch, and an unread one that ended after the latest
+        // submission, because these can reach the front of the queue as soon as they finish.
         let isNeeded =
           usage.reads.streams > 0 || usage.bytes > limit / 2 || usage.isUnread && entry.endedAt > submittedAt
         if isNeeded, entry.idleTime(usage, at: now) < Self.sparedFor {

@@ -2,15 +2,17 @@ package import Clockwork
 import JSON
 import Messages
 
-/// An offer on its way into the task log.
+/// The state of an offer (a group of tasks that is added to a batch atomically) while it is being written to the task
+/// log.
 struct StagedOffer {
   var offer: TaskOffer
-  /// For the `accepted` record.
+  /// The manifest to write in the `accepted` record, which marks the offer as complete.
   var manifest: BatchManifest
-  /// How many tasks the batch has capacity for.
+  /// The number of additional tasks that the batch has capacity for.
   let capacity: Int
-  /// The tasks that were taken, and by position among them those that end without being sent.
+  /// The offer's tasks that were accepted, which excludes duplicates and tasks over a quota.
   var table = TaskTable()
+  /// The tasks that fail without being sent, with their positions in `table`.
   fileprivate(set) var refusals: [(position: Int, detail: TaskEnd.Detail)] = []
   fileprivate var update = Frontier.Update()
 
@@ -19,10 +21,13 @@ struct StagedOffer {
   }
 }
 
-/// Writes the task log of a batch. A submission streams its tasks through one, and then hands it to the
-/// `JournalMachine`, so that a task costs no input and no effect.
+/// Writes the task log of a batch. A new batch's submission streams its tasks directly into a `TaskLog` and then passes
+/// it to the `JournalMachine`, which avoids a state machine input and effect per task.
+///
+/// A lane is a set of scheduling attributes (`TaskTraits`) that tasks share. It is written once, and tasks refer to it
+/// by number. A `once` key is a task's deduplication key, and `frontier` tracks the keys that the batch has seen.
 package struct TaskLog: IntakeLog {
-  /// How many lanes are remembered. A forgotten lane is written again under a new number.
+  /// The maximum number of cached lanes. A lane that was evicted is written again under a new number.
   private static let lanesRemembered = 100_000
   static let capacity = TaskTable.countLimit
   static var closing: JournalRecord { .closed }
@@ -30,10 +35,10 @@ package struct TaskLog: IntakeLog {
   var writer: LogWriter
   private(set) var frontier = Frontier()
   private var lanes: [TaskTraits: UInt32] = [:]
-  /// Consecutive tasks mostly share their lane.
+  /// Caches the last lookup in `lanes`, because consecutive tasks usually have the same lane.
   private var lastLane: (traits: TaskTraits, number: UInt32)?
   private var lanesWritten: UInt32 = 0
-  /// The tasks of the submission that were dropped for their `once` key.
+  /// The number of submitted tasks that were dropped because their `once` key was a duplicate.
   package private(set) var duplicates = 0
 
   package init(_ batch: UUIDv7) { writer = LogWriter(LogID(batch, .tasks)) }
@@ -43,9 +48,9 @@ package struct TaskLog: IntakeLog {
     (lanesWritten, frontier) = (recovery.lanesWritten, recovery.growth.frontier)
   }
 
-  /// Appends a task of the submission, unless an earlier one has its `once` key.
+  /// Appends a task of the submission, unless an earlier task has the same `once` key.
   ///
-  /// - Returns: a chunk when one is due to be appended.
+  /// - Returns: a chunk for the caller to append to the stored log, if the buffer is full.
   package mutating func append(_ spec: TaskSpec) -> LogChunk? {
     if let key = spec.once, !frontier.takeSubmitted(key) {
       duplicates += 1
@@ -54,7 +59,8 @@ package struct TaskLog: IntakeLog {
     return write(spec, once: spec.once, isRefused: false)
   }
 
-  /// Appends a record of a `GrowthHistory`, after the submission's tasks.
+  /// Appends a record that a retry inherits from the original batch; see `GrowthHistory`. Call this after the
+  /// submission's tasks.
   package mutating func inherit(_ record: JournalRecord) -> LogChunk? {
     var update = Frontier.Update()
     switch record {
@@ -79,13 +85,13 @@ package struct TaskLog: IntakeLog {
     return writer.takeFullChunk()
   }
 
-  /// Empties the buffer.
+  /// Removes and returns the buffered records.
   package mutating func takeChunk() -> LogChunk? { writer.takeChunk() }
 
-  /// Makes all tasks so far the batch's.
+  /// Writes the `accepted` record, which makes all tasks written so far part of the batch.
   mutating func accept(_ manifest: BatchManifest) -> LogChunk? {
     writer.append(.accepted(total: writer.total, manifest: manifest.bytes[...]))
-    // Most closed batches get no more tasks, and a wide one has remembered megabytes.
+    // Free the lane cache, which can take megabytes, because most closed batches get no more tasks.
     if !manifest.isOpen { (lanes, lastLane) = ([:], nil) }
     return writer.takeChunk()
   }
@@ -168,7 +174,7 @@ package struct TaskLog: IntakeLog {
 
   mutating func didCommit(_ staged: StagedOffer) { frontier.commit(staged.update) }
 
-  /// The records of some lanes may be gone.
+  /// Clears the lane cache, because the truncation may have removed some lanes' records, and discards the staged keys.
   mutating func didTruncate(to mark: LogWriter.Mark) {
     (lanes, lastLane) = ([:], nil)
     frontier.rollBack()
