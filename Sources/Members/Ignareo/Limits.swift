@@ -1,83 +1,99 @@
 internal import JSON
 internal import Messages
 
-/// Every bound of a node in one place; each has a test of what happens beyond it.
+/// The limits and timeouts of a node. Each limit has a test of what happens when it is exceeded.
+///
+/// The pool (`TaskPool`) holds the node's tasks and distributes them over its event loops. A key is a host, or another
+/// name, under which tasks share a rate or concurrency limit; the gate enforces those limits. A worker is an external
+/// program whose processes run tasks for the node. A flow is a task that runs a multi-step script.
 package enum Limits {
-  /// Tasks of one coordinator that start before another one's turn comes, of a shard that has just come before older
-  /// ones go on, and of an older one before the next.
+  /// The number of one coordinator's tasks that an event loop starts before it serves the next coordinator.
   static let startsOfSender = 16
+  /// The number of tasks that start from a newly arrived shard before older shards continue.
   static let startsOfNewLine = 32
+  /// The number of tasks that start from an older shard before the next shard is served.
   static let startsOfLine = 256
-  /// Tasks that are handed to a loop's executor and have not begun: what is beyond can still be overtaken.
+  /// The maximum number of tasks that wait in an event loop's executor to start. Further tasks stay queued, where other
+  /// tasks can still overtake them.
   static let startsAhead = 64
-  /// Cancelled tasks in a line before they are taken out of it.
+  /// The number of canceled tasks that may accumulate in a start queue before they are removed from it.
   static let cancelledInLine = 64
-  /// What flows may compute in one turn of their loop before the next one of them waits for the next turn. (A single
-  /// step of one may take longer: `FlowLimits.work`.)
+  /// The CPU time that flows may use in one event loop iteration. Further flows then wait for the next iteration. (A
+  /// single flow step may take longer; see `FlowLimits.work`.)
   static let computingShare = Duration.milliseconds(20)
-  /// One task's JSON text, its arguments included.
+  /// The maximum size of one task's JSON, including its arguments.
   package static let taskBytes = TaskLimits.maxBytes
-  /// A task's value as JSON. A coordinator reads lines of some times as much.
+  /// The maximum size of a task's result value as JSON. A coordinator accepts lines several times this size.
   package static let valueBytes = 64 << 20
-  /// Values of ended tasks that wait for the clients of sockets and of `?wait=`, over all of them; beyond, the one
-  /// furthest behind is given up: a socket is closed with 1008, a wait is answered without results. What waits is kept
-  /// longer than `keptFor` and besides `keptBytes`. A quarter of the node's memory where that is less.
+  /// The maximum total size of result values that are buffered for WebSocket and `?wait=` clients, or a quarter of the
+  /// node's memory if that is less. Beyond this size, the client with the largest backlog is dropped: its WebSocket is
+  /// closed with 1008, or its `?wait=` request gets a response without results. Buffered values are exempt from
+  /// `keptFor` and `keptBytes`.
   package static let waitingBytes = 256 << 20
-  /// What an ended task that waits costs besides its value.
+  /// The memory overhead of a buffered finished task, in addition to its value.
   static let recordBytes = 512
-  /// Arrays and objects open at once in a value: what is put around it must be readable by everyone too.
+  /// The maximum nesting depth of a result value. It is below the JSON parser's limit, so that messages that wrap the
+  /// value can still be parsed.
   package static let valueDepth = JSONLimits.depth - 8
-  /// Of a failure's text, of which the beginning says it all.
+  /// The maximum size of an error message. A longer message is truncated.
   package static let messageBytes = 16 << 10
-  /// A longer value is sent as it is, not copied into the text around it.
+  /// A result value larger than this is sent as a separate buffer instead of being copied into the surrounding JSON.
   static let valueBytesCopied = 64 << 10
-  /// An answer of more is read beside the loop.
+  /// A response or result larger than this is processed off the event loop.
   static let answerReadAtOnce = 256 << 10
   /// The longest timeout of a request that a `FetchLayer` sends for its own use.
   static let sideRequestTimeout = Duration.seconds(30)
   /// Steps of matching selectors or link rules against one page that may run on the event loop.
   static let pageStepsOnLoop = 1 << 20
-  /// A JSON body is checked in slices of so many tasks, or as soon as a slice has so many bytes.
+  /// A JSON request body is validated in slices, one per event loop iteration. A slice ends after this many tasks, or
+  /// once it reaches `taskBytesPerTurn`.
   package static let tasksPerTurn = 1_000
   package static let taskBytesPerTurn = 1 << 20
-  /// Bytes of a shard's variants that are parsed as whole tasks before the loop turns to other work.
+  /// The bytes of a shard's variants (tasks abbreviated to their URL and ID) that are expanded and parsed before the
+  /// event loop yields to other work.
   static let expandedBytesPerTurn = 64 << 10
-  /// What a shard's line may have besides its task.
+  /// The bytes that a line of a shard may contain in addition to its task.
   package static let envelopeBytes = 1024
-  /// Results of a shard that are gathered before they are handed to its connection.
+  /// The bytes of a shard's results that are buffered before they are written to the shard's connection.
   package static let shardPieceBytes = 64 << 10
-  /// A steady trickle of results is sent at this interval, or as soon as a shard has so many.
+  /// A steady trickle of results is sent at this interval, or as soon as a shard has `coalescedResults` of them.
   static let resultInterval = Duration.milliseconds(50)
   static let coalescedResults = 64
-  /// Bytes of large results without a receipt, for each loop, beyond which HTTP requests wait; and how long a result
-  /// counts at least.
+  /// The bytes of large results, per event loop, that coordinators may leave unacknowledged before the node pauses its
+  /// outgoing HTTP requests.
   static let resultWindowBytes = 2 << 20
+  /// The minimum time for which an unacknowledged result counts toward `resultWindowBytes`.
   static let receiptTimeout = Duration.milliseconds(500)
   /// Each loop searches at most `pagesSearchedAtOnce` pages above this size for links at a time.
   static let largePageBytes = 64 << 10
   static let pagesSearchedAtOnce = 4
-  /// The default of `--grace`: a coordinator that is back by then finds its tasks still running.
+  /// The default of `--grace`. A coordinator that reconnects within this time finds its tasks still running.
   static let shardGrace = Duration.seconds(60)
-  /// A shard that has ended is forgotten after so long, if its coordinator does not say before that it has everything.
+  /// How long a finished shard is retained, unless its coordinator acknowledges all results earlier.
   static let shardResultsKeptFor = Duration.seconds(3_600)
-  /// A shard's exchange counts as broken when the coordinator's machine acknowledges no data for this long.
+  /// A shard's connection counts as broken when the coordinator's host acknowledges no data for this long.
   static let shardSilence = Duration.seconds(15)
-  /// Results that are kept of all shards that have ended; an eighth of the node's memory budget where that is less.
+  /// The maximum total size of the retained results of finished shards, or an eighth of the node's memory budget if
+  /// that is less.
   static let endedShardBytes = 1 << 30
-  /// Results that are kept of all shards that run. Beyond it, the oldest lines that were sent are dropped.
+  /// The maximum total size of the retained results of running shards. Beyond it, the oldest sent lines are dropped.
   static let shardResultBytes = 64 << 20
-  /// Shards that coordinators asked for in vain, which are not taken if they come after that. One that does lay unread
-  /// in the node's own buffers, so that the memory of a moment is enough.
+  /// The number of shard IDs that the node remembers after reporting them as unknown to a coordinator, so that it can
+  /// reject those shards if they arrive later. A late shard can only come from the node's own receive buffers, so a
+  /// short history is enough.
   static let deniedShards = 4_096
-  /// Results of one shard that wait for its coordinator to come back before no more of its tasks are begun.
+  /// The bytes of results that a shard may buffer while its coordinator is disconnected, before it stops starting
+  /// tasks.
   static let shardBacklogBytes = 4 << 20
-  /// A JSON body of `POST /tasks`. An NDJSON stream may be as long as it likes: while the pool is full, it waits.
+  /// The maximum size of a JSON body of `POST /tasks`. An NDJSON stream has no size limit, because the node stops
+  /// reading it while the pool is full.
   package static let bodyBytes = 64 << 20
-  /// NDJSON streams of `POST /tasks` at once, which may rest for as long as they like; a further one gets 503.
+  /// The maximum number of concurrent NDJSON streams to `POST /tasks`, which may idle indefinitely. A further stream
+  /// gets a 503.
   static let streams = 1_024
-  /// Identifiers of a stream's tasks that are remembered for its answer before those of forgotten tasks are let go.
+  /// The number of task IDs that a stream collects for its response before the IDs of evicted tasks are removed.
   static let identifiersBeforeSweep = 4_096
-  /// Tasks running at once for each loop, unless `--capacity` says otherwise. As many again may be queued.
+  /// The default number of concurrently running tasks per event loop (see `--capacity`). The same number may be queued.
   package static let capacityPerLoop = 10_000
   /// The capacity that uses half of a memory budget. Measured: a running `http` task takes 14 KiB, and the task that
   /// may be queued for its slot 2 KiB.
@@ -86,109 +102,124 @@ package enum Limits {
   static let flowStepBytes = 600
   package static let largestCapacity = 10_000_000
   package static let mostLoops = 256
-  /// Requests under way to one host and port unless `--connections-per-host` says otherwise: politeness is the default.
+  /// The default of `--connections-per-host`: the maximum number of concurrent requests to one host and port. It avoids
+  /// overloading a server by default.
   package static let connectionsPerHost = 256
 
-  /// Bytes of bodies that tasks are receiving, and of the values made of them until they are sent, all together.
+  /// The maximum total size of the response bodies that tasks are receiving, and of the unsent result values made from
+  /// them.
   static let unfinishedBodies = 512 << 20
-  /// Who waits there for room for a value looks so often.
+  /// How often a task checks for free space while it waits to reserve memory from `unfinishedBodies`.
   static let roomLook: Duration = .milliseconds(20)
 
-  /// Connections of tasks where a process may have so many files open: some are the API's, the workers' and the
-  /// name servers'.
+  /// The number of connections that tasks may use, given the process's open file limit. The remaining file descriptors
+  /// are reserved for the API, workers and DNS.
   static func connections(within openFiles: Int) -> Int { max(16, (openFiles - 64) / 4 * 3) }
-  /// A task that waits so long for its connection or process is told to be queued still.
+  /// A task that waits this long for a connection or a worker process is reported as still queued.
   static let heldToldAfter: Duration = .milliseconds(100)
-  /// A deadline is over later here than for the coordinator, by the time that its shard took to come: at most so much.
+  /// The assumed maximum transit time of a shard. A deadline expires later on the node than on the coordinator by up to
+  /// this much.
   static let deadlineLag: Duration = .milliseconds(500)
-  /// The same where the coordinator waits for it to send more.
+  /// The delay before task starts are reported to a coordinator that waits for them before it sends more tasks.
   static let startsToldAfter: Duration = .milliseconds(10)
-  /// How often a shard checks whether the set of its held tasks has changed.
+  /// How often a shard checks whether the set of its tasks that have not started has changed.
   static let heldReportInterval: Duration = .milliseconds(500)
   /// The longest `Retry-After` that pauses a key.
   static let longestKeyPause: Duration = .seconds(3600)
-  /// Changed batches that are remembered per coordinator.
+  /// The number of batches per coordinator whose changed priority and rate limits the node remembers.
   static let changedBatches = 1_000
-  /// How many attempts more than the least busy loop a host's own loop may have, plus a quarter.
+  /// A host's tasks run on one preferred event loop, unless that loop's attempts exceed 1.25 times those of the least
+  /// busy loop by more than this number.
   static let loopImbalance = 32
-  /// A key with a limit up to one of these stays on one loop, however many of its tasks wait.
+  /// A key whose rate limit (per second) is at most `oneLoopRate`, or whose concurrency limit is at most
+  /// `oneLoopConcurrency`, stays on one event loop, however many of its tasks wait.
   static let oneLoopRate = 2_000.0
   static let oneLoopConcurrency = 32
-  /// A worker process with input unread for this long gets no rate-limited task. Also how often it is checked again.
+  /// A worker process that has left its input unread for this long gets no rate-limited task. The node checks such a
+  /// process again at the same interval.
   static let workerReadDelay: Duration = .milliseconds(20)
   package static let mostConnectionsPerHost = 1_000_000
   /// The arguments of all queued and running tasks may use a quarter of the memory budget. One shard may exceed that,
   /// up to this total.
   package static let heldBytes = 512 << 20
 
-  /// Finished tasks are forgotten beyond this number, beyond this age, and beyond this sum of their values, or an
-  /// eighth of the node's memory.
+  /// Finished tasks are evicted when their number exceeds `keptTasks`, their age exceeds `keptFor`, or the total size
+  /// of their values exceeds `keptBytes` (or an eighth of the node's memory, if that is less).
   package static let keptTasks = 100_000
   package static let keptFor = Duration.seconds(600)
   package static let keptBytes = 256 << 20
 
-  /// A JSON pointer or a line is given for as many bad tasks of one submission.
+  /// The maximum number of invalid tasks that the error response to one submission lists.
   package static let problemsListed = 10
+  /// The maximum `limit` of `GET /tasks`.
   package static let listedTasks = 1_000
   package static let listedTasksByDefault = 100
   package static let longestWait = Duration.seconds(3600)
   package static let longestTimeout = Duration.seconds(30 * 86_400)
 
-  /// How long a cancelled task's own clean-up may take. Its result is given then; its place stays taken until it ends.
+  /// How long a canceled task's cleanup may take. After this time its result is reported, but its slot stays occupied
+  /// until the task ends.
   package static let cleanUp = Duration.seconds(5)
-  /// Between two attempts at most: a random time up to this doubled for each attempt made, and up to the longest.
+  /// The delay between two attempts is random. Its upper bound starts at `firstBackoff` and doubles with each attempt,
+  /// up to `longestBackoff`.
   package static let firstBackoff = Duration.milliseconds(200)
   package static let longestBackoff = Duration.seconds(30)
 
-  /// Processes of one worker, tasks that one of them holds at once, and workers of one node.
+  /// The allowed number of processes per worker.
   static let workerProcesses = 1...1_024
+  /// The allowed number of concurrent tasks per worker process.
   static let workerTasks = 1...10_000
   static let mostWorkers = 64
-  /// A line of a worker's standard output: a value, and room to say by how much a larger one is too large.
+  /// The maximum size of a line of a worker's standard output. It exceeds `valueBytes` so that the node can report by
+  /// how much a value is too large.
   static let workerLineBytes = valueBytes + (1 << 20)
-  /// A worker's process that has ended is started again after a random time up to this, doubled for each time that it
-  /// ended without an answer, and up to the longest.
+  /// A worker process that exits is restarted after a random delay. The upper bound starts at `workerFirstBackoff` and
+  /// doubles with each exit without a response, up to `workerLongestBackoff`.
   static let workerFirstBackoff = Duration.milliseconds(100)
   static let workerLongestBackoff = Duration.seconds(30)
-  /// Ends in a row without an answer after which no task waits for a process that is down.
+  /// After this many consecutive exits without a response, tasks no longer wait for a worker process to restart.
   static let workerDeaths = 3
-  /// A task that so many processes in a row have not read goes to no further one.
+  /// A task that this many consecutive worker processes have failed to read is not sent to another process.
   static let workerReturns = 3
-  /// Lines of its standard output that are no answers, since its last answer, for which a process is ended.
+  /// A worker process is terminated after it writes this many lines of other output to stdout since its last response.
   static let workerNoise = 10_000
-  /// How long a process may take to end by itself once it cannot be of use, to end after SIGTERM, and to be gone after
-  /// SIGKILL. All of it fits into what `up` grants a member beyond its drain.
+  /// How long a worker process that is no longer usable gets to exit on its own. Together with the timeouts after
+  /// SIGTERM and SIGKILL, this fits into the time that `ignareo up` allows a member after its drain.
   static let workerExitPatience = Duration.seconds(2)
+  /// How long a worker process gets to exit after SIGTERM.
   static let workerKillPatience = Duration.seconds(2)
-  /// A task that still runs so long after a cancel message gets its process retired.
+  /// If a task still runs this long after a cancel message, its worker process is retired (gets no new tasks).
   static let workerCancelPatience = Duration.seconds(2)
-  /// For the `hello` of a process that starts on demand.
+  /// How long the node waits for the `hello` message of a worker process that starts on demand.
   static let workerHelloPatience = Duration.seconds(120)
-  /// Retired processes of one worker that still finish other tasks.
+  /// The maximum number of one worker's retired processes that are still finishing other tasks.
   static let workersRetiring = 8
-  /// Permits that one process holds or waits for.
+  /// The maximum number of permits that one process holds or waits for. A permit is the gate's permission to send one
+  /// request.
   static let permits = 50_000
-  /// How long a permit under a rate limit may remain unused. It is the gate's own longest tolerance.
+  /// How long a permit under a rate limit may remain unused. This equals the gate's own maximum tolerance.
   static let permitMilliseconds: Int64 = 100
-  /// How long a host holds a permit before its process gets a notice.
+  /// How long a host's `Retry-After` or quota may delay a permit before the requesting process is notified.
   static let permitNotice = Duration.seconds(5)
-  /// A line of the input of `ignareo gate`.
+  /// The maximum size of an input line of `ignareo gate`.
   static let permitLineBytes = 64 << 10
   /// Size limits for a task's traceback or exception, and for the tail of its output.
   static let workerDiagnosticBytes = 16 << 10
   static let workerOutputBytes = 4 << 10
+  /// How long the node waits for a worker process to disappear after SIGKILL.
   static let workerReapPatience = Duration.milliseconds(500)
-  /// Of a line that a worker says, and of its lines in a second: the rest is counted.
+  /// Limits on a worker's log output: the size of a line, and the lines per second. Excess output is only counted.
   static let workerLogLineBytes = 2_048
   static let workerLogLinesASecond = 100
 
-  /// How often a draining node looks whether the last answers have been taken.
+  /// How often a draining node checks whether clients have read the last responses.
   package static let drainPoll = Duration.milliseconds(10)
 
-  /// A loop that lags more than this makes the node `slow`.
+  /// An event loop lag above this marks the node as `slow`.
   package static let slowLag = Duration.milliseconds(500)
-  /// How long it must have been well before the cluster hears that it no longer is `slow`.
+  /// How long a node must stay healthy before it reports to the cluster that it is no longer `slow`.
   package static let wellBeforeTold = Duration.seconds(5)
-  /// Epochs remembered, one for each coordinator that sent a shard; beyond, the one goes that was not heard of longest.
+  /// The maximum number of coordinators whose epoch (generation number) the node remembers. Beyond this number, the
+  /// least recently seen coordinator is evicted.
   package static let coordinators = 1_024
 }

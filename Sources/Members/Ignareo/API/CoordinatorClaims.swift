@@ -3,19 +3,23 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// `/claims`, and the check that every other request of a coordinator passes: only the latest process of an identity is
-/// obeyed.
+/// Handles `/claims`, and rejects requests from coordinator processes that have been replaced.
 ///
-/// Guarded by: the pool's loop.
+/// Several processes can share one coordinator identity (its name), as after a restart or failover. The node obeys only
+/// the process that holds the claim on the identity. A process with a higher epoch (generation number) can take the
+/// claim over.
+///
+/// Guarded by: the task pool's event loop.
 final class CoordinatorClaims {
   private var table = ClaimTable(maxIdentities: Limits.coordinators)
   private let live: () -> Set<String>
 
-  /// - Parameter live: the identities that have shards on this node.
+  /// - Parameter live: returns the coordinator identities that have shards on this node.
   init(live: @escaping () -> Set<String>) { self.live = live }
 
   func knows(_ identity: String) -> Bool { table[identity] != nil }
 
+  /// Throws a 409 problem if another process has replaced `sender`.
   func admit(_ sender: ShardSender) throws(Problem) {
     guard let holder = table.successor(of: sender) else { return }
     let cause =
@@ -27,15 +31,17 @@ final class CoordinatorClaims {
     throw problem
   }
 
-  /// For a sender that was admitted.
+  /// Records a sender that passed `admit` as the claim's holder, along with the durable length of each batch's results
+  /// log in its journal.
   func note(_ sender: ShardSender, durableBytes: [UUIDv7: Int] = [:]) {
     table.recordHolder(sender, live: live())
     for (batch, bytes) in durableBytes { table.recordProgress(durableBytes: bytes, of: batch, from: sender) }
   }
 
-  /// `GET /claims`.
+  /// Handles `GET /claims`. With `?probe=true`, also checks whether the process that holds the claim is still running.
   ///
-  /// - Parameter gate: that of an identity, if the node has one.
+  /// - Parameter gate: returns the node's rate limit state for a coordinator identity, if any. The liveness probe uses
+  ///   its long-poll session with that coordinator.
   func inspect(_ exchange: HTTPExchange, gate: (String) -> CoordinatorGate?) {
     let identity = exchange.request.query["coordinator"] ?? ""
     let respond = { [self] (isActive: Bool) in
@@ -50,7 +56,7 @@ final class CoordinatorClaims {
     if probe == "true", let gate = gate(identity) { gate.probe(respond) } else { respond(false) }
   }
 
-  /// `POST /claims`.
+  /// Handles `POST /claims`, a compare-and-set that transfers the claim to the requesting process.
   func claim(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let request = try TaskQuery.read { () throws(QueryParameterError) in try ClaimRequest(exchange.request.query) }

@@ -1,10 +1,13 @@
 internal import Clockwork
 
-/// Shards that have ended, the oldest first. One that is removed is freed at once, even if older ones stay.
+/// A FIFO queue of finished shards, in eviction order. Removing a shard frees it immediately, even if older shards
+/// remain.
 struct EvictionQueue {
   private var members: [UUIDv7: (shard: ShardRun, turn: Int)] = [:]
-  /// Also has entries of shards that were removed, but never at its front.
+  /// The insertion order. May contain stale entries for removed shards, but never at the front.
   private var order = FIFO<(id: UUIDv7, turn: Int)>()
+  /// The number of appends so far. Each entry is tagged with this number, which distinguishes it from a stale entry for
+  /// the same shard.
   private var turns = 0
 
   var count: Int { members.count }

@@ -1,27 +1,30 @@
-/// The result lines of a shard, numbered from 1 in the order in which they came. Whoever reads them again begins behind
-/// any of them that is still there: the oldest may have been let go.
+/// The result lines of a shard, retained so that a coordinator can read them again after it reconnects.
+///
+/// Lines are numbered from 1 in arrival order. A reader can resume at any retained line; the oldest lines may have been
+/// discarded.
 struct KeptLines {
-  /// Lines that came together, and leave together.
+  /// A group of lines that are appended together and discarded together.
   private struct Piece {
+    /// The number of the group's first line.
     let first: Int
     let count: Int
     let parts: [ArraySlice<UInt8>]
-    /// In memory: small ones must count for what they cost, too.
+    /// The memory footprint in bytes. It includes a fixed overhead per part, so that small parts are not undercounted.
     let weight: Int
 
     var last: Int { first + count - 1 }
   }
 
   private var pieces: [Piece] = []
-  /// All that ever came.
+  /// The number of lines ever appended, including discarded lines.
   private(set) var count = 0
-  /// What is held in memory for them, in bytes.
+  /// The memory footprint of the retained lines, in bytes.
   private(set) var weight = 0
 
-  /// The number of the last line that was let go; 0 when all are there.
+  /// The number of the last discarded line, or 0 if no line was discarded.
   var forgotten: Int { pieces.first.map { $0.first - 1 } ?? count }
 
-  /// - Parameter parts: together so many whole lines, at least one.
+  /// - Parameter parts: buffers that together contain exactly `lines` complete lines, at least one.
   mutating func append(_ parts: [ArraySlice<UInt8>], count lines: Int) {
     let piece = Piece(first: count + 1, count: lines, parts: parts, weight: parts.reduce(0) { $0 + $1.capacity + 64 })
     pieces.append(piece)
@@ -29,7 +32,8 @@ struct KeptLines {
     weight += piece.weight
   }
 
-  /// Some of the lines behind that one, and the number of the last of them; nil when there are none.
+  /// Returns the next group of lines after line `number`, and the number of the group's last line. Returns nil if no
+  /// lines follow.
   func next(after number: Int) -> (parts: [ArraySlice<UInt8>], last: Int)? {
     guard number < count, let place = place(after: number) else { return nil }
     let piece = pieces[place]
@@ -40,7 +44,7 @@ struct KeptLines {
     return ([rest], piece.last)
   }
 
-  /// Of the first piece that has a line behind that one.
+  /// Returns the index of the first group that has a line after line `number`.
   private func place(after number: Int) -> Int? {
     var (low, high) = (0, pieces.count)
     while low < high {
@@ -50,12 +54,12 @@ struct KeptLines {
     return low < pieces.count ? low : nil
   }
 
-  /// Of all lines up to that one, as far as pieces end there.
+  /// Returns the memory footprint of the groups that end at or before line `number`.
   func weight(through number: Int) -> Int {
     pieces.prefix { $0.last <= number }.reduce(0) { $0 + $1.weight }
   }
 
-  /// Lets the oldest lines go, as far as they are not behind that one, until no more than so many bytes are left.
+  /// Discards the oldest groups until at most `limit` bytes remain. Never discards a line after line `number`.
   mutating func forget(through number: Int, downTo limit: Int) {
     var gone = 0
     while gone < pieces.count, weight > limit, pieces[gone].last <= number {

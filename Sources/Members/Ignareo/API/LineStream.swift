@@ -1,15 +1,17 @@
 internal import HTTP
 internal import Net
 
-/// Takes what a `LineStream` reads.
+/// Consumes the lines that a `LineStream` reads.
 protocol LineTaker: AnyObject {
-  /// - Parameter number: from 1.
+  /// - Parameter number: the line number, starting at 1.
   func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict
-  /// A line goes beyond the limit: what follows it cannot be understood.
+  /// Returns the error for a line that exceeds the size limit. Reading then ends, because the remaining body cannot be
+  /// parsed.
   func tooLong(line: Int) -> Problem
-  /// All that has come so far is taken. A problem that it gives ends the reading.
+  /// Called after each run of lines, when the received data is used up or the consumer has paused. Returning a problem
+  /// ends the reading.
   func pieceEnds() -> Problem?
-  /// Called once: behind the last line, or with the problem that ended the reading.
+  /// Called once, either after the last line or with the problem that ended the reading.
   func ended(_ problem: Problem?)
 }
 
@@ -17,31 +19,31 @@ extension LineTaker {
   func pieceEnds() -> Problem? { nil }
 }
 
-/// Reads an exchange's body line by line, no faster than its taker wants: while that pauses, no more is read, and TCP
-/// slows the sender down. What is held of the body meanwhile counts as the exchange's.
+/// Reads an HTTP request body line by line, with backpressure. While the consumer is paused, nothing more is read, so
+/// TCP slows the sender down. The part of the body that is buffered here counts toward the exchange's buffered bytes.
 ///
-/// Guarded by: the exchange's loop.
+/// Guarded by: the exchange's event loop.
 final class LineStream {
   enum Verdict {
     case next
-    /// The line is taken, and none is wanted until `resume()`.
+    /// The consumer accepted the line, and wants no more lines until `resume()` is called.
     case pause
     case refuse(Problem)
   }
 
   private enum State {
     case reading
-    /// The taker holds on to a line of so many bytes.
+    /// The consumer is holding a line of `lineBytes` bytes.
     case paused(lineBytes: Int)
     case over
   }
 
   private let exchange: HTTPExchange
   private var lines: LineSplitter
-  /// Keeps this alive, and is kept alive, until the reading is over.
+  /// Forms a deliberate retain cycle with this stream until reading ends.
   @exclusivity(unchecked) private var taker: (any LineTaker)?
   private var state = State.reading
-  /// Of the piece that came last, what is not cut into lines yet.
+  /// Received bytes that have not been split into lines yet.
   private var rest: ArraySlice<UInt8> = []
   private var bodyHasEnded = false
   private var lastLineIsTaken = false
@@ -51,7 +53,7 @@ final class LineStream {
     lines = LineSplitter(limit: limit)
   }
 
-  /// - Parameter mayRest: the sender may say nothing for as long as he likes.
+  /// - Parameter mayRest: whether the sender may stay idle indefinitely.
   func read(mayRest: Bool = false) {
     exchange.readBody(mayIdle: mayRest) { [self] event in
       if case .over = state { return }
@@ -74,7 +76,7 @@ final class LineStream {
     if case .reading = state { exchange.resumeBody() }
   }
 
-  /// Ends the reading, unless it is over.
+  /// Ends the reading with `problem`, unless it has already ended.
   func stop(_ problem: Problem) {
     if case .over = state { return }
     finish(problem)
@@ -107,7 +109,7 @@ final class LineStream {
     var held = lines.bufferedBytes
     if case .pause = verdict {
       state = .paused(lineBytes: lineBytes)
-      // The piece may be much larger than what is left of it.
+      // Copies the remainder, because the slice may retain a much larger buffer.
       rest = Array(rest)[...]
       held += rest.count + lineBytes
       exchange.pauseBody()

@@ -4,11 +4,11 @@ package import HTTP
 internal import JSON
 package import Net
 
-/// A node's HTTP API: finds what a request is about and hands it there.
+/// A node's HTTP API. Routes each request to the endpoint that handles it.
 ///
-/// Guarded by: loop 0's thread, on which the server calls it.
+/// Guarded by: the thread of event loop 0, on which the server calls this handler.
 package final class NodeAPI: HTTPHandler, @unchecked Sendable {
-  /// What the API shows of the process around it.
+  /// Callbacks into the enclosing process, for the routes that the API cannot serve by itself.
   package struct Surroundings {
     let status: () -> [UInt8]
     let metrics: (inout MetricsWriter) -> Void
@@ -20,14 +20,14 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     let drain: () -> Void
 
     /// - Parameters:
-    ///   - status: the body of `GET /status`.
-    ///   - metrics: writes what `GET /metrics` tells.
-    ///   - nodes: answers `GET /nodes`.
-    ///   - node: answers `GET /nodes/{name}`.
-    ///   - nodeDrain: answers `POST /nodes/{name}/drain`.
-    ///   - keys: answers `/keys`.
-    ///   - unready: why this member may get no work although it runs; nil when all is well.
-    ///   - drain: begins what SIGTERM begins.
+    ///   - status: returns the body of `GET /status`.
+    ///   - metrics: writes the body of `GET /metrics`.
+    ///   - nodes: handles `GET /nodes`.
+    ///   - node: handles `GET /nodes/{name}`.
+    ///   - nodeDrain: handles `POST /nodes/{name}/drain`.
+    ///   - keys: handles `/keys`.
+    ///   - unready: returns the reason why this running node must not get work, or nil if it is ready.
+    ///   - drain: starts a graceful shutdown, as SIGTERM does.
     package init(
       status: @escaping () -> [UInt8], metrics: @escaping (inout MetricsWriter) -> Void,
       nodes: @escaping (HTTPExchange) -> Void, node: @escaping (HTTPExchange, _ name: String) -> Void,
@@ -45,9 +45,9 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   private let sockets: SocketEndpoint
   private let shards: ShardEndpoints
   private let values: WaitingValues
-  /// `GET /openapi.json`, made when it is first asked for: a node starts sooner without it.
+  /// The body of `GET /openapi.json`. It is built on first use to speed up startup.
   private lazy var description = NodeDescription.json(of: pool.types)
-  /// nil until the node has found its place in the cluster.
+  /// Nil until the node has joined the cluster.
   private var surroundings: Surroundings?
 
   init(pool: TaskPool, shards bounds: ShardShelf.Bounds, load: @escaping () -> NodeLoad) {
@@ -79,20 +79,23 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
 
   package func serve(_ surroundings: Surroundings) { self.surroundings = surroundings }
 
-  /// Once a second, by the service.
+  /// The node's service calls this once per second.
   package func tick() { shards.tick() }
 
-  /// Breaks off every shard: its results are not told any more.
+  /// Aborts every shard. No further results are sent.
   package func abandonShards() { shards.abandonAll() }
 
-  /// Whether the exchange of some shard broke whose coordinator may still come back.
+  /// The number of coordinators that have unfinished shards on this node.
   var coordinators: Int { shards.coordinators }
 
+  /// The ID of this process's `ShardHistory`, its record of the shards that it has accepted.
   var shardHistory: UInt64 { shards.historyID }
 
+  /// Whether any shard has lost its connection and is waiting for its coordinator to reconnect.
   var awaitsCoordinators: Bool { shards.isWaitedFor }
 
-  /// Ends every stream of tasks, and lets every socket end once all is told that is owed to it.
+  /// Releases the node's rate limit leases, ends all task submission streams, and closes each WebSocket once its
+  /// pending messages are sent.
   package func drain() {
     shards.releaseLeases()
     tasks.endStreams()

@@ -1,4 +1,4 @@
-/// The paths that a node answers, and the methods that each knows.
+/// The routes of a node's HTTP API, and the methods that each route allows.
 enum NodeRoute: Equatable {
   case tasks
   case task(String)
@@ -6,12 +6,17 @@ enum NodeRoute: Equatable {
   case socket
   case shards
   case shard(String)
+  /// A coordinator's long poll about leases, which let one node at a time start the tasks under a cluster-wide rate
+  /// limit.
   case leases
+  /// Reads or changes which process holds a coordinator's identity, as after a failover.
   case claims
+  /// Uploaded task code, addressed by its hash.
   case code(String)
   case nodes
   case node(String)
   case nodeDrain(String)
+  /// Manages the gossip encryption keys.
   case keys
   case status
   case drain
@@ -21,7 +26,7 @@ enum NodeRoute: Equatable {
   case openAPI
   case login
 
-  /// - Parameter parts: the path between its slashes, percent-decoded.
+  /// - Parameter parts: the percent-decoded path segments.
   init?(_ parts: [String]) {
     switch (parts.count, parts.first) {
     case (1, "tasks"): self = .tasks
@@ -73,7 +78,8 @@ enum NodeRoute: Equatable {
     }
   }
 
-  /// A route without what stands in it: what answers are counted by, and what `/openapi.json` describes.
+  /// A route without its path parameters. Response metrics are labeled by template, and `/openapi.json` describes each
+  /// template.
   enum Template: Int, CaseIterable {
     case tasks, task, taskTypes, socket, shards, shard, leases, claims, code, nodes, node, nodeDrain, keys
     case status, drain, alive, ready, metrics, openAPI, login

@@ -4,16 +4,20 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// What one `POST /tasks` has registered, as its answer will tell it: by identifiers or, where it waits, with results.
+/// Tracks the tasks that one `POST /tasks` request has registered in the node's task pool, and sends the response. The
+/// response lists the tasks' IDs or, with `?wait=`, their results.
 ///
-/// The results that it holds outlive what the pool keeps of them, until its client has them. They count together with
-/// those of all other waits and sockets; where that is too much and this holds the most, it lets go of them and answers
-/// with identifiers, or breaks off the answer whose reader is too slow.
-/// Guarded by: the pool's loop.
+/// This object holds the results until the client has read them, even if the pool evicts them. They count toward a
+/// limit (`WaitingValues`) that all `?wait=` requests and WebSockets share. If that limit is exceeded and this request
+/// holds the most bytes, it drops its results and responds with IDs only, or aborts a response that is already being
+/// sent.
+///
+/// Guarded by: the task pool's event loop.
 final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   private enum Stage {
-    /// More tasks may come.
+    /// More tasks may still be registered.
     case gathering
+    /// Waiting for the tasks to finish, or for the `?wait=` timer to fire.
     case waiting(LoopTimer?)
     case answering
     case over
@@ -25,37 +29,39 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   private let wait: Duration?
   private var stage = Stage.gathering
 
-  /// All that were registered.
+  /// The number of tasks registered so far.
   private(set) var count = 0
-  /// With their results to come; nil where the answer names identifiers alone.
+  /// The tasks whose results the response will contain, or nil if it will contain only IDs.
   private var records: FIFO<TaskRecord>?
   private var unended = 0
-  /// What the records hold that have ended.
+  /// The bytes held by the finished tasks in `records`.
   private(set) var waitingBytes = 0
   private var identifiers: [UUIDv7] = []
-  /// How many identifiers there may be before those that the pool has forgotten are taken out: a stream may be longer
-  /// than everything that is known here.
+  /// The size of `identifiers` above which the IDs of tasks that the pool has evicted are removed. This bounds memory,
+  /// because a stream may submit more tasks than the pool retains.
   private var sweepAt = Limits.identifiersBeforeSweep
   private var lostResults = false
   private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.ended($0) }
 
-  /// - Parameter wait: from the last task's registration on; nil answers without results.
+  /// - Parameter wait: how long to wait for results after the last task is registered, or nil to respond without
+  ///   results.
   init(_ exchange: HTTPExchange, _ pool: TaskPool, _ values: WaitingValues, wait: Duration?) {
     (self.exchange, self.pool, self.values, self.wait) = (exchange, pool, values, wait)
     if wait != nil { records = FIFO() }
     exchange.onAbort { [self] in drop() }
   }
 
-  /// Registers tasks for which there is room, so many in a turn, and answers once all are.
+  /// Registers the tasks, a limited number per event loop iteration, and then responds. The pool must have capacity for
+  /// all of them.
   func register(_ drafts: [CheckedTask]) {
     let room = Reservation(pool)
-    // Asked for just now, by who calls this.
+    // The caller has just checked the capacity, so the error can be ignored.
     try? room.grow(tasks: drafts.count, bytes: drafts.reduce(0) { $0 + $1.bytes })
     register(drafts[...], room)
   }
 
   private func register(_ drafts: ArraySlice<CheckedTask>, _ room: Reservation) {
-    // A node that drains ends with its last task: none may come after that.
+    // A draining node exits when its last task finishes, so all remaining tasks must be registered at once.
     let part = pool.isDraining ? drafts : drafts.prefix(Limits.tasksPerTurn)
     let rest = drafts.dropFirst(part.count)
     room.shrink(tasks: rest.count, bytes: rest.reduce(0) { $0 + $1.bytes })
@@ -64,7 +70,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     pool.loop.execute { [self] in register(rest, room) }
   }
 
-  /// Adds tasks that were registered in this turn: none of them has ended.
+  /// Adds tasks that were registered in the current event loop iteration, so none of them has finished yet.
   func add(_ added: [TaskRecord]) {
     count += added.count
     guard records != nil else { return name(added.lazy.map(\.id)) }
@@ -95,9 +101,10 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     values.changed(self, from: before)
   }
 
-  // MARK: Answering
+  // MARK: Responding
 
-  /// All are registered: answers, or waits for their ends first.
+  /// Called once all tasks are registered. Responds immediately or, with `?wait=`, when the tasks finish or the wait
+  /// expires.
   func answerOnceWanted() {
     guard let wait, records != nil else { return answer(202) }
     if unended == 0 { return answer(200) }
@@ -105,7 +112,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     stage = .waiting(pool.loop.schedule(after: wait) { [weak self] in self?.answer(202) })
   }
 
-  /// Says what went wrong and which tasks stand all the same.
+  /// Responds with an error, and lists the tasks that were registered before the error.
   func answer(_ problem: Problem) {
     var problem = problem
     guard count > 0 else { return finish { exchange.respond(problem) } }
@@ -167,6 +174,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
 
   // MARK: Giving up
 
+  /// Called when buffered results exceed the shared limit and this request holds the most bytes.
   func giveUp() {
     pool.log.warning("wait_too_large", ["peer": "\(exchange.peer)", "tasks": "\(count)", "bytes": "\(waitingBytes)"])
     switch stage {
@@ -184,7 +192,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     }
   }
 
-  /// What is left is told by identifiers alone.
+  /// Drops the buffered results. The response then lists the remaining tasks by ID only.
   private func letGoOfResults() {
     guard var records else { return }
     self.records = nil
@@ -194,7 +202,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     hold(0)
   }
 
-  /// Nobody waits for an answer any more.
+  /// Cleans up after the client has disconnected.
   private func drop() {
     if case .waiting(let timer) = stage { timer?.cancel() }
     finish {}

@@ -3,14 +3,15 @@ internal import JSON
 internal import Loop
 internal import Messages
 
-/// Serializes a shard's results, and decides which lines leave together and when.
+/// Serializes a shard's results as NDJSON lines, and decides when to flush the buffered lines.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the task pool's event loop.
 final class ResultLineWriter: @unchecked Sendable {
   struct Lines {
     let parts: [ArraySlice<UInt8>]
     let count: Int
-    /// Of the values among them that count toward a receipt.
+    /// The size of the large values in these lines. Such values count toward flow control until the coordinator
+    /// acknowledges them.
     let largeValueBytes: Int
   }
 
@@ -20,16 +21,16 @@ final class ResultLineWriter: @unchecked Sendable {
   private var deliver: ((Lines) -> Void)?
   @exclusivity(unchecked) private var pending = JSONWriter()
   private var pendingLargeBytes = 0
-  /// The next piece has about the same size.
+  /// The size of the last flushed chunk, used to reserve capacity for the next chunk.
   private var lastPieceBytes = 0
   private var deliveredLines = 0
   private var isFlushDue = false
-  /// Nil: lines leave at the end of each turn.
+  /// Delays flushes to combine successful results. If nil, lines are flushed at the end of each event loop iteration.
   var coalescer: Coalescer?
   private(set) var pendingLines = 0
-  /// Of long results that are being serialized off the loop.
+  /// The total size of the large results that are being serialized off the event loop.
   private(set) var bytesUnderWay = 0
-  /// The lines of tasks that the coordinator may run again.
+  /// The line number and task index of each unsuccessful task, which the coordinator may run again.
   private var failures: [(line: Int, index: Int)] = []
 
   /// - Parameter receivedAt: when the shard arrived.
@@ -37,7 +38,7 @@ final class ResultLineWriter: @unchecked Sendable {
     (self.loop, self.receivedAt, self.deliver) = (loop, receivedAt, deliver)
   }
 
-  /// The tasks that did not succeed among the first lines.
+  /// Returns the indexes of the unsuccessful tasks in the lines up to and including `line`.
   func failedIndexes(through line: Int) -> Set<Int> { Set(failures.prefix { $0.line <= line }.map(\.index)) }
 
   func write(_ end: AttemptResult) {
@@ -50,10 +51,10 @@ final class ResultLineWriter: @unchecked Sendable {
     end.write(into: &pending)
     pendingLines += 1
     pendingLargeBytes += largeBytes
-    // A failure may pause a host or free a task for another node, so it does not wait.
+    // A failure is not delayed, because it may make the coordinator pause a host or retry the task on another node.
     let mayWait = if case .ok = end.outcome { true } else { false }
     if !mayWait { failures.append((deliveredLines + pendingLines, end.index)) }
-    // Many bytes must count toward backpressure at once.
+    // A large buffer is flushed immediately so that it counts toward backpressure.
     if pending.bytes.count > Limits.shardPieceBytes { return flush() }
     guard !isFlushDue, !(mayWait && postpone()) else { return }
     isFlushDue = true
@@ -63,7 +64,7 @@ final class ResultLineWriter: @unchecked Sendable {
     }
   }
 
-  /// Serializes a long result off the loop, and calls `then` after its line was delivered.
+  /// Serializes a large result off the event loop, and calls `then` after its line has been delivered.
   func writeLong(_ end: AttemptResult, then: @escaping () -> Void) {
     let bytes = end.largeValueBytes + Limits.envelopeBytes
     bytesUnderWay += bytes
@@ -83,7 +84,7 @@ final class ResultLineWriter: @unchecked Sendable {
     handOver(lines)
   }
 
-  /// Drops what is pending, and delivers nothing more.
+  /// Discards the pending lines and stops delivering.
   func close() {
     deliver = nil
     flush()
@@ -103,7 +104,8 @@ final class ResultLineWriter: @unchecked Sendable {
     Lines(parts: end.lineParts.map(fitted), count: 1, largeValueBytes: end.largeValueBytes)
   }
 
-  /// Lines are kept, so a slice is copied unless it fills most of its buffer, which a worker's value may not.
+  /// Copies a slice that fills only part of its buffer, as a value from a worker process may. Lines are retained after
+  /// they are sent, so the slice would otherwise keep the whole buffer alive.
   private static func fitted(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     guard bytes.count > 4_096, bytes.startIndex > 0 || bytes.capacity - bytes.count > bytes.count / 4 else {
       return bytes

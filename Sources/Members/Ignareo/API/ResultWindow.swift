@@ -2,9 +2,11 @@ internal import Clockwork
 internal import Loop
 internal import Synchronization
 
-/// Flow control between a node and its coordinators: the bytes of large results that have no receipt yet.
+/// Flow control between a node and its coordinators. Counts the bytes of large results that no coordinator has yet
+/// acknowledged as durable with a receipt (`PATCH /shards`).
 ///
-/// While the window is full the HTTP client fetches nothing new, so pages do not pile up in front of a slower journal.
+/// While the window is full, the node's HTTP client starts no new requests, so results do not pile up when a
+/// coordinator's journal is slower than the node.
 final class ResultWindow: Sendable {
   private let limit: Int
   private let used = Atomic<Int>(0)
@@ -15,7 +17,7 @@ final class ResultWindow: Sendable {
 
   /// One shard's part of the window.
   ///
-  /// Guarded by: the pool's loop.
+  /// Guarded by: the task pool's event loop.
   final class Share {
     private let window: ResultWindow
     private var lines = FIFO<(number: Int, bytes: Int, written: Instant)>()
@@ -36,7 +38,8 @@ final class ResultWindow: Sendable {
       }
     }
 
-    /// A stalled coordinator or a lost receipt must not stop the node's other work.
+    /// Releases the lines that have gone unacknowledged for too long, so that a stalled coordinator or a lost receipt
+    /// does not block the node's other work.
     func releaseOverdue(at now: Instant) {
       while let first = lines.first, now - first.written >= Limits.receiptTimeout { release(through: first.number) }
     }

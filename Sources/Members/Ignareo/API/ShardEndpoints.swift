@@ -5,9 +5,13 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// `/shards` and `/leases`: what coordinators send, take up again and take back.
+/// Handles `/shards` and `/leases`, through which coordinators submit, resume, acknowledge and cancel shards.
 ///
-/// Guarded by: the pool's loop.
+/// Each coordinator has a gate on this node, which enforces the rate and concurrency limits of its tasks. A lease lets
+/// one node at a time start the tasks under a cluster-wide rate limit. A claim records which process holds a
+/// coordinator's identity, so that requests from a replaced process are rejected.
+///
+/// Guarded by: the task pool's event loop.
 final class ShardEndpoints {
   private let pool: TaskPool
   private let load: () -> NodeLoad
@@ -18,7 +22,7 @@ final class ShardEndpoints {
   private let robots = RobotsCache()
   private var compilers = BatchCompilers()
   let claims: CoordinatorClaims
-  /// By coordinator: each one counts its own limits.
+  /// The gates by coordinator name. Each coordinator's limits are counted separately.
   private var gates: [String: CoordinatorGate] = [:]
 
   init(pool: TaskPool, bounds: ShardShelf.Bounds, load: @escaping () -> NodeLoad) {
@@ -27,7 +31,7 @@ final class ShardEndpoints {
     claims = CoordinatorClaims { [shelf] in Set(shelf.shards.values.map(\.sender.name)) }
   }
 
-  /// Once a second: a line of load on every exchange.
+  /// Called once per second. Expires cached state, and reports the node's load on every shard's response stream.
   func tick() {
     gates = gates.filter { name, gate in gate.prune(hasShards: shelf.shards.values.contains { $0.sender.name == name })
     }
@@ -41,11 +45,12 @@ final class ShardEndpoints {
     for shard in shelf.shards.values { shard.tell(load) }
   }
 
-  /// How many have tasks here.
+  /// The number of coordinators that have unfinished shards on this node.
   var coordinators: Int {
     Set(shelf.shards.values.lazy.filter { !$0.hasEnded }.map(\.sender.name)).count
   }
 
+  /// The ID of this process's `ShardHistory`, its record of the shards that it has accepted.
   var historyID: UInt64 { shelf.history.id }
 
   func releaseLeases() { for gate in gates.values { gate.drain() } }
@@ -54,7 +59,7 @@ final class ShardEndpoints {
     for shard in Array(shelf.shards.values) { shard.letGo(isDone: false) }
   }
 
-  /// Whether some coordinator may still come for results that it does not have.
+  /// Whether a disconnected coordinator may still reconnect to fetch results.
   var isWaitedFor: Bool { shelf.shards.values.contains(where: \.isAwaitingCoordinator) }
 
   func write(into metrics: inout MetricsWriter) {
@@ -72,7 +77,8 @@ final class ShardEndpoints {
 
   // MARK: POST /shards
 
-  /// Nothing is taken before the last line was read and there is room for all.
+  /// Accepts or rejects a shard as a whole. No task starts until the last line is read and the pool has capacity for
+  /// the shard.
   func take(_ exchange: HTTPExchange) {
     let heading: ShardParameters
     do throws(Problem) {
@@ -81,7 +87,8 @@ final class ShardEndpoints {
         throw .unsupportedMediaType("application/json", expected: "application/x-ndjson, one task per line")
       }
       try admit(heading)
-      // What is durable elsewhere is so whatever becomes of this shard.
+      // The acknowledged shards are durable on the coordinator, so they can be discarded even if this shard is
+      // rejected.
       for id in heading.acknowledgedShards { forget(id, of: heading.sender.name) }
       try room(tasks: 1, bytes: 0)
     } catch {
@@ -118,7 +125,8 @@ final class ShardEndpoints {
   }
 
   private func admit(_ heading: ShardParameters) throws(Problem) {
-    // First, so that a replaced coordinator learns that it is, and does not send a denied shard's tasks elsewhere.
+    // Checked first, so that a replaced coordinator learns of its replacement and does not resend a denied shard's
+    // tasks to another node.
     try claims.admit(heading.sender)
     if shelf[heading.id] != nil { throw TaskQuery.conflict("The shard \(heading.id.text) already exists.") }
     if let history = heading.history, history != historyID {
@@ -141,6 +149,8 @@ final class ShardEndpoints {
 
   // MARK: PATCH /shards
 
+  /// Handles a receipt, which acknowledges the result lines that the coordinator has stored durably, and frees those
+  /// lines.
   func takeReceipt(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let receipt = try TaskQuery.read { () throws(QueryParameterError) in try ShardReceipt(exchange.request.query) }
@@ -190,6 +200,7 @@ final class ShardEndpoints {
     return gate
   }
 
+  /// Applies a change of a batch's priority or rate limits to the batch's shards on this node.
   private func apply(_ override: BatchOverride, from sender: ShardSender) {
     guard let policy = gate(of: sender).take(override, epoch: sender.epoch) else { return }
     let shards = shelf.shards.values.filter { $0.batch == override.batch && $0.sender.name == sender.name }
@@ -212,7 +223,7 @@ final class ShardEndpoints {
     exchange.respond(json: writer.bytes)
   }
 
-  /// Takes a shard up again: its results behind the last one that the coordinator has, and those that are to come.
+  /// Resumes a shard's response stream, starting after the last result that the coordinator has received.
   func attach(_ id: String, _ exchange: HTTPExchange) {
     do throws(Problem) {
       let wish = try TaskQuery.read { () throws(QueryParameterError) in try ShardResumption(exchange.request.query) }
@@ -230,8 +241,11 @@ final class ShardEndpoints {
     }
   }
 
-  /// The shard is not here, and does not come any more. If it was sent within the time that the answer names, no task
-  /// of it was begun. The same holds if it was sent to the history that the response names.
+  /// Responds with 404 for an unknown shard, and rejects that shard if it arrives later.
+  ///
+  /// The response headers let the coordinator prove that none of the shard's tasks started. That is the case if the
+  /// shard was sent within the time window in `historyWindow`, or to the process whose history ID is in
+  /// `neverAccepted`.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
     let known = MonotonicClock.now - shelf.knowsSince
     var headers: HTTPHeaders = [ShardResponseHeader.historyWindow: String(Int(known.inMilliseconds))]
@@ -246,8 +260,9 @@ final class ShardEndpoints {
 
   // MARK: DELETE /shards/{id}
 
-  /// What is cancelled leaves places, which tasks must not get whose own cancellation is a moment behind: those with
-  /// the same deadline, or in other shards of a batch that is cancelled.
+  /// Returns to the coordinator the unstarted tasks that are about to be canceled too: those with the same deadline,
+  /// and those in other shards of a canceled batch. Without this, they would start in the slots that this cancellation
+  /// frees.
   private func handBackDoomed(with shard: ShardRun, _ choice: ShardCancellation) {
     for other in Array(shelf.shards.values) {
       if choice.indexes != nil {
@@ -258,7 +273,8 @@ final class ShardEndpoints {
     }
   }
 
-  /// Cancels what has not ended. A shard that has ended is forgotten: who asks has its results.
+  /// Cancels a shard's unfinished tasks. If the shard has already finished, a plain `DELETE` discards it, because the
+  /// caller has its results.
   func cancel(_ id: String, _ exchange: HTTPExchange) {
     guard let id = UUIDv7(id), let shard = shelf[id] else {
       return exchange.respond(.notFound(exchange.request.path))
@@ -266,13 +282,14 @@ final class ShardEndpoints {
     let choice: ShardCancellation
     do throws(Problem) {
       choice = try TaskQuery.read { () throws(QueryParameterError) in try ShardCancellation(exchange.request.query) }
-      // Released coordinators do not say who they are.
+      // Older coordinators send no process token with this request, so their claim cannot be checked.
       let sender = try TaskQuery.read { () throws(QueryParameterError) in try ShardSender(exchange.request.query) }
       if sender.token != nil { try claims.admit(sender) }
     } catch {
       return exchange.respond(error)
     }
-    // Coordinators recall shards routinely, and log the client's request themselves.
+    // Only token holders are audited, because coordinators cancel shards routinely and log their clients' requests
+    // themselves.
     if exchange.caller?.hasToken == true { pool.log.audit(.cancelShard, id.text, by: exchange) }
     let hadEnded = shard.hasEnded
     if !hadEnded, !choice.returnsUnstarted { handBackDoomed(with: shard, choice) }

@@ -3,17 +3,17 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// The way out for a shard's results: they are kept, and handed to the exchange of the moment as fast as that takes
-/// them. A later exchange takes the place of an earlier one.
+/// Streams a shard's result lines to the coordinator, as fast as the current HTTP exchange accepts them. The lines are
+/// retained, so that a new exchange can replace the current one and resume the stream.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the task pool's event loop.
 final class ShardOutlet {
   enum Event {
-    /// The exchange broke before everything was told on it.
+    /// The exchange broke before all lines were sent.
     case lost
-    /// All that there is was handed over, and the exchange takes more.
+    /// All available lines were written, and the exchange can accept more.
     case drained
-    /// Everything was handed over, the last line included.
+    /// All lines were written, including the end marker.
     case served
   }
 
@@ -23,7 +23,8 @@ final class ShardOutlet {
   }
 
   private enum Reader {
-    /// Of what is kept, so much was there when the exchange broke.
+    /// No exchange is attached. `weightBefore` is the size in bytes of the lines that were retained when the exchange
+    /// broke.
     case lost(weightBefore: Int)
     case reading(Reading)
     case served
@@ -31,19 +32,22 @@ final class ShardOutlet {
 
   private var lines = KeptLines()
   private var reader = Reader.lost(weightBefore: 0)
-  /// The number of the last line that was handed over on the exchange of the moment, or of before.
+  /// The number of the last line that was written to the current exchange, or skipped when that exchange attached.
   private var sent = 0
+  /// Whether `close()` was called, so that no more lines will be appended.
   private var isWhole = false
   let backlog: Int
   private let onEvent: (Event) -> Void
 
-  /// - Parameter backlog: bytes that may wait while nobody reads, before `isCongested`.
+  /// - Parameter backlog: the bytes that may accumulate while no exchange is attached, before `isCongested` becomes
+  ///   true.
   init(backlog: Int, _ onEvent: @escaping (Event) -> Void) { (self.backlog, self.onEvent) = (backlog, onEvent) }
 
   var count: Int { lines.count }
+  /// The memory footprint of the retained lines, in bytes.
   var weight: Int { lines.weight }
 
-  /// Of lines that are not handed over, or that their reader has yet to take.
+  /// The size of the lines that are not written yet, or are still in the exchange's send buffer.
   var unsentBytes: Int {
     let waiting = if case .reading(let reading) = reader { reading.exchange.backlogBytes } else { 0 }
     return waiting + (sent == lines.count ? 0 : lines.weight - lines.weight(through: sent))
@@ -52,7 +56,7 @@ final class ShardOutlet {
   var isReading: Bool { if case .reading = reader { true } else { false } }
   var isLost: Bool { if case .lost = reader { true } else { false } }
 
-  /// Whether the shard should begin no more tasks, for what they give would have to wait here.
+  /// Whether the shard should stop starting tasks, because their results would pile up here.
   var isCongested: Bool {
     switch reader {
     case .lost(let before): lines.weight - before > backlog
@@ -61,8 +65,7 @@ final class ShardOutlet {
     }
   }
 
-  /// Answers with the lines behind that one, and with those that are still to come. An exchange that is being read
-  /// breaks off.
+  /// Streams the lines after line `number`, and all future lines, to `exchange`. Aborts the previous exchange, if any.
   func attach(_ exchange: HTTPExchange, after number: Int) {
     let former = reader
     let start = max(number, lines.forgotten)
@@ -83,36 +86,37 @@ final class ShardOutlet {
     handOver()
   }
 
-  /// No more lines come.
+  /// Signals that no more lines will be appended.
   func close() {
     isWhole = true
     handOver()
   }
 
-  /// A line that is not kept. Nothing is lost when the exchange has no room for it: the next one says it better.
+  /// Writes a status line that is not retained. The line is skipped if the exchange is congested or has results
+  /// pending, which is harmless because the next status line supersedes it.
   ///
-  /// - Returns: whether it was handed over.
+  /// - Returns: whether the line was written.
   @discardableResult
   func mention(_ line: [UInt8]) -> Bool {
     guard case .reading(let reading) = reader, sent == lines.count, !reading.exchange.isCongested else {
       return false
     }
     reading.exchange.write(line)
-    // Who asks now whether there is room, and finds none, waits for the next drain.
+    // This write may have congested the exchange, and callers that see the congestion rely on a later `drained` event.
     if reading.exchange.isCongested { waitForDrain(reading) }
     return true
   }
 
-  /// What `forgetSent` could free.
+  /// The number of bytes that `forgetSent` could free.
   var sentWeight: Int { lines.weight(through: sent) }
 
-  /// Lets go of what was handed over, the oldest first, until no more than so many bytes are left.
+  /// Discards sent lines, oldest first, until at most `limit` bytes remain.
   func forgetSent(downTo limit: Int) { lines.forget(through: sent, downTo: limit) }
 
-  /// Frees lines up to that one, as far as the current exchange has sent them.
+  /// Discards the lines up to line `number`, except lines that the current exchange has not sent yet.
   func release(through number: Int) { lines.forget(through: min(number, sent), downTo: 0) }
 
-  /// Breaks off an exchange that is being read.
+  /// Aborts the current exchange, if any.
   func cut() {
     guard case .reading(let reading) = reader else { return }
     reader = .lost(weightBefore: lines.weight)
@@ -131,7 +135,7 @@ final class ShardOutlet {
       reading.exchange.write(parts: next.parts)
     }
     guard case .reading(let reading) = reader else { return }
-    // What its reader has not taken yet still counts.
+    // Lines in a congested exchange's send buffer still count as unsent.
     if sent == lines.count, !reading.exchange.isCongested {
       return isWhole ? finish(reading.exchange) : onEvent(.drained)
     }

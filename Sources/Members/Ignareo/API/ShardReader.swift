@@ -4,22 +4,26 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Reads a shard, which is accepted or refused as a whole, and reserves capacity for its tasks. Those that exceed the
-/// memory budget are handed back at once, so that a shard of any size makes progress.
+/// Reads the NDJSON body of a shard, which is accepted or rejected as a whole, and reserves capacity for its tasks in
+/// the node's task pool. Tasks that exceed the memory budget are returned to the coordinator unstarted, so that a shard
+/// of any size makes progress.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the task pool's event loop.
 final class ShardReader: LineTaker {
   private let pool: TaskPool
   private let reservation: Reservation
   private let done: (ShardReader, Problem?) -> Void
   @exclusivity(unchecked) private(set) var lines: [ShardedTask] = []
   private(set) var bytes = 0
+  /// Whether the memory budget is exhausted, so that all further tasks are returned to the coordinator.
   private var isFull = false
   private weak var stream: LineStream?
   /// `tasks.expandedBytes` at the last pause.
   private var expandedBefore = 0
+  /// The batch's changed priority and rate limits, if the shard starts with them.
   private(set) var override: BatchOverride?
   private var secrets: ShardSecrets?
+  /// The value that all tasks of the batch share, if the shard includes one.
   private var context: SharedContext?
   private let contexts: ContextCache
   @exclusivity(unchecked) private var tasks: ShardedTaskReader
@@ -30,7 +34,8 @@ final class ShardReader: LineTaker {
     ShardBatch(secrets: secrets, context: context, caches: caches, version: version)
   }
 
-  /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
+  /// - Parameter done: called once, after all lines are read or with the problem that stopped the reading. The reserved
+  ///   capacity has been released by then.
   init(
     _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, caches: ShardBatch.Caches,
     done: @escaping (ShardReader, Problem?) -> Void
@@ -41,7 +46,8 @@ final class ShardReader: LineTaker {
     reservation = Reservation(pool)
   }
 
-  /// Its sender may not rest: nobody else can have the room that is kept for him.
+  /// Reads the request body. The sender must not idle, because other requests cannot use the capacity that is reserved
+  /// for it.
   func read(_ exchange: HTTPExchange) {
     let stream = LineStream(exchange, limit: Limits.taskBytes + Limits.envelopeBytes, taker: self)
     self.stream = stream
@@ -50,7 +56,8 @@ final class ShardReader: LineTaker {
 
   func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
     let verdict = add(line, number: number)
-    // A variant of a few bytes may cost as much as its whole template, so the bytes read do not bound the turn.
+    // A variant (a task abbreviated to its URL and ID) can cost as much to parse as a whole task, so the bytes read do
+    // not bound the work. Yields to the event loop once enough variants have been expanded.
     guard case .next = verdict, tasks.expandedBytes - expandedBefore > Limits.expandedBytesPerTurn else {
       return verdict
     }

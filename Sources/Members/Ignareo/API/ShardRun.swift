@@ -6,18 +6,21 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// One shard in the node: its tasks that have not ended, and its results until its coordinator has them for good.
+/// One shard on a node. Tracks the shard's unfinished tasks, and retains its results until the coordinator has stored
+/// them durably. The results stream to the coordinator over an HTTP exchange.
 ///
-/// A reader that does not keep up holds its shard's queued tasks back, so that what is buffered for it is bounded by
-/// what runs. An exchange that breaks leaves the tasks running for the grace period, in which the coordinator can
-/// re-attach. Then they are cancelled, or handed back if they have not started; the results are kept much longer.
-/// Guarded by: the pool's loop.
+/// If the coordinator reads too slowly, queued tasks do not start, so the number of running tasks bounds the buffered
+/// results. If the exchange breaks, the tasks keep running for a grace period, during which the coordinator can
+/// re-attach. After that, running tasks are canceled and unstarted tasks are handed back (returned to the coordinator,
+/// which can send them elsewhere). The results are retained much longer.
+///
+/// Guarded by: the task pool's event loop.
 final class ShardRun: @unchecked Sendable {
   private enum Phase {
     case running
     /// Every task has ended.
     case ended
-    /// Nobody gets anything of it any more.
+    /// The shard was discarded, and sends nothing more.
     case over
   }
 
@@ -25,11 +28,11 @@ final class ShardRun: @unchecked Sendable {
   let batch: String?
   let sender: ShardSender
   let indexes: [Int]
-  /// Whether all of its tasks are.
+  /// Whether all of the shard's tasks are safe to run more than once.
   let isRepeatable: Bool
-  /// Where its tasks wait for their start.
+  /// The queue in which the shard's tasks wait to start.
   let startLine: StartLine
-  /// The same for all shards of a batch.
+  /// A hash of the batch ID, shared by all shards of the batch.
   let group: Int
   private(set) var policy: ShardPolicy
   private let pool: TaskPool
@@ -38,28 +41,30 @@ final class ShardRun: @unchecked Sendable {
 
   private var phase = Phase.running
   @exclusivity(unchecked) private var records: [Int: TaskRecord] = [:]
+  /// Tasks that may not start until the coordinator has caught up on reading results.
   private var keptBack: [TaskRecord] = []
   private lazy var writer = ResultLineWriter(on: pool.loop, receivedAt: receivedAt) { [weak self] in self?.handOver($0)
   }
+  /// The shard's share of the flow control window for large results that the coordinator has not acknowledged.
   private lazy var window = shelf?.bounds.window.map { ResultWindow.Share(of: $0) }
-  /// So many of its lines are durable on the coordinator.
+  /// The number of result lines that the coordinator has acknowledged as durable.
   private var durableLines = 0
-  /// What its results take of the node's memory for bodies, until they are sent.
+  /// Charges the unsent results to the node's memory budget for response bodies.
   private lazy var share = pool.bodies.map { BodyReservation(of: $0) }
-  /// Runs from the break of its exchange.
+  /// Starts when the exchange breaks, and ends the grace period.
   private var graceTimer: LoopTimer?
-  /// Runs while it has ended and nobody reads it.
+  /// Runs while the shard is finished and has no reader. Discards the shard when it fires.
   private var retentionTimer: LoopTimer?
-  /// Which answers its coordinator understands.
+  /// The coordinator's `MessageVersion`, which determines the messages that it understands.
   private var version: Int
   private lazy var starts = StartReporter(
     startLine, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true })
-  /// Hands back what has not begun in time.
+  /// Hands back the tasks that have not started by `beginBy`.
   private var beginTimer: LoopTimer?
   private var beginBy: Instant?
   private var hasHandedBackRest = false
   private lazy var outlet = ShardOutlet(backlog: shelf?.bounds.backlog ?? 0) { [unowned self] in note($0) }
-  /// Whether the shelf counts it among those that have ended.
+  /// Whether `ShardShelf` accounts for this shard as finished and without a reader.
   var isResting = false
 
   init(_ heading: ShardParameters, contents: ShardReader, policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
@@ -76,11 +81,12 @@ final class ShardRun: @unchecked Sendable {
     if let time = heading.beginWithin { beginBy = receivedAt + time }
   }
 
-  /// Begins the answer and the tasks.
+  /// Starts the response stream and the tasks.
   func start(_ lines: [ShardedTask], on exchange: HTTPExchange) {
     outlet.attach(exchange, after: 0)
     records.reserveCapacity(lines.count)
-    // A result that is lost with the node costs a non-repeatable task its outcome.
+    // Only the results of repeatable tasks may be delayed. If the node crashes with an unsent result, the outcome of a
+    // non-repeatable task is lost for good.
     if isRepeatable { writer.coalescer = shelf?.coalescer }
     for line in lines {
       switch line.draft {
@@ -100,7 +106,7 @@ final class ShardRun: @unchecked Sendable {
     endIfDone()
   }
 
-  /// One of its tasks has ended, or goes back without having begun.
+  /// Records that a task has finished, or is being handed back without having started.
   func ended(
     _ index: Int, _ result: TaskEnding, startedAt: Instant?, held: Duration, hasBegun: Bool, remarks: AttemptRemarks
   ) {
@@ -115,30 +121,32 @@ final class ShardRun: @unchecked Sendable {
 
   static let handedBack = TaskFailure(.rejected, "the node returned the task before it started")
 
-  /// Cancels some of its tasks, or all.
+  /// Cancels the tasks with the given indexes, or all tasks if `indexes` is nil.
   ///
-  /// - Returns: how many of them had not ended.
+  /// - Returns: the number of selected tasks that were unfinished.
   func cancel(_ indexes: [Int]?) -> Int {
     let chosen = records(of: indexes)
     for record in chosen { pool.cancel(record) }
     return chosen.count
   }
 
-  /// Gives some of its tasks back that have not begun here, or all; the others go on.
+  /// Hands back the tasks with the given indexes, or all tasks if `indexes` is nil. Tasks that have already started
+  /// keep running.
   ///
-  /// - Returns: how many of them had not ended; which have begun, only their loops know.
+  /// - Returns: the number of selected tasks that were unfinished. Only their event loops know which of them have
+  ///   started.
   func handBack(_ indexes: [Int]?) -> Int {
     let chosen = records(of: indexes)
     pool.handBack(chosen)
     return chosen.count
   }
 
-  /// Gives back all that has not begun, if the time for that is over by then.
+  /// Hands back all unstarted tasks if the shard's start deadline is at or before `moment`.
   func handBack(ifDueBy moment: Instant) {
     if let beginBy, beginBy <= moment { handBackRest() }
   }
 
-  /// Gives back all that has not begun. Once, however many ask.
+  /// Hands back all unstarted tasks. Only the first call has an effect.
   func handBackRest() {
     guard !hasHandedBackRest else { return }
     hasHandedBackRest = true
@@ -149,6 +157,7 @@ final class ShardRun: @unchecked Sendable {
     indexes.map { $0.compactMap { records[$0] } } ?? Array(records.values)
   }
 
+  /// Reports the node's load on the response stream, and stops counting overdue results toward flow control.
   func tell(_ load: NodeLoad) {
     window?.releaseOverdue(at: pool.loop.now)
     guard case .running = phase, isAttached else { return }
@@ -159,10 +168,11 @@ final class ShardRun: @unchecked Sendable {
     outlet.mention(line.bytes)
   }
 
-  /// Takes over a changed priority and changed limits.
+  /// Applies a change to the batch's priority and rate limits.
   func change(to new: ShardPolicy) {
     let old = exchange(&policy, with: new)
-    // A task that had no limit has already passed the gate. If it has not begun, it is sent again.
+    // A task that had no limit has already passed the rate limiter. If it has a limit under the new policy and has not
+    // started, it is handed back so that the coordinator sends it again.
     pool.handBack(
       records.values.filter { record in
         guard let task = record.draft?.policy, record.holdReason != nil else { return false }
@@ -175,6 +185,7 @@ final class ShardRun: @unchecked Sendable {
 
   func tasksProgressed() { if !hasEnded { starts.tasksProgressed() } }
 
+  /// The tasks that have not started, each with the reason; nil if they cannot be reported to the coordinator.
   private var heldTasks: [HeldTask]? {
     guard case .running = phase, isAttached, version >= 2 else { return nil }
     return records.compactMap { index, record in
@@ -193,29 +204,30 @@ final class ShardRun: @unchecked Sendable {
     return outlet.mention(line.bytes)
   }
 
-  // MARK: What others ask
+  // MARK: State
 
   var hasEnded: Bool { if case .running = phase { false } else { true } }
   var endedCount: Int { indexes.count - records.count }
   var isAttached: Bool { outlet.isReading }
-  /// Whether it is detached and within the grace period.
+  /// Whether the shard is detached and within the grace period.
   var isAwaitingCoordinator: Bool { isDetached && graceTimer != nil }
-  /// Whether its exchange broke before everything was told.
+  /// Whether the exchange broke before all results were sent.
   var isDetached: Bool { if case .over = phase { false } else { outlet.isLost } }
-  /// How many results there have been.
+  /// The number of results so far.
   var lineCount: Int { outlet.count + writer.pendingLines }
-  /// As `GET /shards` tells it.
+  /// The shard's entry in the response to `GET /shards`.
   var kept: RetainedShard {
-    // A restarted coordinator must not wait here for a task that was handed back in a line that is freed.
+    // Omits unsuccessful tasks, including handed-back tasks, whose result lines were already acknowledged and freed. A
+    // restarted coordinator would otherwise wait for their results.
     let gone = writer.failedIndexes(through: durableLines)
     return RetainedShard(
       id: id, batch: nil, epoch: sender.epoch, indexes: indexes.filter { !gone.contains($0) },
       finishedCount: endedCount - gone.count, isAttached: isAttached)
   }
-  /// What it keeps in memory, in bytes, its own record included.
+  /// The shard's memory footprint in bytes, including its own overhead.
   var weight: Int { Limits.recordBytes + indexes.count * MemoryLayout<Int>.stride + outlet.weight }
   var sentWeight: Int { outlet.sentWeight }
-  /// Lets go of so many bytes of lines that were sent, or of all of them.
+  /// Discards result lines that were already sent, until `bytes` bytes are freed or no sent lines remain.
   func forgetSent(by bytes: Int) { outlet.forgetSent(downTo: outlet.weight - bytes) }
 
   /// Frees the lines that are durable on the coordinator.
@@ -231,12 +243,13 @@ final class ShardRun: @unchecked Sendable {
     outlet.isCongested || writer.bytesUnderWay > outlet.backlog || (outlet.isLost && shelf?.isFull == true)
   }
 
-  /// Keeps a task back until the reader has caught up.
+  /// Keeps a task from starting until the coordinator has caught up on reading results.
   func hold(_ record: TaskRecord) { keptBack.append(record) }
 
-  // MARK: The exchange of the moment
+  // MARK: The current exchange
 
-  /// Answers with the results behind that one; an exchange that was there before breaks off.
+  /// Streams the results to `exchange`, starting after the line that the coordinator names. Aborts the previous
+  /// exchange, if any.
   func attach(_ exchange: HTTPExchange, _ wish: ShardResumption) {
     cancelTimers()
     flush()
@@ -273,14 +286,15 @@ final class ShardRun: @unchecked Sendable {
     pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(unfinished)"])
   }
 
-  /// All has ended, and nobody reads it now.
+  /// Starts the retention period of a shard that has finished and has no reader.
   private func rest() {
     if indexes.isEmpty { return letGo(isDone: true) }
     retentionTimer?.cancel()
     retentionTimer = pool.loop.schedule(after: shelf?.bounds.keptFor ?? .zero) { [weak self] in
       self?.letGo(isDone: false)
     }
-    // The shelf's budget covers its results now, so they do not hold up the requests of other tasks.
+    // From here on, the results count toward the budget for finished shards, so they do not delay the requests of other
+    // tasks.
     share?.resize(0)
     shelf?.rest(self)
   }
@@ -294,13 +308,14 @@ final class ShardRun: @unchecked Sendable {
     guard !keptBack.isEmpty else { return }
     let waiting = keptBack
     keptBack = []
-    // Not within the call that wrote: whoever hands tasks out may be its caller.
+    // Deferred, because the pool's dispatch code may be further up the call stack.
     pool.loop.execute { [pool] in pool.requeue(waiting) }
   }
 
   // MARK: Writing
 
-  /// - Parameter hasBegun: false for a task that this node could not even begin; only then the line says so.
+  /// - Parameter hasBegun: false if the task never started on this node. The result line includes this flag only when
+  ///   it is false.
   private func write(
     _ index: Int, _ outcome: TaskOutcome, startedAt: Instant?, held: Duration = .zero, duration: Duration,
     hasBegun: Bool = true, remarks: AttemptRemarks = AttemptRemarks()
@@ -339,11 +354,11 @@ final class ShardRun: @unchecked Sendable {
     shelf?.grew(self, by: weight - before)
   }
 
-  // MARK: The end
+  // MARK: Discarding
 
-  /// Cancels what is left, forgets what is kept and tells nobody.
+  /// Cancels the remaining tasks and discards the retained results, without notifying the coordinator.
   ///
-  /// - Parameter isDone: its coordinator has said that it needs nothing of it any more.
+  /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
   func letGo(isDone: Bool) {
     guard phase != .over else { return }
     cancelTimers()

@@ -2,50 +2,55 @@ internal import Clockwork
 internal import Loop
 internal import Messages
 
-/// The shards that a node holds, and the bounds of what it keeps of their results.
+/// The registry of a node's shards. Enforces the memory limits on their retained results.
 ///
-/// Guarded by: the pool's loop.
+/// A shard is active while it runs or a coordinator is reading its results, and idle once it has finished and has no
+/// reader. Active and idle shards have separate budgets.
+///
+/// Guarded by: the task pool's event loop.
 final class ShardShelf {
-  /// How long, and how much.
+  /// The time and size limits for retained shards.
   struct Bounds {
-    /// From an exchange's break until the shard's tasks are cancelled.
+    /// How long a shard's tasks keep running after the connection to its coordinator breaks.
     var grace = Limits.shardGrace
-    /// From a shard's end until its results are forgotten.
+    /// How long the results of an idle shard are retained.
     var keptFor = Limits.shardResultsKeptFor
-    /// Of results of shards that run.
+    /// The budget for the results of active shards.
     var bytes = Limits.shardResultBytes
-    /// Of results of shards that have ended; nil for as much as `bytes`.
+    /// The budget for the results of idle shards, or nil to use the same value as `bytes`.
     var restingBytes: Int?
-    /// Of a shard that runs and that nobody reads, before it begins no more tasks.
+    /// The bytes of results that a running shard without a reader may accumulate before it stops starting tasks.
     var backlog = Limits.shardBacklogBytes
-    /// Nil: no flow control by receipts.
+    /// Limits the large results that coordinators have not acknowledged. Nil disables this flow control.
     var window: ResultWindow?
   }
 
   let bounds: Bounds
   private(set) var shards: [UUIDv7: ShardRun] = [:]
-  /// What is kept of shards that run or are being read, in bytes.
+  /// The memory footprint of the active shards, in bytes.
   private(set) var activeBytes = 0
-  /// What is kept of shards that have ended.
+  /// The memory footprint of the idle shards, in bytes.
   private(set) var restingBytes = 0
   private var restingRepeatable = EvictionQueue()
   private var restingNonRepeatable = EvictionQueue()
-  /// Every shard that was taken since is here, or its coordinator let it go: whoever asks for another was never heard.
+  /// Every shard accepted after this instant is either still registered or was released by its coordinator. So if a
+  /// coordinator asks for an unknown shard that it sent after this instant, the node never accepted that shard.
   private(set) var knowsSince = MonotonicClock.now
-  /// Shards that a coordinator was told to be unknown: their requests may still lie unread on a connection that broke,
-  /// and must not begin any more.
+  /// The shards that were reported to a coordinator as unknown. Their requests may still be unread in the buffer of a
+  /// broken connection, and must be rejected if they arrive.
   private var denied: Set<UUIDv7> = []
   private var deniedInOrder = FIFO<UUIDv7>()
   private(set) var history = ShardHistory(id: .random(in: .min ... .max))
 
-  /// Shared by all shards, so that their coordinator wakes once for all of them. Nil: results never wait.
+  /// Delays results so that they are sent together. All shards share it, so their coordinator wakes only once for all
+  /// of them. If nil, results are never delayed.
   let coalescer: Coalescer?
 
   init(_ bounds: Bounds, coalescer: Coalescer? = nil) { (self.bounds, self.coalescer) = (bounds, coalescer) }
 
   subscript(id: UUIDv7) -> ShardRun? { shards[id] }
 
-  /// Whether shards without a reader should begin nothing more.
+  /// Whether shards without a reader should stop starting tasks.
   var isFull: Bool { activeBytes > bounds.bytes }
 
   func add(_ shard: ShardRun) {
@@ -54,7 +59,7 @@ final class ShardShelf {
     activeBytes += shard.weight
   }
 
-  /// - Parameter isDone: its coordinator has said that it needs nothing of it any more.
+  /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
   func remove(_ shard: ShardRun, isDone: Bool) {
     guard shards.removeValue(forKey: shard.id) != nil else { return }
     if !isDone { knowsSince = max(knowsSince, shard.receivedAt) }
@@ -67,19 +72,19 @@ final class ShardShelf {
     if shard.isRepeatable { restingRepeatable.remove(shard) } else { restingNonRepeatable.remove(shard) }
   }
 
-  /// Hands back the unstarted tasks of all detached shards of a coordinator. Otherwise they would start in the slots
-  /// that its cancelled tasks leave, only to be cancelled too.
+  /// Returns to a coordinator the unstarted tasks of all its disconnected shards. Without this, those tasks would start
+  /// in the slots that its canceled tasks free, only to be canceled too.
   func handBackDetached(of coordinator: String) {
     for shard in Array(shards.values) where shard.isDetached && !shard.hasEnded && shard.sender.name == coordinator {
       shard.handBackRest()
     }
   }
 
-  // MARK: Shards that are not here
+  // MARK: Unknown shards
 
   func isDenied(_ id: UUIDv7) -> Bool { denied.contains(id) }
 
-  /// A shard that is not here shall not come any more.
+  /// Records that an unknown shard must be rejected if it arrives later.
   func deny(_ id: UUIDv7) {
     guard denied.insert(id).inserted else { return }
     deniedInOrder.append(id)
@@ -88,7 +93,7 @@ final class ShardShelf {
 
   // MARK: Bounds
 
-  /// It has more results than before.
+  /// Accounts for `bytes` of new results in an active shard.
   func grew(_ shard: ShardRun, by bytes: Int) {
     activeBytes += bytes
     trim()
@@ -101,8 +106,8 @@ final class ShardShelf {
     if shard.isResting { restingBytes -= before - shard.weight } else { activeBytes -= before - shard.weight }
   }
 
-  /// Lets go of lines that were sent, the oldest of the shard that has most of them, while shards that run hold too
-  /// much.
+  /// While the active shards exceed their budget, discards the oldest sent lines of the shard that retains the most
+  /// sent data.
   func trim() {
     while activeBytes > bounds.bytes, let heaviest = shards.values.max(by: { $0.sentWeight < $1.sentWeight }) {
       let before = heaviest.weight
@@ -112,9 +117,9 @@ final class ShardShelf {
     }
   }
 
-  /// It has ended and nobody reads it. Beyond the budget, the oldest such shards are evicted, repeatable ones first
-  /// because their tasks can run again. The last one left loses only lines that were sent: its results may be what its
-  /// coordinator is about to ask for.
+  /// Marks a shard as idle. While the idle shards exceed their budget, the oldest are evicted, starting with repeatable
+  /// shards, whose tasks can safely run again. The last remaining shard loses only lines that were already sent,
+  /// because its coordinator may be about to ask for its results.
   func rest(_ shard: ShardRun) {
     guard shards[shard.id] === shard, !shard.isResting else { return }
     shard.isResting = true
@@ -134,7 +139,7 @@ final class ShardShelf {
     }
   }
 
-  /// It is read again.
+  /// Marks an idle shard as active, because a coordinator is reading it again.
   func wake(_ shard: ShardRun) {
     guard shard.isResting else { return }
     dequeue(shard)

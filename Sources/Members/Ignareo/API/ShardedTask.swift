@@ -2,21 +2,23 @@ internal import Fetch
 internal import JSON
 internal import Messages
 
-/// One line of a shard: a batch's task with its place there and the number of the attempt to make.
+/// One parsed line of a shard: a task, its index in its batch, and the number of the attempt to run.
 struct ShardedTask {
   let index: Int
   let attempt: Int
-  /// A task that cannot run here fails alone; the rest of the shard runs.
+  /// The validated task, or the reason why it cannot run on this node. Such a failure does not affect the shard's other
+  /// tasks.
   private(set) var draft: Result<CheckedTask, TaskFailure>
 
-  /// Frees the task. Its coordinator sends it again, and counts no attempt.
+  /// Frees the task and marks it as returned unstarted. The coordinator sends it again without counting an attempt.
   mutating func handBack() { draft = .failure(ShardRun.handedBack) }
 
   init(index: Int, attempt: Int, _ task: CheckedTask) {
     (self.index, self.attempt, draft) = (index, attempt, .success(task))
   }
 
-  /// - Throws: `badArguments` when the line cannot be answered at all: no JSON object, or no index.
+  /// - Throws: `badArguments` if the line is not a JSON object with a valid index, because no result can be reported
+  ///   without an index.
   init(_ bytes: ArraySlice<UInt8>, types: TaskTypes, secrets: ShardSecrets?, compiler: FetchCompiler)
     throws(TaskFailure)
   {

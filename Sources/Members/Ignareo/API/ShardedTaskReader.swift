@@ -3,13 +3,16 @@ internal import HTTP
 internal import JSON
 internal import Messages
 
-/// Parses the task lines of one shard. The variants of a template share one plan.
+/// Parses the task lines of one shard.
+///
+/// A shard can abbreviate `http` tasks that differ only in URL and ID: it sends one template line, followed by a short
+/// variant line for each task. All variants of a template share one compiled request plan.
 struct ShardedTaskReader {
-  /// The first valid variant of the template.
+  /// The first valid variant of the current template, fully parsed. Later variants are derived from it without parsing.
   private struct Model {
     let task: CheckedTask
     let template: HTTPTask.Template
-    /// Nil if its URL had to be normalized.
+    /// The host and port of the variant's URL, or nil if the URL had to be normalized.
     let plainHost: String?
   }
 
@@ -22,7 +25,7 @@ struct ShardedTaskReader {
 
   init(types: TaskTypes, compiler: FetchCompiler) { (self.types, self.compiler) = (types, compiler) }
 
-  /// - Returns: nil for a template.
+  /// - Returns: the task, or nil if the line is a template.
   mutating func read(_ line: ArraySlice<UInt8>, secrets: ShardSecrets?) throws(TaskFailure) -> ShardedTask? {
     if let variant = ShardVariant(line) {
       guard let task = reuseModel(for: variant, bytes: line.count) else { return try parse(variant) }
@@ -39,7 +42,8 @@ struct ShardedTaskReader {
     return nil
   }
 
-  /// Reads it as the whole task that it stands for, so that it fails as that would.
+  /// Expands a variant to a full task and parses that task, so that an invalid variant fails with the same error as the
+  /// full task.
   private mutating func parse(_ variant: ShardVariant) throws(TaskFailure) -> ShardedTask {
     guard let whole = variants?.task(url: variant.url, id: variant.id ?? variant.url) else {
       throw TaskFailure(.badArguments, "a variant needs an earlier template that is an http task", pointer: "")
@@ -60,7 +64,7 @@ struct ShardedTaskReader {
     (variants, model) = (adopted, Model(task: task, template: HTTPTask.Template(plan), plainHost: host))
   }
 
-  /// Nil without a model, and for an invalid URL.
+  /// Derives a task from `model`. Returns nil if there is no model yet, or if the variant's URL is invalid.
   private func reuseModel(for variant: ShardVariant, bytes: Int) -> CheckedTask? {
     guard let model, var url = variant.url.string else { return nil }
     let target: URLTarget? =

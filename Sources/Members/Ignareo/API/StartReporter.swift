@@ -2,42 +2,47 @@ internal import Clockwork
 internal import Loop
 internal import Messages
 
-/// Decides when a shard reports which of its tasks have not begun.
+/// Decides when a shard reports to its coordinator which of its tasks are held (have not started yet).
 ///
-/// The first report acknowledges the shard, and is sent as soon as the loops have picked up its tasks. Later ones are
-/// sent only for changes that results do not imply.
-/// Guarded by: the pool's loop.
+/// The first report acknowledges the shard, and is sent as soon as the event loops have picked up its tasks. Later
+/// reports are sent only for changes that the coordinator cannot infer from results.
+///
+/// Guarded by: the task pool's event loop.
 final class StartReporter {
   private let loop: EventLoop
+  /// The queue in which the shard's tasks wait to start.
   private let line: StartLine
   private let scan: () -> [HeldTask]?
   private let send: ([HeldTask]) -> Bool
-  /// What the coordinator believes, by index; nil until it has the first report.
+  /// The held tasks as the coordinator knows them, by task index; nil until the first report is sent.
   @exclusivity(unchecked) private var reported: [Int: HoldReason]?
   private var timer: LoopTimer?
   private var due = Instant.distantFuture
-  /// Whether the coordinator sends more only as tasks begin, as it does for non-repeatable ones.
+  /// Whether the coordinator waits for tasks to start before it sends more, as it does for tasks that are unsafe to run
+  /// twice.
   var isUrgent = false
 
   /// - Parameters:
-  ///   - scan: the held tasks; nil if nobody is listening.
-  ///   - send: returns false if the exchange is congested.
+  ///   - scan: returns the held tasks, or nil if no coordinator is attached to receive a report.
+  ///   - send: sends a report, and returns false if the connection is congested.
   init(
     _ line: StartLine, on loop: EventLoop, scan: @escaping () -> [HeldTask]?, send: @escaping ([HeldTask]) -> Bool
   ) {
     (self.line, self.loop, self.scan, self.send) = (line, loop, scan, send)
   }
 
-  /// The shard has a new reader.
+  /// Starts reporting to a coordinator that has just attached to the shard.
   ///
-  /// - Parameter acknowledges: false for an older coordinator, which assumes that all tasks run.
+  /// - Parameter acknowledges: whether to send a first report even if no task is held. False for an older coordinator,
+  ///   which assumes that all tasks are running.
   func begin(acknowledges: Bool) {
     reported = acknowledges ? nil : [:]
     if acknowledges, line.isPickedUp { return schedule(after: .zero) }
     schedule(after: acknowledges ? Limits.heldReportInterval : Limits.heldToldAfter)
   }
 
-  /// The loops have picked up all tasks that they were given, or a watched task has begun.
+  /// Called when the event loops have picked up all tasks that they were given, or when a task starts after
+  /// `watchStarts()`.
   func tasksProgressed() {
     guard let reported else { return schedule(after: .zero) }
     if isUrgent, !reported.isEmpty { schedule(after: Limits.startsToldAfter) }
@@ -59,7 +64,7 @@ final class StartReporter {
 
   private func report() {
     due = .distantFuture
-    // Before the scan, so that a task which begins during it is not missed.
+    // Watches before the scan, so that a task that starts during the scan is not missed.
     if isUrgent { line.watchStarts() }
     guard let held = scan() else { return }
     if held.count != reported?.count || held.contains(where: { reported?[$0.index] != $0.reason }) {

@@ -2,10 +2,12 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// A JSON text of one task or an array of them, as it is checked: in slices, so that the loop serves others in between,
-/// and no further than there is room for, which is kept until it is checked.
+/// Parses and validates a JSON document that contains one task or an array of tasks.
 ///
-/// Guarded by: the pool's loop.
+/// The work is done in slices, so that the event loop can serve other requests in between. Capacity for the tasks is
+/// reserved in the node's task pool until validation ends, and parsing stops if the pool is full.
+///
+/// Guarded by: the task pool's event loop.
 final class SubmissionReading: @unchecked Sendable {
   private let bytes: [UInt8]
   private let pool: TaskPool
@@ -15,12 +17,14 @@ final class SubmissionReading: @unchecked Sendable {
 
   private var elements: JSONElements
   private var submission: TaskSubmission
+  /// The array index of the next task.
   private var place = 0
 
   /// - Parameters:
-  ///   - isWanted: asked before each slice, whether the submitter is still there.
-  ///   - checked: takes all tasks, or the faults of the first bad ones; a problem where the text is no JSON or there is
-  ///     no room. Not called once it is not wanted.
+  ///   - isWanted: called before each slice; returns whether the client is still connected.
+  ///   - checked: receives a submission with either all tasks or the errors of the first invalid tasks. It receives a
+  ///     problem if the document is not valid JSON or the pool is full. It is not called after `isWanted` returns
+  ///     false.
   init(
     _ bytes: [UInt8], _ pool: TaskPool, isWanted: @escaping () -> Bool,
     checked: @escaping (Result<TaskSubmission, Problem>) -> Void
@@ -71,7 +75,7 @@ final class SubmissionReading: @unchecked Sendable {
   }
 }
 
-/// What one turn takes of a text.
+/// The part of a document that is parsed in one step.
 private struct Slice: Sendable {
   struct Flaw: Sendable {
     let error: JSONError
@@ -79,11 +83,11 @@ private struct Slice: Sendable {
   }
 
   var tasks: [Result<CheckedTask, TaskFailure>] = []
-  /// What comes next; nil for a text that is one task.
+  /// The iterator over the remaining array elements, or nil if the document is a single task.
   var elements: JSONElements?
   var isLast = false
   var isTooLarge = false
-  /// Behind the tasks.
+  /// The JSON syntax error that follows `tasks`, if any.
   var flaw: Flaw?
 
   init(_ elements: JSONElements, of bytes: [UInt8], _ types: TaskTypes) {
@@ -103,7 +107,7 @@ private struct Slice: Sendable {
     self.elements = next
   }
 
-  /// What is longer than a task is not even parsed.
+  /// Parses a document that is a single task. A document above the task size limit is rejected without parsing.
   init(one bytes: [UInt8], _ types: TaskTypes) {
     let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0a, 0x0d].contains(byte) }
     let text = bytes.drop(while: isSpace)

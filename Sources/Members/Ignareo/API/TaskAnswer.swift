@@ -2,24 +2,25 @@ internal import HTTP
 internal import JSON
 internal import Net
 
-/// An object with a list of tasks, `{…,"tasks":[…]}`, sent no faster than its reader takes it.
+/// Sends a JSON response that lists tasks, `{…,"tasks":[…]}`, no faster than the client reads it.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the task pool's event loop.
 final class TaskAnswer: @unchecked Sendable {
-  /// Written in pieces of about so many bytes; what fits in one is sent with its length.
+  /// The approximate chunk size. A response that fits in one chunk is sent with a `Content-Length`.
   private static let pieceBytes = 256 << 10
 
   private let exchange: HTTPExchange
   private let next: () -> [ArraySlice<UInt8>]?
   private var piece: [UInt8]
-  /// Behind it, the parts of a long element, which are passed on without a copy.
+  /// The parts of a large element, which are written after `piece` without being copied.
   private var long: [ArraySlice<UInt8>] = []
   private var isFirst = true
+  /// Whether the end of the JSON document has been generated.
   private var isWhole = false
 
   /// - Parameters:
-  ///   - members: writes what the object has besides.
-  ///   - next: gives the list's next element, nil behind the last.
+  ///   - members: writes the object's members other than `tasks`.
+  ///   - next: returns the next element of the list, or nil after the last element.
   init(_ exchange: HTTPExchange, _ members: (inout JSONWriter) -> Void, next: @escaping () -> [ArraySlice<UInt8>]?) {
     (self.exchange, self.next) = (exchange, next)
     var writer = JSONWriter()
@@ -29,7 +30,7 @@ final class TaskAnswer: @unchecked Sendable {
     piece += #""tasks":["#.utf8
   }
 
-  /// - Parameter sent: called once the last element is written. Not called when the reader goes away before.
+  /// - Parameter sent: called after the last element is written. Not called if the client disconnects earlier.
   func send(_ status: Int, _ headers: HTTPHeaders, sent: @escaping () -> Void) {
     fill()
     if isWhole {

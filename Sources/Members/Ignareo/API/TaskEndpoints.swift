@@ -5,9 +5,9 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// `/tasks`: registering, listing, waiting, cancelling.
+/// Handles `/tasks`, through which clients submit, list, wait for and cancel tasks directly on a node.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the task pool's event loop.
 final class TaskEndpoints {
   private let pool: TaskPool
   private let values: WaitingValues
@@ -19,14 +19,15 @@ final class TaskEndpoints {
     (self.pool, self.values, self.streamLimit) = (pool, values, streamLimit)
   }
 
-  /// Ends every stream: the node takes nothing more.
+  /// Ends all NDJSON submission streams, because the node is draining.
   func endStreams() {
     for stream in Array(streams.values) { stream.refuse(.draining) }
   }
 
   // MARK: POST /tasks
 
-  /// Refuses early what would be refused late, before any of the body is read.
+  /// Checks the request and the pool's capacity first, so that a request is rejected before its body is read if
+  /// possible.
   func post(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let wait = try TaskQuery.wait(exchange.request)
@@ -45,7 +46,8 @@ final class TaskEndpoints {
       switch result {
       case .failure(let error): exchange.respond(error)
       case .success(let bytes):
-        // It was counted while it was collected, and is while it is checked.
+        // The body counted toward the server's buffer limit while it was collected, and must still count during
+        // validation.
         try? exchange.setBufferedBytes(bytes.count)
         let document = SubmissionReading(bytes, pool, isWanted: { exchange.isOpen }) { [self] result in
           try? exchange.setBufferedBytes(0)
@@ -111,7 +113,7 @@ final class TaskEndpoints {
     do throws(Problem) {
       let record = try find(id, exchange)
       try pool.cancel(record, for: exchange.caller, at: exchange.peer)
-      // Its own clean-up is bounded, so this wait is over before the limit is.
+      // A canceled task's cleanup has a short timeout, so this wait ends well before `Limits.longestWait`.
       let join = Join([record], for: Limits.longestWait, on: pool.loop) { _ in exchange.respond(json: record.json) }
       exchange.onAbort { join.abandon() }
     } catch {
@@ -137,7 +139,7 @@ extension Problem {
   }
 
   static func noTask(_ id: String, _ pool: TaskPool) -> Problem {
-    // Longer than every identifier: such a text need not come back whole.
+    // No valid ID is this long, so the error message need not echo more of the input.
     let id = String(id.prefix(64))
     var problem = Problem.notFound("/tasks/\(id)")
     problem.detail =

@@ -3,9 +3,9 @@ internal import Loop
 internal import Net
 
 extension TaskPool {
-  /// Cancels a task at a client's request. The role `submit` may cancel only the tasks that it registered itself.
+  /// Cancels a task at a client's request. A client with the role `submit` may cancel only the tasks that it submitted.
   ///
-  /// - Parameter caller: nil at an unauthenticated node.
+  /// - Parameter caller: the authenticated client, or nil if the node does not require authentication.
   func cancel(_ record: TaskRecord, for caller: Caller?, at peer: SocketAddress) throws(Problem) {
     if let caller, caller.role < .operate {
       guard case .node(let submitter) = record.owner, submitter == caller.name else { throw .othersTask(record) }

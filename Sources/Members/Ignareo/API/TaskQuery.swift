@@ -3,11 +3,13 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// What a request to `/tasks` says besides its body.
+/// Parses the query parameters and content headers of requests to a node's API, and builds the related error responses.
 enum TaskQuery {
+  /// The format of a request body: one JSON document, or an NDJSON stream.
   enum Form { case document, stream }
 
-  /// JSON unless it says otherwise; `curl -d` says that it is a form, which is refused with the way out.
+  /// Returns the body's format, which defaults to JSON. Other media types, such as the form encoding that `curl -d`
+  /// declares, are rejected with an error that lists the accepted types.
   static func form(_ request: HTTPRequestHead) throws(Problem) -> Form {
     let expected = "application/json, or application/x-ndjson with one task per line"
     if let coding = request.headers["content-encoding"], coding.lowercased() != "identity" {
@@ -23,7 +25,7 @@ enum TaskQuery {
     }
   }
 
-  /// `?wait=SECONDS`; nil when it is not there.
+  /// Parses `?wait=SECONDS`. Returns nil if the parameter is absent.
   static func wait(_ request: HTTPRequestHead) throws(Problem) -> Duration? {
     guard let text = request.query["wait"] else { return nil }
     guard let seconds = Double(text), seconds >= 0, seconds.isFinite else {
@@ -40,6 +42,7 @@ enum TaskQuery {
     return limit
   }
 
+  /// Parses `?state=` into the internal task states that it covers. Returns nil if the parameter is absent.
   static func state(_ request: HTTPRequestHead) throws(Problem) -> [TaskRegistry.Place]? {
     guard let text = request.query["state"] else { return nil }
     guard let state = TaskStateName(rawValue: text) else {
@@ -48,7 +51,7 @@ enum TaskQuery {
     return state.places
   }
 
-  /// What a coordinator says in its query.
+  /// Runs a query parser, and converts its error to a 400 problem.
   static func read<Value>(_ read: () throws(QueryParameterError) -> Value) throws(Problem) -> Value {
     do { return try read() } catch { throw bad(error.name, error.text, error.expected) }
   }

@@ -3,10 +3,11 @@ internal import JSON
 internal import Loop
 internal import Messages
 
-/// A task's state as the API names it; a node's own states are finer.
+/// A task's state as the API reports it. The node's internal states are more fine-grained.
 enum TaskStateName: String, CaseIterable {
   case queued, running, ok, error, cancelled
 
+  /// The internal states that the API reports as this state.
   var places: [TaskRegistry.Place] {
     switch self {
     case .queued: [.queued, .backingOff, .keptBack]
@@ -30,17 +31,18 @@ extension TaskRegistry.Place {
   }
 }
 
+/// The JSON representation of a task in the node's API.
 extension TaskRecord {
   package var href: String { Self.href(of: id) }
   static func href(of id: UUIDv7) -> String { "/tasks/\(id.text)" }
 
-  /// `GET /tasks/{id}`, in parts: a long value is copied nowhere.
+  /// The body of `GET /tasks/{id}`, split into parts so that a large result value is not copied.
   package var json: [ArraySlice<UInt8>] {
     var writer = JSONWriter()
     return parts(of: &writer) { write(into: &$0, value: $1) }
   }
 
-  /// What `write` writes, with the value as a part of its own where it is long.
+  /// Returns the JSON that `write` produces. A large result value becomes a separate part instead of being copied.
   func parts(
     of writer: inout JSONWriter, _ write: (inout JSONWriter, _ value: (inout JSONWriter, JSONValue) -> Void) -> Void
   ) -> [ArraySlice<UInt8>] {
@@ -54,7 +56,7 @@ extension TaskRecord {
     return [writer.bytes[..<place], value.bytes, writer.bytes[place...]]
   }
 
-  /// - Parameter value: writes the member `value`, which may be large, or leaves it out.
+  /// - Parameter value: writes or omits the `value` member, which may be large.
   func write(into writer: inout JSONWriter, value: (inout JSONWriter, JSONValue) -> Void) {
     writer.object { object in
       object.member("id", id.text)
@@ -74,7 +76,7 @@ extension TaskRecord {
     }
   }
 
-  /// The members of a result, as the contract has them for a batch's tasks too.
+  /// Writes the members of a result, in the same format that the API uses for a batch's results.
   private func write(
     _ result: TaskEnding, value write: (inout JSONWriter, JSONValue) -> Void, into object: inout JSONWriter
   ) {
@@ -110,7 +112,9 @@ extension TaskRecord {
 }
 
 extension TaskFailure {
-  /// The contract's `error`; a shard's results say too whether there can have been an effect.
+  /// Writes the API's `error` object.
+  ///
+  /// - Parameter withEffect: whether to add `effect`, which says whether the failed attempt may have had side effects.
   func write(into writer: inout JSONWriter, withEffect: Bool = false) {
     writer.object { error in
       error.member("code", codeName)
@@ -130,7 +134,7 @@ extension TaskFailure {
 }
 
 extension Double {
-  /// Timings to the microsecond: more digits would be noise in every line.
+  /// Rounds to `places` decimal places. Timings are rounded to the microsecond, because more digits would be noise.
   func rounded(toPlaces places: Int) -> Double {
     var scale = 1.0
     for _ in 0..<places { scale *= 10 }
@@ -141,7 +145,7 @@ extension Double {
 extension TaskPool {
   func count(of state: TaskStateName) -> Int { state.places.map { table[$0].count }.reduce(0, +) }
 
-  /// Counts by state and the given tasks, without their values.
+  /// Returns the body of `GET /tasks`: the task counts by state, and the given tasks without their result values.
   func listing(of records: [TaskRecord]) -> [UInt8] {
     var writer = JSONWriter()
     writer.object { object in

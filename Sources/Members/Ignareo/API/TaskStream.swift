@@ -3,25 +3,28 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// One NDJSON stream of `POST /tasks`. It may be as long as it likes, and rest for as long as its connection lives.
-/// Each task is registered as its line comes, and while the pool has no room, no more is read, so that TCP slows the
-/// sender down.
+/// Reads the NDJSON body of one `POST /tasks` request. The stream has no size limit, and may idle for as long as its
+/// connection is open. Each task is registered in the node's task pool as its line arrives. While the pool is full,
+/// nothing more is read, so TCP slows the sender down.
 ///
-/// A bad line ends it. The tasks before that line stand, and the answer says how many they are.
-/// Guarded by: the pool's loop.
+/// An invalid line ends the stream. The tasks before that line stay registered, and the response reports their number.
+///
+/// Guarded by: the task pool's event loop.
 final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
   private let pool: TaskPool
   private let exchange: HTTPExchange
   private let registered: RegisteredTasks
   private let whenOver: (TaskStream) -> Void
   private var lines: LineStream!
+  /// Validates each line, and collects the errors.
   private var faults: TaskSubmission
-  /// There is room for these in this turn, in which they are registered together.
+  /// Tasks that fit into the pool, and are registered together within the current event loop iteration.
   private var batch: [CheckedTask] = []
   private var batchBytes = 0
-  /// Waits for room.
+  /// The task that is waiting for capacity in the pool.
   private var waiting: CheckedTask?
-  /// Whether it is this stream's turn at the room that there is.
+  /// Whether the pool has just offered its free capacity to this stream, which may then go ahead of other waiting
+  /// streams.
   private var isServed = false
 
   init(
@@ -34,12 +37,13 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
   }
 
   func read() {
-    // While it waits for room behind its last line, only this tells that the sender has left.
+    // While the stream waits for capacity after its last line, only this callback detects that the client has
+    // disconnected.
     exchange.onAbort { [weak self] in self?.lines.stop(Self.broken) }
     lines.read(mayRest: true)
   }
 
-  /// Ends it: this node takes no more. What is registered stands.
+  /// Ends the stream because the node accepts no more tasks. Tasks that are already registered are not affected.
   func refuse(_ refusal: PoolRefusal) { lines.stop(Problem(refusal)) }
 
   // MARK: Lines
@@ -49,7 +53,7 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
       register()
       return faults.isHopeless ? .refuse(faults.problem ?? Self.broken) : .next
     }
-    // Behind a bad line the others are only read to name those that are bad too.
+    // After an invalid line, later lines are read only to report their errors too.
     return faults.faults.isEmpty ? take(draft) : .next
   }
 
@@ -84,7 +88,7 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
     registered.add(pool.register(drafts, by: exchange.caller?.name))
   }
 
-  // MARK: Waiting for room
+  // MARK: Waiting for capacity
 
   var neededBytes: Int { waiting?.bytes ?? 0 }
 
@@ -108,7 +112,7 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
     }
   }
 
-  // MARK: The end
+  // MARK: Completion
 
   func ended(_ problem: Problem?) {
     waiting = nil

@@ -3,7 +3,8 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// The tasks of one request in the making: all of them, or what is wrong with the first ten bad ones.
+/// Validates and collects the tasks of one request. The outcome is either all tasks, or the errors of the first ten
+/// invalid tasks.
 struct TaskSubmission {
   private let types: TaskTypes
   private(set) var drafts: [CheckedTask] = []
@@ -13,9 +14,11 @@ struct TaskSubmission {
 
   init(types: TaskTypes) { self.types = types }
 
+  /// Whether the maximum number of errors has been collected, so that validation can stop.
   var isHopeless: Bool { faults.count >= Limits.problemsListed }
 
-  /// One task of a stream, which its reader takes over; nil for a bad one. `line` counts from 1.
+  /// Validates one line of an NDJSON stream, and returns its task without storing it. Records an error and returns nil
+  /// if the line is invalid. `line` counts from 1.
   mutating func read(line: Int, _ bytes: ArraySlice<UInt8>) -> CheckedTask? {
     var fields = TaskFields(for: .node)
     let value: JSONValue
@@ -33,10 +36,11 @@ struct TaskSubmission {
     }
   }
 
-  /// A task of a document; `place` is its index in the document's array, nil for a document that is one task.
+  /// Validates and adds a task from a JSON document. `place` is the task's array index, or nil if the document is a
+  /// single task.
   mutating func add(_ task: JSONValue, at place: Int?) { add(Self.check(task, types), at: place) }
 
-  /// Any thread: a megabyte of arguments takes a while.
+  /// Validates a task. Can be called from any thread, because validating a megabyte of arguments is slow.
   static func check(_ task: JSONValue, _ types: TaskTypes) -> Result<CheckedTask, TaskFailure> {
     do throws(TaskFailure) { return .success(try CheckedTask(task, types: types)) } catch { return .failure(error) }
   }
@@ -45,7 +49,7 @@ struct TaskSubmission {
     let prefix = place.map { "/\($0)" } ?? ""
     do throws(TaskFailure) {
       let draft = try checked.get()
-      // What has been refused already is only read on for further faults.
+      // After the first error, later tasks are validated only to report their errors too.
       guard faults.isEmpty else { return }
       drafts.append(draft)
       bytes += draft.bytes
@@ -60,14 +64,14 @@ struct TaskSubmission {
 
   private mutating func note(_ failure: TaskFailure, line: Int?, prefix: String) {
     drafts = []
-    // It may name what the submitter wrote, which may be a megabyte.
+    // Truncates the error, because it may quote up to a megabyte of the client's input.
     let failure = failure.bounded
     codes.insert(failure.code)
     let pointer = prefix + (failure.pointer ?? "")
     faults.append(Problem.ErrorDetail(line: line, pointer: pointer, detail: failure.message))
   }
 
-  /// Why nothing of it is registered; nil when all is well.
+  /// The error response that rejects the submission, or nil if all tasks are valid.
   var problem: Problem? {
     guard let first = faults.first else { return nil }
     let code = codes.count == 1 ? codes.first?.rawValue : nil

@@ -1,18 +1,22 @@
 internal import JSON
 internal import Messages
 
-/// What one attempt, with the tasks that it spawns, will add to its batch if it succeeds.
+/// Collects the additions that one attempt, including its spawned subtasks, makes to its batch if it succeeds.
+/// Additions are child tasks (such as the links that a crawl finds) and the batch context (a JSON value that all later
+/// tasks of the batch receive). A child's `once` key is its deduplication key.
 ///
-/// Callers pass text as they found it: `ChildSanitizer` deals with secrets and placeholders when the attempt ends.
-/// Guarded by: the thread of the attempt's loop.
+/// Callers pass text unescaped, because `ChildSanitizer` handles secrets and secret placeholders when the attempt ends.
+///
+/// Guarded by: the thread of the attempt's event loop.
 final class AdditionBuffer {
   private var children: [ChildTask] = []
   private var keys: Set<OnceKey> = []
   private var childBytes = 0
+  /// The `once` keys of the tasks that the attempt chose not to add, by reason.
   private var skippedKeys: [String: Set<OnceKey>] = [:]
   private var skippedCount = 0
   private var context: JSONValue?
-  /// These two as in `TaskAdditions`.
+  /// JSON members to add to the batch context. See `TaskAdditions` for this property and for `isBreadthFirst`.
   private var contextMembers: JSONValue?
   var isBreadthFirst = false
 
@@ -20,12 +24,12 @@ final class AdditionBuffer {
     contextMembers = contextMembers?.appending(membersOf: members) ?? members
   }
 
-  /// For what the attempt learns only after it has added its children.
+  /// Modifies every child, to apply information that the attempt learns only after adding its children.
   func changeChildren(_ change: (inout ChildTask) -> Void) {
     for index in children.indices { change(&children[index]) }
   }
 
-  /// Drops a child whose `once` key the attempt has already used.
+  /// Adds a child task, unless the attempt has already added a child with the same `once` key.
   func add(_ child: ChildTask) throws(TaskFailure) {
     if let key = child.once, keys.contains(key) { return }
     let bytes = child.json.bytes.count
@@ -43,7 +47,7 @@ final class AdditionBuffer {
     children.append(child)
   }
 
-  /// Counts a task that the attempt chose not to add. Beyond the limits of `TaskAdditions`, it goes uncounted.
+  /// Counts a task that the attempt chose not to add. Tasks beyond the limits of `TaskAdditions` are not counted.
   ///
   /// - Parameter reason: one of a few short names, such as `robots`.
   func skip(_ key: OnceKey, reason: String) {
@@ -68,7 +72,8 @@ final class AdditionBuffer {
   static let contextTooLarge = TaskFailure(
     .tooLarge, "the data that a batch's tasks share is limited to 1 MiB and \(Limits.valueDepth) levels")
 
-  /// Nil if there is nothing to send. Children take precedence over skipped keys.
+  /// The collected additions, or nil if there are none. If the count limit is reached, children take precedence over
+  /// skipped keys.
   var additions: TaskAdditions? {
     var capacity = TaskAdditions.maxCount - children.count
     var skipped: [TaskAdditions.Skipped] = []

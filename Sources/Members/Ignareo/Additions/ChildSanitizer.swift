@@ -2,30 +2,33 @@ internal import HTTP
 internal import JSON
 internal import Messages
 
-/// Makes an attempt's additions safe to store and to run.
+/// Makes an attempt's additions (the child tasks and shared context that it adds to its batch) safe to store and to
+/// run.
 ///
-/// A secret's value in a child's `args` or in a context member becomes its placeholder, and is masked anywhere else. A
-/// placeholder that is already there becomes plain text: it may come from a response, whose server would receive the
-/// secret.
+/// A secret's value in a child's `args` or in a context member is replaced with its placeholder, `{{$secret.NAME}}`.
+/// Anywhere else the value is masked. A placeholder that is already in the text is escaped, because it may come from a
+/// response, and the server that sent it would then receive the secret.
 struct ChildSanitizer: Sendable {
+  /// One encoding of a secret's value, and the placeholder that expands to it.
   private struct Spelling {
     let text: [UInt8]
     let placeholder: [UInt8]
   }
 
-  /// As in `SecretMask`: shorter values would match ordinary text.
+  /// The minimum length of a secret to replace, as in `SecretMask`. Shorter values would match ordinary text.
   private static let shortestSecret = 4
 
-  /// The spellings that a placeholder restores exactly, longest first.
+  /// The encodings of the secrets that a placeholder can reproduce exactly, longest first.
   private let spellings: [Spelling]
   private let masks: [SecretMask]
 
-  /// - Parameter masks: of the secrets, and of any tokens that the attempt has used.
+  /// - Parameter masks: the masks for the secrets, and for any tokens that the attempt has used.
   init(secrets: Secrets?, masks: [SecretMask]) {
     var spellings: [Spelling] = []
     secrets?.json.forEachMember { name, value in
       guard let value = value.string, value.utf8.count >= Self.shortestSecret else { return }
-      // The second is how a flow's arguments spell it.
+      // Matches the plain value, its template-escaped form (used in the arguments of `flow` tasks), and its
+      // percent-encoded form.
       var suffixes = [value: ""]
       suffixes[Secrets.escapedForTemplate(value)] = ""
       suffixes.merge([PercentEncoding.encoded(value): "|url"]) { plain, _ in plain }
@@ -54,7 +57,7 @@ struct ChildSanitizer: Sendable {
   }
 
   private func sanitized(task: JSONValue) -> JSONValue {
-    // JSON escapes could hide a placeholder until someone rewrites the string.
+    // The check includes JSON-escaped placeholders, which would become active if the string were serialized again.
     let mayHavePlaceholder = SecretPlaceholder.occurrences(in: task) > 0
     guard mayHavePlaceholder || masked(task).bytes != task.bytes || mayHaveEscapedSecret(task) else { return task }
     guard task.kind == .object else { return rewritten(task, restoresSecrets: false) }
@@ -67,7 +70,7 @@ struct ChildSanitizer: Sendable {
     }
   }
 
-  /// The masks do not know a flow's spelling of a secret with braces.
+  /// Whether the task may contain a secret whose braces are template-escaped. The masks do not recognize that form.
   private func mayHaveEscapedSecret(_ task: JSONValue) -> Bool {
     !spellings.isEmpty && task.bytes.firstMatch(of: Array("{{".utf8)) != nil
   }
@@ -111,7 +114,8 @@ struct ChildSanitizer: Sendable {
     return JSONValue(trusted: (json + [UInt8(ascii: "\"")])[...])
   }
 
-  /// Merging tasks rewrites member names, which would undo an escape.
+  /// Masks secrets and neutralizes placeholders in a member name. A JSON escape is not enough here, because merging
+  /// tasks serializes member names again.
   private func name(_ key: JSONKey) -> String {
     let name = masks.reduce(key.string) { $1.text($0) }
     return Secrets.areUsed(in: Array(name.utf8)[...]) ? SecretPlaceholder.escaped(name) : name

@@ -2,9 +2,10 @@ internal import Clockwork
 internal import JSON
 internal import Messages
 
-/// The contexts of recent shards. Every shard of a batch repeats the same line, which is parsed and decoded only once.
+/// Caches the batch contexts of recent shards. A batch context is a JSON value that all tasks of a batch share. Every
+/// shard of the batch repeats it as the same line, which this cache lets the node parse and decode only once.
 ///
-/// Guarded by: the pool's loop.
+/// Guarded by: the task pool's event loop.
 final class ContextCache {
   private struct Entry {
     let line: [UInt8]
@@ -15,10 +16,10 @@ final class ContextCache {
   private static let capacity = 16
   private static let lifetime = Duration.seconds(120)
 
-  /// The most recently used last.
+  /// Ordered from least to most recently used.
   private var entries: [Entry] = []
 
-  /// Nil for a line that is no context.
+  /// Returns the context that a shard's line contains, or nil if the line is not a context line.
   func context(line: ArraySlice<UInt8>, at now: Instant) -> SharedContext? {
     if let index = entries.lastIndex(where: { $0.line.count == line.count && line.firstMatch(of: $0.line) != nil }) {
       var entry = entries.remove(at: index)

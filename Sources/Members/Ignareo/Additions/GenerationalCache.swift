@@ -2,8 +2,8 @@ internal import Clockwork
 
 /// A cache that is bounded in bytes and in age.
 ///
-/// Two generations approximate LRU: a value that is used moves to the young one, which replaces the old one when it is
-/// full or has reached its age.
+/// Two generations approximate LRU. A value that is used moves to the young generation. When the young generation is
+/// full or reaches `generationAge`, it replaces the old generation, whose values are dropped.
 struct GenerationalCache<Key: Hashable, Value> {
   private typealias Entry = (value: Value, bytes: Int)
 
@@ -12,6 +12,7 @@ struct GenerationalCache<Key: Hashable, Value> {
   private var young: [Key: Entry] = [:]
   private var old: [Key: Entry] = [:]
   private var youngBytes = 0
+  /// The time of the first `expire` call since the generations last rotated.
   private var turnedAt: Instant?
 
   init(generationBytes: Int, generationAge: Duration) {
@@ -38,7 +39,7 @@ struct GenerationalCache<Key: Hashable, Value> {
     youngBytes -= young.removeValue(forKey: key)?.bytes ?? 0
   }
 
-  /// Call it regularly.
+  /// Rotates the generations if the young generation has reached its maximum age. Must be called regularly.
   mutating func expire(at now: Instant) {
     guard let turnedAt else { return turnedAt = now }
     if now - turnedAt >= generationAge { turn() }

@@ -1,13 +1,16 @@
-/// The batch of a shard whose coordinator takes additions.
+/// The batch-wide state that a shard's tasks can access. It exists only if the shard's coordinator supports additions
+/// (child tasks and shared data that a task adds to its batch).
 final class ShardBatch: Sendable {
   /// The batch's entries in the node's caches, which outlive a shard.
   struct Caches: Sendable {
+    /// The deduplication keys of the batch's tasks that this node has received.
     let takenKeys: TakenKeys.Scope
     let cookieJars: CookieJarCache.Scope
     let robots: RobotsCache.Scope
   }
 
   let secrets: ShardSecrets?
+  /// The value that an earlier task set for all later tasks of the batch, if any.
   let context: SharedContext?
   let caches: Caches
   /// The coordinator's `MessageVersion`.

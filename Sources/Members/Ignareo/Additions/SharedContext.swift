@@ -1,14 +1,16 @@
 internal import JSON
 internal import Loop
 
-/// A batch's `BatchContext`, which its tasks share across shards and event loops.
+/// A batch's context: a JSON value that one task sets for all later tasks of the batch (see `BatchContext`). Tasks
+/// share one instance across shards and event loops, so that the value is decoded only once.
 final class SharedContext: Sendable {
   let value: JSONValue
   private let decodings = Lock<[ObjectIdentifier: any Sendable]>([:])
 
   init(_ value: JSONValue) { self.value = value }
 
-  /// Calls `decode` once for each type. Other loops wait for it, instead of repeating the work.
+  /// Returns the value decoded as `Decoded`, calling `decode` only once per type. Other event loops block until the
+  /// result is ready, instead of repeating the work.
   func decoded<Decoded: Sendable>(_ decode: (JSONValue) -> Decoded) -> Decoded {
     decodings.withLock { decodings in
       let type = ObjectIdentifier(Decoded.self)

@@ -1,12 +1,16 @@
 internal import Loop
 internal import Messages
 
-/// The `once` keys of tasks that this node has received. A coordinator sends only durable tasks, so it would drop a
-/// child with such a key, and the node need not send one.
+/// Remembers the deduplication (`once`) keys of the tasks that this node has received.
 ///
-/// A direct-mapped cache for all batches: a key that was evicted only costs a child that the coordinator drops.
+/// A running task can add child tasks to its batch. A coordinator sends only tasks that are durable in its journal, so
+/// it would drop a child that has one of these keys as a duplicate. The node can therefore omit such a child.
+///
+/// All batches share one direct-mapped cache. An eviction is harmless, because the node then only sends a child that
+/// the coordinator drops.
 final class TakenKeys: Sendable {
-  /// The keys of one batch under one coordinator process. A later process may have restored a backup that lacks them.
+  /// The keys of one batch from one coordinator process. Keys are not shared between processes, because a later process
+  /// may have restored a backup that lacks those tasks.
   struct Scope: Sendable {
     fileprivate let cache: TakenKeys
     fileprivate let salt: UInt64
@@ -32,7 +36,7 @@ final class TakenKeys: Sendable {
   }
 
   private let capacity: Int
-  /// Allocated for the first key.
+  /// Allocated when the first key is inserted.
   private let slots = Lock<[UInt64]>([])
 
   init(capacity: Int = 1 << 15) { self.capacity = capacity }

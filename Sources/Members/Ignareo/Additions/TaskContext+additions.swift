@@ -2,11 +2,15 @@ internal import JSON
 internal import Loop
 internal import Messages
 
+/// Gives a task access to additions: the child tasks that it adds to its batch, and the context value that it shares
+/// with the batch's later tasks.
 extension TaskContext {
-  /// What an earlier task of the batch has set with `AdditionBuffer.setContext`.
+  /// The value that an earlier task of the batch set with `AdditionBuffer.setContext`.
   var batchContext: SharedContext? { run.shared.batch?.context }
 
-  /// - Throws: `badArguments` if the task has no batch that takes additions.
+  /// Returns the attempt's buffer of additions, creating it on first use.
+  ///
+  /// - Throws: `badArguments` if the task is not part of a batch whose coordinator supports additions.
   func additions() throws(TaskFailure) -> AdditionBuffer {
     runner.loop.assertCurrent()
     if let buffer = run.shared.additions { return buffer }
@@ -22,8 +26,8 @@ extension TaskContext {
 }
 
 extension TaskRun.Shared {
-  /// Hands the additions of an attempt that has succeeded to its result. (Not inlined, to keep the caller's frame
-  /// small.)
+  /// Removes secrets from the additions of a successful attempt, and attaches the additions to its result. (Not
+  /// inlined, to keep the caller's frame small.)
   @inline(never)
   func attachAdditions(to outcome: TaskOutcome) async -> TaskOutcome {
     guard case .ok = outcome, let raw = additions.take()?.additions else { return outcome }
@@ -31,7 +35,7 @@ extension TaskRun.Shared {
     let otherMasks = masks.filter { $0 != secrets?.mask }
     let sanitizer = ChildSanitizer(secrets: secrets?.secrets, masks: (secrets.map { [$0.mask] } ?? []) + otherMasks)
     let sanitized: TaskAdditions
-    // Masking takes several times as long as copying.
+    // Masking takes several times as long as copying, so it moves off the event loop at a quarter of the usual size.
     if raw.byteCount > Limits.answerReadAtOnce / 4, let reader = runner.reader {
       // The task's work is done, so this time does not count toward its timeout.
       noteHeld(true)

@@ -3,12 +3,14 @@ internal import Fetch
 internal import Messages
 internal import Net
 
-/// Reads what the cache held for a request before its job began. Every call blocks.
+/// Reads a request's baseline: the response that the cache held for the request before the current job (one run of a
+/// batch) began. Change detection compares the new response with the baseline. Every call blocks on file I/O.
 final class Baseline: Sendable {
-  /// That of the request, as `SourceList` has it.
+  /// A hash of the request's secrets and proxy, in the form that `SourceList` stores.
   let source: String
   private let cache: ResponseCache
   private let key: CacheKey
+  /// The time at which the job began.
   private let since: Timestamp
 
   init(in cache: ResponseCache, for key: CacheKey, since: Timestamp, source: String) {
@@ -20,7 +22,7 @@ final class Baseline: Sendable {
 
   func version() throws -> CacheEntry.Version? { try cache.entry(for: key)?.baseline(forJobSince: since) }
 
-  /// Whether the resource of another request existed then.
+  /// Whether the resource of another request existed before the job began, according to the cache.
   func hasExisted(_ request: FetchRequest, masks: [SecretMask]) throws -> Bool {
     let key = CacheKey(request, isStatusOnly: false, masks: masks)
     return try cache.entry(for: key)?.baseline(forJobSince: since)?.response.exists == true

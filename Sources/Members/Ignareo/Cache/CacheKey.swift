@@ -3,21 +3,26 @@ internal import Fetch
 internal import HTTP
 internal import Messages
 
-/// Names the entry of a request, so that no account gets another's response. Entries are stored under these hashes,
-/// which must stay as they are.
+/// The key of a request's entry in the response cache. It covers the request's credentials, so that one account never
+/// gets another account's response. Entries are stored on disk under these hashes, so their computation must not
+/// change.
 struct CacheKey: Sendable {
-  /// In hexadecimal.
+  /// The hash of the request, in hexadecimal.
   let hash: String
-  /// For a request that follows redirects, the entry with the response at their end. Until it has met one, it shares
-  /// `hash` with a crawl, which stores the redirect itself.
+  /// The hash of the entry for the final response of a redirect chain, or nil if the request does not follow redirects.
+  /// Until the request encounters a redirect, it uses the entry at `hash`. Crawls share that entry, and store the
+  /// redirect itself there.
   let followed: String?
 
-  /// - Parameter isStatusOnly: the request only checks a link, and must not replace an entry that has a body.
+  /// - Parameter isStatusOnly: whether the request only checks a link. Such a request must not replace an entry that
+  ///   has a body.
   init(_ request: FetchRequest, isStatusOnly: Bool, masks: [SecretMask]) {
     var request = request
-    // A download accepts no compression, and shares its entry with other requests.
+    // Ignores `Accept-Encoding`, so that a file download, which accepts no compression, shares its entry with other
+    // requests.
     request.headers.remove("accept-encoding")
-    // The crawler's own name has the release in it. Any other may choose a variant of the page.
+    // Ignores the crawler's default user agent, because it contains the release version. Any other user agent may
+    // select a variant of the page.
     let agent = request.headers["user-agent"].flatMap { $0 == CrawlArgument.userAgent ? nil : $0 } ?? ""
     let owner =
       if let account = request.cache?.account {
@@ -29,7 +34,7 @@ struct CacheKey: Sendable {
     followed = request.followsRedirects ? Digest.identifier(hash, "followed") : nil
   }
 
-  /// The values that `FileOwner` never includes.
+  /// Returns the credentials that the hash of `FileOwner` never covers.
   private static func otherCredentials(of request: FetchRequest) -> String {
     let secrets: [String] =
       switch request.authorization {

@@ -6,15 +6,19 @@ internal import HTTP
 internal import Messages
 internal import Net
 
-/// Revalidates a stored response, and replays it after a 304, or without a request when offline.
+/// The layer of the HTTP fetch pipeline that applies the response cache. It revalidates a stored response and replays
+/// it after a 304. In offline mode, it replays the response without sending a request.
 ///
-/// It is the outermost layer, so the requests of the others bypass the cache.
+/// This is the outermost layer, so requests that other layers make on their own bypass the cache.
 struct CacheLayer: FetchLayer {
-  /// A response may differ only because the request lacked the cookies of `Refill.revalidatedURLs`.
+  /// Thrown when a response differs from the cached one, possibly only because the request lacked cookies. Those
+  /// cookies are missing when start URLs (`Refill.revalidatedURLs`) returned a 304 without `Set-Cookie`.
   struct MissingCookies: Error {}
 
   let fetch: CachedFetch
+  /// The task's request, as its arguments specify it.
   let model: FetchRequest
+  /// Describes how a shared cookie jar obtains the cookies of the start URLs.
   let refill: CookieLayer.Refill?
   let cookies: CrawlCookies?
   let context: TaskContext
@@ -45,6 +49,7 @@ struct CacheLayer: FetchLayer {
     return try await record(request, into: sink)
   }
 
+  /// The error for a cache miss in offline mode.
   private var miss: TaskFailure {
     let cause =
       fetch.stored == nil ? "is not in the cache for these headers and credentials" : "has no body in the cache"
@@ -53,7 +58,8 @@ struct CacheLayer: FetchLayer {
 
   // MARK: From the network
 
-  /// The cache may keep more of the body than the task asks for, because a later job may need it.
+  /// Sends the request and records the response for the cache. The cache may keep more of the body than the task asks
+  /// for, because a later run may need it.
   private func record(_ original: HTTPClientRequest, into sink: any ReplaySink) async throws -> HTTPClientResponse {
     fetch.releaseSlot()
     var request = original
@@ -94,7 +100,9 @@ struct CacheLayer: FetchLayer {
     model.expected.contains(response.status) ? sink.use(of: response.head) : .prefixOnly
   }
 
-  /// Nil if the body has to be requested.
+  /// Replays the stored response into the sink. Returns nil if the body must be requested from the server.
+  ///
+  /// - Parameter confirmation: the 304 response, or nil in offline mode.
   private func replay(after confirmation: HTTPClientResponse?, into sink: any ReplaySink) async throws
     -> HTTPClientResponse?
   {
@@ -112,13 +120,13 @@ struct CacheLayer: FetchLayer {
     return try cut(response, to: sink.use(of: response.head))
   }
 
-  /// The response as the client would have returned it without the cache.
+  /// Trims a response to what the HTTP client would have returned without the cache.
   private func cut(_ whole: HTTPClientResponse, to use: HTTPClientRequest.BodyUse) throws(HTTPClientError)
     -> HTTPClientResponse
   {
     var response = whole
     if fetch.acceptsRemoval, CachedResponse.isMissing(status: response.status) {
-      // The error page has none of the fields.
+      // Drops the error page's body, because it contains none of the fields that the task extracts.
       response.body = []
       response.bodyBytes = 0
     }

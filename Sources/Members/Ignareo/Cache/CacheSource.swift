@@ -1,11 +1,14 @@
 internal import Digests
 internal import Fetch
 
-/// The secrets and the proxy with which requests are sent. See `SourceList`.
+/// Identifies the secrets and the proxy with which requests are sent.
+///
+/// A server may send different bodies to different sources, so each cached response lists the sources that received or
+/// confirmed it (see `SourceList`).
 package struct CacheSource: Sendable {
-  /// Stands for the values of the secrets; empty if there are none.
+  /// An opaque identifier for the values of the secrets; empty if there are no secrets.
   private let id: String
-  /// Whether `id` stands for the proxy too, because all tasks have the same.
+  /// Whether `id` also covers the proxy, which is the case if all tasks use the same proxy.
   private let includesProxy: Bool
 
   package init(id: String, includesProxy: Bool) {
@@ -13,16 +16,17 @@ package struct CacheSource: Sendable {
     self.includesProxy = includesProxy
   }
 
-  /// An embedded job keeps its source across a rotation. On a cluster, the values count.
+  /// Uses the source that an embedded (in-process) job has configured, which stays the same when secrets are rotated.
+  /// On a cluster, derives the source from the secrets' values.
   init(_ context: TaskContext) {
     self =
       context.runner.stores.cacheSource
       ?? CacheSource(id: context.run.shared.batch?.secrets?.digest ?? "", includesProxy: false)
   }
 
-  /// As entries list it.
+  /// Returns the hash under which cache entries list this source for `request`.
   ///
-  /// - Parameter usesSecrets: false if the response cannot depend on them.
+  /// - Parameter usesSecrets: false if the response cannot depend on the secrets.
   func hash(of request: FetchRequest, usesSecrets: Bool) -> String {
     let (shared, proxy) = (usesSecrets || includesProxy ? id : "", includesProxy ? nil : request.proxy)
     return String(Digest.identifier(shared, proxy ?? "").prefix(16))

@@ -6,36 +6,45 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// One request's use of the cache: what was stored before it, what it has received, and how the two differ.
+/// One request's use of the response cache: the stored response, the newly received response, and how they differ.
 ///
-/// A response is stored only once its task has accepted it, so an error page with status 200 replaces nothing. No body
-/// is in memory while the request waits.
-/// Guarded by: its task.
+/// The baseline is the response that was cached before the current job (one run of a batch) began; changes are reported
+/// relative to it. A source is the combination of secrets and proxy with which a request is sent. An offline job reads
+/// only from the cache.
+///
+/// A response is stored only after its task has accepted it, so an error page with status 200 does not replace a good
+/// entry. No body is held in memory while the request waits.
+///
+/// Guarded by: the task that owns this object.
 final class CachedFetch {
   enum Purpose {
+    /// Fetches the content of a page or file.
     case content
-    /// Checks a link to another site, whose content is not watched.
+    /// Checks a link to another site, without detecting changes in its content.
     case link
     /// Checks whether a page still exists, and stores nothing.
     case probe
   }
 
-  /// No connection limit paces a replay, and a comparison is slower than a download. Without a bound, thousands of
-  /// attempts would begin together, and time out while they wait for the CPU.
+  /// Limits concurrent replays and comparisons. No connection limit throttles a replay, and a comparison is slower than
+  /// a download. Without this limit, thousands of attempts would start together and time out while they wait for the
+  /// CPU.
   private static let slots = FairSemaphore(64)
 
   let isOffline: Bool
   let purpose: Purpose
-  /// The latest version, which the request may revalidate. Offline, the source's own has priority.
+  /// The latest stored version, which the request may revalidate. In offline mode, a version from the request's own
+  /// source is preferred.
   private(set) var stored: CachedResponse?
-  /// The bodies of all stored versions.
+  /// The sizes and hashes of the bodies of all stored versions.
   private(set) var storedContents: [FileContent] = []
-  /// Whether a 404 or 410 is a success, because the resource has existed.
+  /// Whether a 404 or 410 counts as a success, because the resource existed earlier.
   private(set) var acceptsRemoval = false
-  /// Whether a 304 has omitted the cookies that the full response sets.
+  /// Whether a 304 omitted the cookies that the full response sets.
   private(set) var lacksCookies = false
 
   private let request: FetchRequest
+  /// The time at which the job began.
   private let since: Timestamp
   private let store: DirectoryStore
   private let cache: ResponseCache
@@ -43,15 +52,17 @@ final class CachedFetch {
   private let context: TaskContext
   private let source: String
   private var storedSources = SourceList()
+  /// Whether `stored` may be the version of another source, and so differ from what this request would receive.
   private var mayReplayOtherSource = false
   private var baseline: CachedResponse?
   private var received: CacheEntry.Version?
   private var isReplayed = false
   private var slot: FairSemaphore.Share?
 
-  /// Nil for a request without `cache`.
+  /// Returns nil if the request has no `cache` argument.
   ///
-  /// - Parameter isInCrawl: the request may have cookies that another one has obtained with a secret.
+  /// - Parameter isInCrawl: whether the request is part of a crawl, and so may send cookies that another request
+  ///   obtained with a secret.
   init?(_ request: FetchRequest, for purpose: Purpose = .content, isInCrawl: Bool = false, _ context: TaskContext)
     async throws
   {
@@ -88,7 +99,8 @@ final class CachedFetch {
     throw TaskFailure(.badArguments, "/cache/store: \(cause)", pointer: "/cache/store")
   }
 
-  /// A redirect that a crawl has stored says nothing about the response at its end.
+  /// Returns nil for a redirect that a crawl stored, if this request follows redirects. The redirect cannot be compared
+  /// with the final response.
   private func ifComparable(_ version: CachedResponse) -> CachedResponse? {
     request.followsRedirects && version.kind == .redirect ? nil : version
   }
@@ -101,7 +113,8 @@ final class CachedFetch {
     try await store.onCacheThread(context) { [cache, key] in try work(cache, key) }
   }
 
-  /// Held until the task ends. Call it before reserving memory, which a slot's holder may wait for.
+  /// Waits for one of `slots`, and holds it until the task ends. Call this before reserving memory, because other slot
+  /// holders may be waiting for that memory.
   func acquireSlot() async throws {
     guard slot == nil else { return }
     context.run.shared.noteHeld(true)
@@ -109,20 +122,22 @@ final class CachedFetch {
     slot = try await Self.slots.acquire(1)
   }
 
-  /// Call it before a request, which may be slow.
+  /// Call this before sending a request, so that a slow request does not occupy a slot.
   func releaseSlot() { slot = nil }
 
   // MARK: Receiving
 
-  /// For a conditional request. A date does not show that another source's body is this one's too.
+  /// The validators for a conditional request. `Last-Modified` is omitted if the stored version came from another
+  /// source, because a date does not prove that both sources get the same body.
   var validators: Validators? { storedSources.admits(source) ? stored?.validators : stored?.validators?.withoutDate }
 
-  /// Whether a 304 concerns the stored version. The validators also go to wherever a redirect leads now.
+  /// Whether a 304 applies to the stored version. It may not, because the validators are also sent to the target of a
+  /// redirect, which may have changed.
   func isConfirmed(by response: HTTPClientResponse) -> Bool {
     stored?.finalURL == finalURL(of: response) && stored?.validators?.agree(with: response.headers) != false
   }
 
-  /// Nil if another job has replaced the stored version meanwhile.
+  /// Loads the body of `stored`. Returns nil if another job has replaced that version in the meantime.
   func loadStoredBody() async throws -> [UInt8]? {
     guard let stored, stored.storedBytes > 0 else { return [] }
     return try await onCacheThread { cache, key in
@@ -130,7 +145,9 @@ final class CachedFetch {
     }
   }
 
-  /// - Parameter confirmation: the 304; nil when offline.
+  /// Records that the stored response was replayed.
+  ///
+  /// - Parameter confirmation: the 304 response, or nil in offline mode.
   func didReplay(_ body: [UInt8], after confirmation: HTTPClientResponse?) {
     received = stored.map { CacheEntry.Version($0, body: body[...]) }
     isReplayed = true
@@ -158,25 +175,28 @@ final class CachedFetch {
     isReplayed = false
   }
 
-  /// Whether the response is one that no earlier request has got.
+  /// Whether the received response differs from the stored version, or has none to compare with. False for a transient
+  /// error.
   var isUnfamiliar: Bool {
     guard let version = received?.response, !CookieLayer.isTransient(version.status) else { return false }
     return stored.map { version.isSameVersion(as: $0) } != true
   }
 
-  /// For a request that has bypassed the cache.
+  /// Clears the received response, so that nothing is stored if the next request bypasses the cache.
   func forgetResponse() { received = nil }
 
   private func finalURL(of response: HTTPClientResponse) -> String? {
     response.wasRedirected ? redactor.url(response.url) : nil
   }
 
-  /// The received body, if the cache has seen the same before, and a file may thus have it already.
+  /// The size and hash of the received body if they match the stored version. In that case a saved file may already
+  /// contain the body.
   var knownContent: FileContent? {
     stored.flatMap { $0.sha256 == received?.response.sha256 ? FileContent($0) : nil }
   }
 
-  /// For a request that was not sent to a private address. If this fails, it is only a miss for an offline job.
+  /// Records that the request was blocked because it targeted a private address. Errors are ignored, because they only
+  /// cause a cache miss for an offline job.
   func saveRefusal() async { try? await onCacheThread { cache, key in try cache.addRefusal(for: key) } }
 
   func wasRefused() async throws -> Bool { try await onCacheThread { cache, key in cache.hasRefusal(for: key) } }
@@ -190,19 +210,22 @@ final class CachedFetch {
       && !version.isSameVersion(as: baseline)
   }
 
-  /// For the steps of the task.
+  /// A reader through which the task's page processing steps can load the baseline.
   var baselineReader: Baseline { Baseline(in: cache, for: key, since: since, source: source) }
 
-  /// - Parameter steps: those of the task.
+  /// Returns a step that compares the response with the baseline, or nil if no comparison is needed.
+  ///
+  /// - Parameter steps: the task's own page processing steps.
   func step(comparing response: HTTPClientResponse, by steps: [any PageStep], _ sink: BufferSink) -> ChangeStep? {
     if received == nil { didReceive(response, keeping: response.body, sha256: nil) }
     guard needsComparison, let received else { return nil }
     return ChangeStep(received: received, steps: steps, sink: sink)
   }
 
-  /// Stores the response of a task that has succeeded, and adds the change and the probes to its output.
+  /// Stores the response of a successful task. Adds to the output how the page changed, and the probes (child tasks
+  /// that check whether pages that are no longer linked still exist).
   ///
-  /// - Parameter file: the members of the value for a saved file.
+  /// - Parameter file: the JSON object that describes the saved file, if the task saved one.
   func finish(_ response: HTTPClientResponse, file: JSONValue?, _ output: inout PageOutput) async throws {
     guard purpose != .probe, var version = received?.response, let body = received?.body else { return }
     if version.sha256 == nil, !output.isConverted, let bytes = file?["bytes"]?.int, bytes >= body.count {
@@ -231,20 +254,22 @@ final class CachedFetch {
   /// Stores a response that needs no comparison.
   func saveResponse() async throws { if let received { try await save(received) } }
 
-  /// A 404 or 410 that has failed its task is stored for `offline`, unless that would hide a removal.
+  /// Stores a 404 or 410 that failed its task, so that offline jobs can replay it. Stores nothing if the cache shows
+  /// that the resource existed, because that would hide the removal from later jobs.
   func saveFailure() async {
     if received?.response.kind == .missing, stored?.exists != true { try? await saveResponse() }
   }
 
   private func save(_ version: CacheEntry.Version) async throws {
     guard !isReplayed else { return await saveConfirmation() }
-    // An outage is no response to replay.
+    // A transient error is not stored, because it should not be replayed.
     guard !CookieLayer.isTransient(version.response.status) else { return }
     let own = CacheEntry.Version(version.response, body: version.body, sources: SourceList([source]))
     try await onCacheThread { cache, key in try cache.add(own, for: key) }
   }
 
-  /// A failure costs only a later download, so a job that gets nothing but 304s also runs on a read-only cache.
+  /// Records that this source confirmed the stored version. Errors are ignored, because they only cause a later
+  /// download. A job that gets only 304s therefore also works with a read-only cache.
   private func saveConfirmation() async {
     guard !isOffline, let stored, storedSources.ids.last != source else { return }
     try? await onCacheThread { [source] cache, key in try cache.confirm(stored, by: source, for: key) }

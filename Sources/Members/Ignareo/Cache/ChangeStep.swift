@@ -5,12 +5,16 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// Runs a task's other steps on its baseline too. That shows whether the parts that the job reads have changed, and
-/// which links have disappeared: a deleted page is usually unlinked, so only its former links lead to its 404.
+/// A page processing step that detects changes. It runs the task's other steps on the baseline (the response that was
+/// cached before the current job began), and compares the two outputs.
 ///
-/// It reads the baseline on the thread that compares it, so each loop has at most one in memory.
+/// This shows whether the parts that the job reads have changed, and which links have disappeared. For such links it
+/// adds probes: tasks that check whether the target still exists. A deleted page is usually unlinked too, so only its
+/// former links lead to its 404.
+///
+/// The baseline is read on the thread that compares it, so each event loop has at most one baseline in memory.
 struct ChangeStep: PageStep {
-  /// With all of the body that the cache keeps, even if the steps read none.
+  /// The new response, with as much of the body as the cache keeps, even if the steps read no body.
   let received: CacheEntry.Version
   let steps: [any PageStep]
   let sink: BufferSink
@@ -45,25 +49,27 @@ struct ChangeStep: PageStep {
     if output.hasSameContent == true { try Self.checkScripts(of: latest, since: former, &output) }
   }
 
-  /// The data of a page that scripts build is not in its text. It may as well hold a token, so it only warns.
+  /// Warns if a page that JavaScript renders has the same text but different JSON in its scripts, where such a page
+  /// keeps its data. This is only a warning, because the difference may be just a per-request token.
   private static func checkScripts(of page: Page, since former: Page, _ output: inout PageOutput) throws {
     guard try ScriptShell.matches(page.text() ?? [], links: page.links()),
       try page.document(for: nil).jsonScripts != former.document(for: nil).jsonScripts
     else { return }
     let cause = "\(URLTarget.forPeople(page.response.url)) has the same text, but the JSON in its scripts has changed"
     let fix = "to watch a value there, name it as in --extract 'price=script::json(/props/price)'"
-    // It takes priority over a crawl's general warning with this code.
+    // Inserted first, to take priority over a crawl's general warning with the same code.
     output.warnings.insert((.scriptPage, "\(cause); \(fix)"), at: 0)
   }
 
-  /// Nil if the steps reject the page.
+  /// Runs the steps on `page`. Returns nil if they reject the page.
   private func output(of page: Page) -> PageOutput? {
     var output = PageOutput()
     do { for step in steps { try step.apply(to: page, &output) } } catch { return nil }
     return output
   }
 
-  /// Selectors find nothing in a file that is not markup, whatever has changed in it.
+  /// Whether the output has extracted values that can be compared. Selector results do not count for a file that is not
+  /// markup, because selectors find nothing there regardless of what changed.
   private static func hasValues(_ output: PageOutput, of page: Page) -> Bool {
     guard output.markdown == nil else { return true }
     guard output.fields != nil, !page.response.body.isEmpty else { return false }
@@ -72,13 +78,15 @@ struct ChangeStep: PageStep {
       || FileKind(Array(page.response.body.prefix(StoreLimits.sniffedBytes))) == .html
   }
 
-  /// - Parameter whole: the page's response, with the body that its steps may not have needed.
+  /// Returns the page with its full body.
+  ///
+  /// - Parameter whole: the page's response, including the part of the body that its steps did not need.
   private static func page(_ page: Page, whole: HTTPClientResponse) -> Page {
     page.response.body.count == whole.body.count ? page : page.other(whole)
   }
 
-  /// The baseline's links have passed the crawl's filters like any others. Of those that the page no longer has, only
-  /// the ones that an earlier job found to exist are probed.
+  /// Adds a probe for each link that the baseline had and the page no longer has, if an earlier job found that its
+  /// target existed. The baseline's links have already passed the crawl's filters.
   private func addProbes(from earlier: PageOutput, like page: Page, to output: inout PageOutput) throws {
     guard !earlier.children.isEmpty else { return }
     let linked = Set(output.children.compactMap(\.once) + output.skipped.map(\.key))
@@ -92,7 +100,8 @@ struct ChangeStep: PageStep {
     }
   }
 
-  /// A wiki keeps the link to a deleted page, and marks it `nofollow`, which the crawl obeys.
+  /// Warns if a link to a page that existed has become `nofollow`. A wiki marks links to deleted pages that way, and
+  /// the crawl obeys the marker, so it would miss the deletion.
   private func warnOfNofollow(since earlier: PageOutput, like page: Page, _ output: inout PageOutput) throws {
     guard !output.isNofollow else { return }
     let marked = Set(output.skipped.filter { $0.reason == SkipReason.nofollow.rawValue }.map(\.key))

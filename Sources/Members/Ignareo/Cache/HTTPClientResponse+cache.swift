@@ -2,8 +2,9 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
+/// Conversions that let a response from the response cache be used like one from the network.
 extension HTTPClientResponse {
-  /// These describe the stored body, whatever a 304 says.
+  /// The headers that describe the stored body. A 304 must not update them.
   private static let bodyHeaders = ["content-length", "content-type", "content-encoding", "transfer-encoding"]
 
   init(_ stored: CachedResponse, to request: FetchRequest, body: [UInt8]) {
@@ -14,7 +15,7 @@ extension HTTPClientResponse {
     redirects = stored.finalURL == nil ? 0 : 1
   }
 
-  /// Applies the 304 that has confirmed it (RFC 9111, section 3.2).
+  /// Updates a cached response with the 304 that confirmed it (RFC 9111, section 3.2).
   mutating func update(by confirmation: HTTPClientResponse) {
     var fresh = confirmation.headers
     for name in Self.bodyHeaders { fresh.remove(name) }
@@ -26,7 +27,7 @@ extension HTTPClientResponse {
     redirects = confirmation.redirects
   }
 
-  /// Drops the part of the body that this use does not keep.
+  /// Truncates the body to the part that `use` keeps in memory.
   mutating func keepBody(for use: HTTPClientRequest.BodyUse, limit: Int) {
     let kept =
       switch use {

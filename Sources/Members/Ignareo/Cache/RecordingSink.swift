@@ -4,20 +4,24 @@ internal import Fetch
 internal import HTTP
 internal import Net
 
-/// A sink that can also take a response from the cache, which has no transfer.
+/// A body sink that can also accept a response from the cache, for which there is no network transfer.
 protocol ReplaySink: BodySink {
-  /// How much of this response's body it keeps in memory.
+  /// Returns how much of this response's body the sink keeps in memory.
   func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse
-  /// - Parameter isWhole: whether the response has all of its body.
-  /// - Returns: false if it needs the body from the server.
+  /// Passes a cached response to the sink.
+  ///
+  /// - Parameter isWhole: whether the response includes its entire body.
+  /// - Returns: false if the sink needs the body from the server.
   func replay(_ response: HTTPClientResponse, isWhole: Bool) async throws -> Bool
 }
 
-/// Routes a body as another sink does, and also keeps it for the cache if it is text or small.
+/// Wraps another body sink. Sends the response body where that sink chooses, and also keeps the body for the response
+/// cache if it is text or small.
 ///
-/// Guarded by: the loop's thread.
+/// Guarded by: the event loop's thread.
 final class RecordingSink: BodySink {
-  /// A larger binary file is downloaded only if the task wants it, and only its hash is stored.
+  /// The maximum size of a binary body to cache. A larger one is downloaded only if the task needs it, and only its
+  /// hash is stored.
   private static let binaryBytes = 1 << 20
   private static let textSubtypes = ["json", "javascript"]
 
@@ -27,9 +31,10 @@ final class RecordingSink: BodySink {
   private let readsBody: Bool
   private let decompressesAll: Bool
   private var use = HTTPClientRequest.BodyUse.prefixOnly
-  /// The bytes keep their `Content-Encoding`, which a replay would not remove.
+  /// Whether the bytes are still compressed with their `Content-Encoding`. Such a body is not cached, because a replay
+  /// would not decompress it.
   private var isCompressed = false
-  /// Set for a body that is read to its end, but may not fit in memory.
+  /// Hashes a body that is read to its end but may not fit in memory.
   private var digest: Digest?
 
   init(_ sink: any BodySink, _ request: HTTPClientRequest, readsBody: Bool) {
@@ -61,26 +66,26 @@ final class RecordingSink: BodySink {
     }
   }
 
-  /// - Parameter isRead: the task downloads the body anyway.
+  /// - Parameter isRead: whether the task downloads the body anyway.
   private static func isWorthKeeping(_ head: HTTPClientResponse.Head, isRead: Bool) -> Bool {
     let type = head.mediaType ?? ""
     let isDocument = head.isPage || type == "application/json" || type.hasSuffix("xml")
     let isText = isDocument || type.hasPrefix("text/") || textSubtypes.contains(where: type.hasSuffix)
-    // Other text without a length may be a stream, such as a log, which never ends.
+    // Without a length, text other than a document may be an endless stream, such as a log.
     guard let length = RemoteVersion(head.headers, isPartial: false).length else {
       return isDocument || isText && isRead
     }
     return length <= (isText ? CrawlLimits.pageBytes : binaryBytes)
   }
 
-  /// Call it once, after the response.
+  /// Returns the body's hash, if one was computed. Call this once, after the response is complete.
   func finishDigest() -> String? { digest.take()?.finish() }
 
   func hasWholeBody(_ response: HTTPClientResponse) -> Bool {
     (use == .kept || use == .truncated) && response.body.count == response.bodyBytes
   }
 
-  /// The start of a body is worth storing only if the task reads it.
+  /// Returns the body to cache. A partial body is cached only if the task reads it.
   func storedBody(of response: HTTPClientResponse) -> [UInt8] {
     let isRead = wantedUse != .counted && wantedUse != .dropped
     return !isCompressed && (isRead || hasWholeBody(response)) ? response.body : []

@@ -2,23 +2,26 @@ internal import Fetch
 internal import Glibc
 internal import Loop
 
-/// The entries of a cache, each in a file that is replaced in one step, so that several nodes can share them.
+/// An on-disk cache of HTTP responses. Each entry is a file that is replaced atomically, so several nodes can share the
+/// cache.
 ///
-/// Nothing is synced: an entry that a power failure corrupts is a miss. Every call blocks.
+/// Files are not synced to disk; an entry that a power failure corrupts counts as a miss. Every call blocks.
 struct ResponseCache: Sendable {
+  /// The suffix of the empty marker file that `addRefusal` writes.
   private static let refusalSuffix = ".private"
 
-  /// The absolute path, without a final slash.
+  /// The absolute path of the cache directory, without a trailing slash.
   private let root: String
 
   init(_ argument: CacheArgument, in store: DirectoryStore) {
     root = ([store.root] + argument.directories).joined(separator: "/")
   }
 
-  /// Nil if there is none, or if it is corrupt. Any other error must not pass for a miss, which replaces the baseline.
+  /// Returns nil if the entry is missing or corrupt. Other errors are thrown, because after a miss the new response
+  /// would replace the earlier version that change detection compares with.
   func entry(for key: CacheKey) throws(FileError) -> CacheEntry? { try find(key)?.entry }
 
-  /// Does not read the entry, which may thus be corrupt.
+  /// Whether an entry's file exists. The file is not read, so the entry may be corrupt.
   func hasEntry(for key: CacheKey) -> Bool {
     [key.followed, key.hash].contains { $0.map { Directory.exists(path(of: $0)) } == true }
   }
@@ -30,13 +33,14 @@ struct ResponseCache: Sendable {
     if let entry = found.entry.adding(version) { try write(entry, as: hash) }
   }
 
-  /// Records a 304.
+  /// Records that a 304 confirmed `response` for `source`, a hash of the request's secrets and proxy.
   func confirm(_ response: CachedResponse, by source: String, for key: CacheKey) throws(FileError) {
     guard let (hash, found) = try find(key), let entry = found.confirming(response, by: source) else { return }
     try write(entry, as: hash)
   }
 
-  /// Records that the request was not sent to a private address, so that an offline job has the same outcome.
+  /// Records that the request was blocked because it targeted a private address, so that an offline replay has the same
+  /// outcome.
   func addRefusal(for key: CacheKey) throws(FileError) {
     try Directory.createWithParents(directory(of: key.hash))
     try AtomicFile.write([], to: path(of: key.hash) + Self.refusalSuffix)

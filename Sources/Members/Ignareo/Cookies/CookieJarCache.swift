@@ -4,13 +4,14 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// The `SharedCookieJar`s of a node. An evicted jar is filled again from its start URLs.
+/// The cookie jars that the tasks of a crawl or listing (a paginated fetch) share on this node. After a jar is evicted,
+/// its replacement is filled by requesting the start URLs again.
 final class CookieJarCache: Sendable {
   struct Key: Hashable, Sendable {
     let batch: String
-    /// Identifies a listing, or one of the separate sites of a crawl. Any other crawl has the number 0.
+    /// Identifies a listing, or one site of a crawl that treats its sites separately. It is 0 for any other crawl.
     let visit: UInt64
-    /// A new login starts with a new jar.
+    /// A hash that identifies the login, so that a new login gets a new jar.
     let login: OnceKey?
   }
 
@@ -19,13 +20,15 @@ final class CookieJarCache: Sendable {
     fileprivate let cache: CookieJarCache
     fileprivate let batch: String
 
+    /// Lets tasks share the requests that check whether their login is still valid.
     var loginProbes: LoginProbes { cache.loginProbes }
 
-    /// Lends out a jar, and counts its size afterwards.
+    /// Runs `body` with the matching jar, and then updates the jar's size in the cache.
     ///
     /// - Parameters:
-    ///   - listing: nil for a crawl. The pages of a listing run one at a time, so an unchanged jar is not kept.
-    ///   - site: for a crawl with separate sites.
+    ///   - listing: the listing's ID, or nil for a crawl. A listing's pages are fetched one at a time, so its jar is
+    ///     not cached until it has received a cookie.
+    ///   - site: the site's key, if the crawl treats its sites separately.
     func withJar<Value>(
       listing: UInt64? = nil, site: OnceKey? = nil, login: LoginCookies?,
       _ body: (SharedCookieJar) async throws -> Value
@@ -37,7 +40,8 @@ final class CookieJarCache: Sendable {
     }
   }
 
-  /// Twice the longest `Crawl-delay`.
+  /// The age at which the cache rotates its generations; an unused jar is evicted after two rotations. This is twice
+  /// the longest supported `Crawl-delay`.
   static let generationAge = Duration.seconds(600)
   private static let bytesOfEmptyJar = 512
 
@@ -50,7 +54,7 @@ final class CookieJarCache: Sendable {
 
   func scope(batch: String?) -> Scope { Scope(cache: self, batch: batch ?? "") }
 
-  /// Call it regularly, so that the cookies of a finished batch leave the memory.
+  /// Evicts unused jars. Must be called regularly, so that the cookies of finished batches are freed.
   func expire(at now: Instant) { jars.withLock { $0.expire(at: now) } }
 
   private func jar(for key: Key, login: LoginCookies?) -> SharedCookieJar {
@@ -69,7 +73,8 @@ final class CookieJarCache: Sendable {
     }
     let bytes = Self.bytesOfEmptyJar + jar.byteCount
     jars.withLock { jars in
-      // If the jar was evicted meanwhile, other tasks may be using its successor.
+      // If the jar was evicted in the meantime, other tasks may be using its replacement, which must not be
+      // overwritten.
       let current = jars.value(for: key) ?? jar
       if current === jar { jars.insert(jar, bytes: bytes, for: key) }
     }

@@ -3,13 +3,17 @@ internal import HTTP
 internal import Loop
 internal import Net
 
-/// The `LocaleChoice` cookies of a crawl on this node. Only a page that cannot be read without them gets them, as on a
-/// site whose visitors must choose a country first.
+/// The locale cookies that a crawl has received on this node. A site sets such a cookie (a `LocaleChoice`) when a
+/// visitor follows a link such as `?lang=fr`. They are kept out of the shared jar, and sent only for pages that cannot
+/// be read without them, as on a site whose visitors must choose a country first.
+///
+/// A probe is a second request for a failed page, with these cookies. A marked task carries a `ChoiceMark`, because its
+/// page was reachable only through a locale choice.
 final class ReservedCookies: Sendable {
-  /// Whether the site has such pages.
+  /// How likely it is that the site has pages that require these cookies.
   enum Need { case unlikely, possible, proven }
 
-  /// The first value of a cookie that a task without a `ChoiceMark` has received.
+  /// The first value of a locale cookie that an unmarked task received, and whether other values followed.
   private struct Offer {
     let choice: LocaleChoice
     let domain: [UInt8]
@@ -19,14 +23,16 @@ final class ReservedCookies: Sendable {
   private struct State {
     let jar = CookieJar()
     var isEmpty = true
+    /// Whether a probe has succeeded.
     var isProven = false
     var failedProbes = 0
-    /// Marked tasks run last, when dead links may have used up the probes of the others.
+    /// Counted separately because marked tasks run last, when dead links may have used up the probes of unmarked tasks.
     var failedMarkedProbes = 0
     var offers: [Offer] = []
   }
 
-  /// Such a site shows it right after the choice. Any other pays for each probe with a request.
+  /// The maximum number of failed probes. It is small because a site that requires the cookies reveals that right after
+  /// the choice, and each probe costs any other site an extra request.
   private static let probeLimit = 8
   private static let offerLimit = 64
 
@@ -35,7 +41,8 @@ final class ReservedCookies: Sendable {
   var byteCount: Int { state.withLock { $0.jar.byteCount } }
   var cookies: [StoredCookie] { state.withLock { $0.jar.cookies } }
 
-  /// - Parameter mark: what the task sends already, which a second request would only repeat.
+  /// - Parameter mark: the locale cookies that the task already sends. If they include all reserved cookies, a probe
+  ///   would only repeat the request.
   func need(isMarked: Bool, sending mark: ChoiceMark?) -> Need {
     state.withLock { state in
       if state.isEmpty { return .unlikely }
@@ -58,7 +65,7 @@ final class ReservedCookies: Sendable {
     }
   }
 
-  /// - Parameter helped: the page opened with the cookies.
+  /// - Parameter helped: whether the page loaded with the cookies.
   func recordProbe(helped: Bool, isMarked: Bool) {
     state.withLock { state in
       if helped {
@@ -81,7 +88,8 @@ final class ReservedCookies: Sendable {
     }
   }
 
-  /// If so, none of the values is the default. The crawl's other hosts have their own cookies of that name.
+  /// Whether `host` has set the named cookie to different values, in which case none of the values is its default.
+  /// Cookies of the same name from the crawl's other hosts do not count.
   func hasSeveralValues(of name: ArraySlice<UInt8>, at host: String) -> Bool {
     let domains = state.withLock { $0.offers.filter { $0.hasOtherValues && $0.choice.name == name }.map(\.domain) }
     return domains.contains { ".\(host)".hasSuffix(".\(String(decoding: $0, as: UTF8.self))") }

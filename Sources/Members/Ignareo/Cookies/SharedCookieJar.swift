@@ -4,15 +4,20 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// The cookies of one crawl or listing on this node, for its tasks on all loops.
+/// The cookie jar of one crawl or listing (a paginated fetch) on this node, shared by its tasks on all event loops.
+///
+/// A node that lacks the cookies that the start URLs set requests those URLs again. A task first claims a start URL, so
+/// that only one task at a time requests it.
 final class SharedCookieJar: CookieSource {
+  /// The result of trying to claim a start URL.
   enum Claim: Equatable {
-    /// The caller requests the URL, and then calls `release`.
+    /// The caller must request the URL and then call `release`.
     case granted
     /// Another task is requesting the URL.
     case taken
+    /// The jar already has the URL's cookies.
     case filled
-    /// The last request has failed, and no other is granted yet.
+    /// The last request failed with this message. No new claim is granted before `until`.
     case failed(String, until: Instant)
   }
 
@@ -20,19 +25,22 @@ final class SharedCookieJar: CookieSource {
     let jar: CookieJar
     var hasReceived = false
     var isChanged = false
-    /// By start URL.
+    /// The claims, keyed by the hash of the start URL.
     var claims: [OnceKey: Claim] = [:]
   }
 
-  /// Servers refuse a header of more than 8 KiB, which a crawl reaches if each page sets a cookie of its own.
+  /// The bytes by which the `Cookie` header may exceed the jar's initial cookies. Servers reject a header above 8 KiB,
+  /// which a crawl reaches if each page sets its own cookie.
   private static let addedFieldBytes = 7 << 10
 
+  /// Locale cookies, which are sent only for pages that require them.
   let reserved = ReservedCookies()
+  /// Recently read pages, which can be requested again to check whether a login is still valid.
   let openedPages = OpenedPages()
   private let state: Lock<State>
   private let fieldBytes: Int
 
-  /// - Parameter jar: must not be used by anything else.
+  /// - Parameter jar: the initial cookies. The caller must not use this jar afterward.
   init(_ jar: CookieJar) { (state, fieldBytes) = (Lock(State(jar: jar)), Self.addedFieldBytes + jar.byteCount) }
 
   /// Whether a response has set a cookie.
@@ -51,7 +59,8 @@ final class SharedCookieJar: CookieSource {
     }
   }
 
-  /// Leaves out what does not fit: among cookies of one path, the newest.
+  /// Returns the `Cookie` header's value, without the cookies that exceed the size limit. Among cookies with the same
+  /// path, the newest are omitted first.
   func cookieHeader(for place: @autoclosure () -> CookieOrigin) -> [UInt8]? {
     guard let field = state.withLock({ $0.jar.cookieHeader(for: place()) }) else { return nil }
     guard field.count > fieldBytes, let end = field[...fieldBytes].lastIndex(of: UInt8(ascii: ";")) else {
@@ -73,7 +82,7 @@ final class SharedCookieJar: CookieSource {
     }
   }
 
-  /// - Parameter outcome: nil grants the next claim.
+  /// - Parameter outcome: the result that later claims get, or nil to let the next task claim the URL.
   func release(_ url: String, as outcome: Claim?) {
     let key = OnceKey(url.utf8)
     state.withLock { $0.claims[key] = outcome }

@@ -1,15 +1,17 @@
 internal import Crawl
 internal import Loop
 
-/// The `CircuitBreaker`s of a node, which all its loops share.
+/// A node's circuit breakers for link checks, one per batch and origin, shared by all event loops. A breaker stops
+/// requests to a site after a 429 or a few timeouts, so that the site does not delay the whole check.
 final class CircuitBreakers: Sendable {
   struct Key: Hashable, Sendable {
-    /// `TaskPass.group`.
+    /// The hash that identifies the batch (`TaskPass.group`).
     let batch: Int
     let origin: String
   }
 
-  /// Beyond so many, those without a request in flight are forgotten, which costs their sites a few more requests.
+  /// Above this number of breakers, those without a request in flight are evicted. Their sites then get a few more
+  /// requests.
   private static let capacity = 10_000
 
   private let breakers = Lock<[Key: CircuitBreaker]>([:])
@@ -18,7 +20,9 @@ final class CircuitBreakers: Sendable {
     breakers.withLock { $0[key, default: CircuitBreaker()].admit() }
   }
 
-  /// - Returns: the breaker's `cause`.
+  /// Records the outcome of a request.
+  ///
+  /// - Returns: the breaker's `cause`, the reason why it stops requests, if any.
   @discardableResult
   func finish(_ key: Key, _ outcome: CircuitBreaker.Outcome) -> String? {
     breakers.withLock { breakers in

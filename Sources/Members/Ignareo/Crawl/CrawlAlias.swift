@@ -2,11 +2,13 @@ internal import Crawl
 internal import Fetch
 internal import Messages
 
-/// Adds the origin to which a start URL has redirected to the crawl, as `CrawlSeed` adds the first ones.
+/// Adds an alias to a running crawl. An alias is an origin to which a start URL redirects, such as the `www.` form of
+/// its host. As `CrawlSeed` does for the initial origins, this fetches the alias's robots.txt and adds its sitemaps.
 enum CrawlAlias {
-  /// Takes effect for other tasks with the result of this one.
+  /// Adds the alias to the crawl's plan (the options and sites that all its tasks share). Other tasks see the alias
+  /// once this task's result is committed.
   ///
-  /// - Returns: the plan with the alias.
+  /// - Returns: the plan including the alias.
   static func add(
     _ alias: CrawlSite, to plan: CrawlPlan, at url: CrawlURL, step: CrawlStep, _ request: FetchRequest,
     _ context: TaskContext
@@ -21,7 +23,8 @@ enum CrawlAlias {
     fetch.apply(to: &site, plan.options, bytesLeft: &bytesLeft)
     let extended = plan.adding(site)
     try context.additions().addContextMembers(CrawlPlan.contextMembers(for: site))
-    // The crawl already has the sitemaps of a known alias, to which this origin only redirects.
+    // Skips the sitemaps if this origin only redirects to a known alias, because the crawl already has that alias's
+    // sitemaps.
     guard plan.options.readsSitemaps, fetch.movedTo.flatMap(plan.site)?.aliasOf == nil else { return extended }
     var output = PageOutput()
     output.add(

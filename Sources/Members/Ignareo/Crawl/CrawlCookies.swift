@@ -2,46 +2,54 @@ internal import Crawl
 internal import HTTP
 internal import Net
 
-/// One task's access to the jar of its crawl.
+/// One task's view of its crawl's shared cookie jar. It applies two rules:
 ///
-/// The cookies that a site hands out may be a session that nobody has declared, so an action link neither gets nor
-/// changes them. A language or currency that a link chooses stays out of the jar, or it would change all later pages.
-/// It reaches the pages to which nothing else leads as their `ChoiceMark`.
+/// - An action link (a link that probably changes something, such as a logout) neither sends nor stores cookies,
+///   because the site's cookies may hold a session that the user did not declare.
+/// - A choice (a language or currency cookie that a link such as `?lang=fr` sets) stays out of the shared jar, where it
+///   would change all later pages. Tasks for pages that are reachable only through the choice carry it as their mark
+///   (`ChoiceMark`). Choices are also saved as reserved cookies, with which a probe (a second request) retries a page
+///   that does not load without them.
 ///
-/// Guarded by: its task, as `Page` is.
+/// Guarded by: the task that owns this object, like `Page`.
 final class CrawlCookies: CookieSource, @unchecked Sendable {
   enum Role {
-    /// The task's choices mark its children.
+    /// The task has no mark. The choices that it receives become the mark of its child tasks.
     case unmarked
+    /// The task inherited a mark, and sends its cookies.
     case marked(ChoiceMark)
-    /// It neither has nor gives a mark.
+    /// The task has no mark, and gives none to its child tasks.
     case neutral
   }
 
-  /// What a task sends instead of the jar's cookies of the same names.
+  /// The cookies that a task sends instead of the shared jar's cookies of the same names.
   private struct Overrides {
-    /// The part of its mark for which the site has offered no other value.
+    /// The cookies of the task's mark for which the site has set no other value.
     var mark: ChoiceMark?
-    /// Its own choices and the reserved cookies, which win over the mark. Nil until it has one of them.
+    /// The task's own choices and the reserved cookies, which take precedence over the mark. Nil until the task has
+    /// such a cookie.
     var jar: CookieJar?
-    /// Of the marked and reserved cookies. A site that repeats them must not get them into the shared jar.
+    /// The names of the marked and reserved cookies. If the site sets them again, they must stay out of the shared jar.
     var names: Set<ArraySlice<UInt8>> = []
   }
 
   /// Whether the task's own response has set a cookie.
   private(set) var hasReceived = false
-  /// Empty unless the task is unmarked.
+  /// The choices that become the mark of the task's children. Empty unless the task is unmarked.
   private(set) var choicesForChildren: [LocaleChoice] = []
   private let jar: SharedCookieJar
   private let url: CrawlURL
+  /// Whether the request may use cookies even if its URL is an action link.
   private let mayAct: Bool
   private let sharesLocale: Bool
   private let role: Role
   private var overrides = Overrides()
-  /// Lazy, because the rule is slow and most sites set no cookies.
+  /// Whether cookies are withheld because the URL is an action link. Lazy, because the check is slow and most sites set
+  /// no cookies.
   private lazy var isWithheld = !mayAct && ActionLink.matches(url)
 
-  /// - Parameter sharesLocale: the user has chosen this URL, and so its language.
+  /// - Parameter sharesLocale: whether locale cookies go into the shared jar, because the user chose this URL and
+  ///   therefore its language.
   init(_ jar: SharedCookieJar, at url: CrawlURL, mayAct: Bool, sharesLocale: Bool, role: Role) {
     self.jar = jar
     self.url = url
@@ -59,7 +67,8 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
 
   var isMarked: Bool { if case .marked = role { true } else { false } }
 
-  /// The part of the task's mark for which it has no cookie. A start URL may have put the same one into the jar.
+  /// The choices in the task's mark for which it sends no cookie. A choice is not missing if a start URL put the same
+  /// cookie into the shared jar.
   var missingChoice: ChoiceMark? {
     guard case .marked(let mark) = role else { return nil }
     let names = overrides.names.union(overrides.jar?.cookies.map(\.name) ?? [])
@@ -70,7 +79,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     return ChoiceMark(missing.filter { !sent.contains($0.pair[...]) })
   }
 
-  /// For a response from the cache, which keeps no `Set-Cookie`.
+  /// Restores the choices that were stored with a cached response, because the cache keeps no `Set-Cookie` header.
   func restore(_ earlier: ChoiceMark) {
     guard case .unmarked = role, !sharesLocale, choicesForChildren.isEmpty else { return }
     choicesForChildren = earlier.choices
@@ -79,13 +88,14 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
 
   // MARK: Reserved cookies
 
-  /// `unlikely` if this task has made a choice of its own, may not use them, or sends them already.
+  /// How likely this task is to need the reserved cookies. It is `unlikely` if the task has made its own choice, must
+  /// not send cookies, or already sends the reserved cookies.
   var reservedNeed: ReservedCookies.Need {
     guard overrides.jar == nil, !isWithheld else { return .unlikely }
     return jar.reserved.need(isMarked: isMarked, sending: overrides.mark)
   }
 
-  /// For a probe of the same URL.
+  /// Returns a view that also sends the reserved cookies, for a probe of the same URL.
   func withReserved() -> CrawlCookies {
     let probe = CrawlCookies(jar, at: url, mayAct: mayAct, sharesLocale: sharesLocale, role: role)
     probe.addReserved()
@@ -100,12 +110,12 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     }
   }
 
-  /// - Parameter helped: the page opened with the reserved cookies.
+  /// - Parameter helped: whether the page loaded with the reserved cookies.
   func recordProbe(helped: Bool) { jar.reserved.recordProbe(helped: helped, isMarked: isMarked) }
 
   // MARK: Requests
 
-  /// For a redirect that the same task follows.
+  /// Returns the view for the target of a redirect that the same task follows.
   func continuing(at position: CrawlPosition) -> CrawlCookies {
     let next = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: sharesLocale, role: role)
     next.overrides = overrides
@@ -139,7 +149,7 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   }
 
   private func recordChoices(in headers: HTTPHeaders, from place: CookieOrigin) {
-    // A jar drops the cookies that have expired, or that are for another domain.
+    // A temporary jar filters out cookies that have expired or belong to another domain.
     let accepted = CookieJar()
     accepted.storeCookies(headers, from: place)
     for cookie in accepted.cookies where isChoice(name: cookie.name, value: cookie.value) {
@@ -152,6 +162,6 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
 }
 
 extension CrawlURL {
-  /// As in `CookieOrigin`.
+  /// The host as `CookieOrigin` expects it, without IPv6 brackets.
   fileprivate var cookieHost: String { ParsedURL(text)?.host.filter { !"[]".contains($0) } ?? "" }
 }

@@ -5,30 +5,36 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// Where a task is in its crawl, which decides what it may request and which steps read the response.
+/// A task's position in its crawl, which determines what the task may request and how the response is processed.
+///
+/// The `CrawlStep` gives the kind of URL (start URL, page, sitemap, external link and so on) and its depth. The
+/// `CrawlPlan` holds the options and sites that all tasks of the crawl share. An alias is an origin to which a start
+/// URL redirects. In a crawl with separate sites, each input row is crawled as its own site. An action link is a link
+/// that probably changes something, such as a logout.
 struct CrawlPosition: Sendable {
   private(set) var step: CrawlStep
   private(set) var url: CrawlURL
   private(set) var crawl: CrawlPlan
+  /// The deduplication keys of the batch's tasks that this node has already received.
   let takenKeys: TakenKeys.Scope?
-  /// Nil for a request without the crawl's jar.
+  /// Nil if the request does not use the crawl's cookie jar.
   var cookies: CrawlCookies?
-  /// Set in a bounded crawl that is offline.
+  /// Looks up which links are cached. Set only in an offline crawl with a page limit.
   var storedPages: StoredPages?
-  /// Whether a redirect loop may still be a `CrawlVisit.CookieTest`.
+  /// Whether a redirect loop may still be the site's test for cookie support (`CrawlVisit.CookieTest`).
   private var mayTestCookies = true
-  /// Set for a start URL that adds the sitemaps of its row's site.
+  /// The robots.txt of the row's site. Set only for a start URL that adds that site's sitemaps.
   private var robots: RobotsFetch?
   private let hasCredentials: Bool
-  /// Nil unless the crawl `guardsAddresses`.
+  /// Records whether the request went to a private address. Nil unless `crawl.guardsAddresses` is true.
   private let addresses: AddressLog?
 
-  /// Nil if the rules have changed since the task was added, and now forbid its URL.
+  /// Returns nil if the crawl's rules have changed since the task was added, and forbid its URL.
   init?(_ step: CrawlStep, at url: CrawlURL, in crawl: CrawlPlan, hasCredentials: Bool, _ context: TaskContext)
     throws(TaskFailure)
   {
     guard let kind = crawl.kind(of: step, at: url) else { return nil }
-    // In a crawl that an older release began, action links become tasks.
+    // A crawl that an older release started may have tasks for action links, so they are skipped here.
     if crawl.options.followsActions == nil, hasCredentials, kind == .page || kind == .external,
       crawl.site(of: url)?.isStart == true, ActionLink.matches(url)
     {
@@ -45,17 +51,18 @@ struct CrawlPosition: Sendable {
     (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
 
-  /// Whether the request gets the crawl's cookies even as an action link. A logged-in crawl has such a task only with
-  /// `follow_actions`.
+  /// Whether the request gets the crawl's cookies even if its URL is an action link. A logged-in crawl has tasks for
+  /// action links only if `follow_actions` is set.
   var mayAct: Bool { step.kind == .start || hasCredentials && crawl.sendsCredentials(to: url) }
 
   /// Whether the task checks a link to another site.
   var isAtOtherSite: Bool { step.kind == .external && crawl.isAtOtherSite(url) }
 
-  /// A link check reads each page of the crawl's origins for its ids, even outside the scope.
+  /// Whether the page is read for the element IDs that URL fragments refer to. A link check does this for every page on
+  /// the crawl's origins, even outside the crawl's scope.
   var checksAnchors: Bool { crawl.options.checksLinks && !isAtOtherSite }
 
-  /// Whether its request was not sent, because a public site has chosen a private address.
+  /// Whether the request was blocked because a public site pointed it at a private address (SSRF protection).
   var wasRefused: Bool { addresses?.hasRefusal == true }
 
   var followsLinks: Bool { step.kind != .external && step.kind != .check }
@@ -68,7 +75,8 @@ struct CrawlPosition: Sendable {
     return next
   }
 
-  /// For a start URL, which no `LinkFilter` has held against robots.txt, and whose origin may be new to the crawl.
+  /// Prepares the request of a start URL. Adds its origin to the crawl if that is new, and checks the URL against
+  /// robots.txt, which no `LinkFilter` has done yet.
   mutating func arrive(with request: FetchRequest, _ context: TaskContext) async throws {
     if crawl.row != nil {
       try await arrive(atRowWith: RowPlanner(crawl.options, like: request, context))
@@ -95,7 +103,8 @@ struct CrawlPosition: Sendable {
     if crawl.options.readsSitemaps, let site = crawl.site(of: url) { robots = try await planner.robots(of: site) }
   }
 
-  /// Call it for a response that is no redirect, after its links.
+  /// Adds the site's sitemaps as child tasks. Call this for a response that is not a redirect, after its links have
+  /// been added.
   func addSitemaps(after page: Page, to output: inout PageOutput) {
     guard let robots, !output.exhaustsQuota, let site = crawl.site(of: url) else { return }
     var filter = filter(for: page, steps: .max)
@@ -103,7 +112,8 @@ struct CrawlPosition: Sendable {
     output.add(filter.children)
   }
 
-  /// The whole task of a `moved` step.
+  /// Runs a task of kind `moved`, which sends no request. Its URL is the target of a redirect to a possible alias, and
+  /// is filtered again after the start URLs have shown whether that origin is in scope.
   func judgeAgain(_ context: TaskContext) throws -> JSONValue {
     var filter = LinkFilter(crawl, at: url, step: step, masks: context.run.shared.masks, steps: .max)
     filter.judgeAgain()
@@ -117,10 +127,10 @@ struct CrawlPosition: Sendable {
   func pipeline(for plan: FetchPlan, following selectors: LinkSelectors?, _ context: TaskContext) -> FetchPipeline {
     var plan = plan
     plan.request.restrict(to: crawl.site(of: url))
-    // Only a sitemap and an external link have this flag.
+    // `isOfPublicSite` is set only for sitemaps and external links.
     plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     switch step.kind {
-    // A missing page is a finding, but without its start URL or a sitemap, a crawl has failed.
+    // A missing page is only reported, but a missing start URL or sitemap is a failure.
     case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
     case .sitemap:
       (plan.request.expected, plan.request.maxBodyBytes) = (.belowErrors, CrawlLimits.sitemapBytes)
@@ -132,7 +142,8 @@ struct CrawlPosition: Sendable {
     case .probe:
       plan.request.expected = .definite
       plan.wants = .status
-      // The attempt's own timeout would fail the task, even after a response that shows that the page exists.
+      // A probe only checks whether a page still exists. Its request must time out before the attempt does, because the
+      // attempt's timeout would fail the task even after a response has shown that the page exists.
       plan.request.timeout = [plan.request.timeout, context.run.timeout.map { $0 * 0.9 }].compactMap(\.self).min()
       (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
     case .page, .moved: break
@@ -170,9 +181,9 @@ struct CrawlPosition: Sendable {
     return filter
   }
 
-  /// Adds the target of a redirect as a task.
+  /// Adds the target of a redirect as a child task.
   ///
-  /// - Returns: that target; nil for any other response.
+  /// - Returns: the target URL, or nil if the response is not a redirect.
   func followRedirect(_ page: Page, _ output: inout PageOutput) throws -> String? {
     let head = page.response.head
     guard [301, 302, 303, 307, 308].contains(head.status), let location = head.headers.firstValue("location") else {
@@ -185,7 +196,8 @@ struct CrawlPosition: Sendable {
     let text = target?.text ?? head.headers.texts("location")[0]
     output.add(filter.children)
     output.evidence?.replacesFragment = parsed?.fragment != nil
-    // `LinkJudge` sees the whole chain, of which any response may have set the cookie that ends a loop.
+    // For another site, `LinkJudge` evaluates the whole redirect chain later. Any response in the chain may have set
+    // the cookie that ends a loop.
     guard !isAtOtherSite else {
       output.evidence?.setsCookie = head.headers.contains("set-cookie")
       return text
@@ -197,15 +209,15 @@ struct CrawlPosition: Sendable {
       output.warnings.append(
         (.check(.loginPage), "\(login.cause), so the crawl lacks that page; it needs a valid session"))
     }
-    // A loop is a dead link, whereas a long chain is a trap.
+    // A redirect loop counts as a dead link, whereas an overly long chain counts as a crawler trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
     if isLoop, let target, mayTestCookies, cookies?.hasAny == true, crawl.site(of: target) != nil {
       throw CrawlVisit.CookieTest(target: target)
     }
-    // Where a dead link is an error, so is one whose redirects have no end that could be checked.
+    // If dead links are errors, then so is a link whose redirects reach no final URL that could be checked.
     let isUnchecked = (reason == .redirects || parsed == nil) && !page.request.expected.contains(404)
     if isLoop, step.kind == .external, head.headers.contains("set-cookie") {
-      // A browser would come back with the cookie, and so may get the page.
+      // A browser would send the cookie with its next request, and so might get the page.
       let link = URLTarget.forPeople(url.text)
       output.warnings.append((.redirectLoop, "\(link) needs cookies, so it was not checked; open it in a browser"))
     } else if let reason, step.kind == .start || step.kind == .sitemap || isLoop || isUnchecked {
@@ -233,9 +245,10 @@ struct CrawlPosition: Sendable {
 }
 
 extension TaskContext {
-  /// The plan in the batch's context, if there is one.
+  /// Returns the crawl plan from the batch's context (the value that all its tasks share), or nil if the batch has no
+  /// context.
   ///
-  /// - Throws: if the context is that of anything but this crawl.
+  /// - Throws: `badArguments` if the context does not belong to the crawl with this ID.
   func crawlPlan(_ id: Int) throws(TaskFailure) -> CrawlPlan? {
     guard let shared = batchContext else { return nil }
     guard let plan = shared.decoded({ CrawlPlan(json: $0) }), plan.id == id else {
@@ -247,9 +260,9 @@ extension TaskContext {
 }
 
 extension FetchRequest {
-  /// Removes the credentials that a crawl does not send there.
+  /// Removes the credentials that a crawl must not send to `site`.
   ///
-  /// - Parameter site: nil outside the crawl's origins.
+  /// - Parameter site: the site of the request's URL, or nil if the URL is outside the crawl's origins.
   mutating func restrict(to site: CrawlSite?) {
     if site?.isStart != true { removeCredentials() }
     if site == nil { login = nil }

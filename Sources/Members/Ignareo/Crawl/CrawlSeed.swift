@@ -8,10 +8,14 @@ internal import Messages
 internal import Net
 internal import Pattern
 
-/// The first task of a crawl: fetches each robots.txt, sets the batch's context, and adds the start URLs and sitemaps.
-/// A crawl with separate sites has one for each.
+/// The first task of a crawl. It fetches each origin's robots.txt, stores the `CrawlPlan` as the batch's context (a
+/// value that all later tasks receive), and adds the start URLs and sitemaps as child tasks.
+///
+/// In a crawl with separate sites, each input row is crawled as its own site and has its own seed task. An alias is an
+/// origin to which another of the crawl's origins redirects.
 struct CrawlSeed: Sendable {
-  /// How much of the context the rules of all origins may take, next to the options.
+  /// The maximum total size of all origins' robots.txt rules in the context. The remainder is left for the crawl's
+  /// options.
   static let rulesBytes = TaskAdditions.maxContextBytes * 3 / 4
 
   private let seed: CrawlArgument.Seed
@@ -30,7 +34,8 @@ struct CrawlSeed: Sendable {
     return seed.options.hasSeparateSites ? try await startRow(sharing: known) : try await startAll()
   }
 
-  /// The start URL's task adds the sitemaps, so a site that fails has only one failed result.
+  /// Starts one site of a crawl with separate sites. The sitemaps are left to the start URL's task, so that a failing
+  /// site produces only one failed result.
   private func startRow(sharing known: CrawlPlan?) async throws -> JSONValue {
     let start = seed.starts[0]
     let shared = try sharedPlan(replacing: known)
@@ -49,7 +54,8 @@ struct CrawlSeed: Sendable {
     filter.start(at: start)
     var output = PageOutput()
     output.add(filter.children)
-    // A site's pages go before the next rows, or its connections, cookies and rules would expire before their turn.
+    // A site's pages get priority over later rows, because its connections, cookies and cached rules would otherwise
+    // expire before the pages run.
     let priority = min(Int(context.run.shared.pass?.task.priority ?? 0) + 1, TaskLimits.priorityRange.upperBound)
     for index in output.children.indices {
       output.children[index].source = .parentPatch(output.children[index].json.setting("priority", to: .int(priority)))
@@ -58,11 +64,12 @@ struct CrawlSeed: Sendable {
     return JSONValue.object { $0.member("crawl", "robots") }.appending(membersOf: output.reports ?? .null)
   }
 
-  /// Sets the context, unless another row has done so with the same options. A rerun inherits the earlier context.
+  /// Returns the plan that all rows share, and sets it as the context unless another row has already set the same
+  /// options. `known` may also be the context that a rerun inherited from the earlier batch.
   private func sharedPlan(replacing known: CrawlPlan?) throws(TaskFailure) -> CrawlPlan {
     var options = seed.options
     options.isAmended = known != nil
-    // Each row decides that.
+    // Each row sets `followsActions` for itself.
     options.followsActions = nil
     let shared = plan(options, sites: [])
     if let known, known.hasSameOptions(as: shared) { return known }
@@ -97,9 +104,10 @@ struct CrawlSeed: Sendable {
 
   private var revision: CrawlRevision { CrawlRevision(seed.options, coordinatorVersion: coordinatorVersion) }
 
-  /// Each origin with its rules, and then the aliases that their robots.txt has moved to.
+  /// Fetches robots.txt for each origin.
   ///
-  /// - Returns: no fetch for an origin that has moved, since its alias has the same sitemaps.
+  /// - Returns: each origin with its rules, followed by the aliases to which their robots.txt redirected. `fetch` is
+  ///   nil for an origin that redirected, because its alias has the same sitemaps.
   private func readSites() async throws -> [(site: CrawlSite, fetch: RobotsFetch?)] {
     let startOrigins = Set(seed.starts.map(\.origin))
     let sites = seed.origins.map { CrawlSite(origin: $0, isStart: startOrigins.contains($0)) }
@@ -143,7 +151,8 @@ struct CrawlSeed: Sendable {
       .badArguments, "/crawl: \(flags) a coordinator that is as new as this node; upgrade it", pointer: "/crawl")
   }
 
-  /// The context is stored with its secrets masked, so a scope that has one would match nothing.
+  /// Rejects a scope or pattern that contains a secret. The context is stored with secrets masked, so such a scope or
+  /// pattern would match nothing.
   private func refuseSecrets() throws(TaskFailure) {
     let texts =
       seed.origins + seed.options.paths + seed.options.within.map(\.text)
@@ -154,7 +163,8 @@ struct CrawlSeed: Sendable {
       pointer: "/crawl")
   }
 
-  /// Fails while another attempt may read a missing robots.txt, and if nothing can be crawled without.
+  /// Throws if a robots.txt could not be fetched and either a retry may succeed, or no start URL can be crawled without
+  /// it.
   private func check(_ failures: [TaskFailure], _ sites: [CrawlSite]) throws(TaskFailure) {
     let isHopeless = sites.allSatisfy { !$0.isStart || $0.failure != nil }
     let transient = failures.first(where: RobotsFetch.isTransient)
