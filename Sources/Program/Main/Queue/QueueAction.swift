@@ -5,7 +5,8 @@ import JSON
 import Messages
 import Net
 
-/// A subcommand of `ignareo queue NAME`, with its checked flags.
+/// A subcommand of `ignareo queue NAME`, with its validated flags. A queue accepts tasks indefinitely, and keeps its
+/// failed tasks as dead letters, which can be retried or discarded.
 enum QueueAction: Sendable {
   case show, drop
   case create(options: JSONValue)
@@ -20,7 +21,7 @@ enum QueueAction: Sendable {
     "create", "add", "results", "errors", "retry", "discard", "pause", "resume", "change", "purge", "drop",
   ]
 
-  /// Each flag with the subcommands that take it.
+  /// Each flag with the subcommands that accept it.
   private static let scopes: [(flag: Flag, subcommands: [String])] =
     [
       (Flag("hold", .boolean, "keep results until they are acknowledged, and slow producers down"), ["create"]),
@@ -86,13 +87,13 @@ enum QueueAction: Sendable {
     var body = try ChangeCommand.body(flags)
     for flag in ["producer", "consumer"] where flags.has(flag) {
       let names = flags.values(flag).filter { !$0.isEmpty }
-      // The name of a token or a certificate may have a comma.
+      // The name of a token or a certificate may contain a comma, so the value is not split at commas.
       if let name = names.first(where: { $0.contains(",") }) {
         Terminal.say("warning: '\(Table.printable(name))' counts as one name; repeat --\(flag) for each")
       }
       body = body.setting("\(flag)s", to: .writing { $0.array { array in names.forEach { array.string($0) } } })
     }
-    // IGNAREO_DEFAULTS is for `create`.
+    // Only the command line counts here, because the environment variable IGNAREO_DEFAULTS is meant for `create`.
     if flags.isOnCommandLine("defaults") { body = body.setting("defaults", to: try defaults(flags)) }
     guard body.members?.isEmpty == false else {
       throw UsageError("nothing to change; pass --priority, --limit, --secret, --defaults, --producer or --consumer")
@@ -121,7 +122,7 @@ enum QueueAction: Sendable {
     }
   }
 
-  /// - Returns: the queue's document, if it is to be printed.
+  /// - Returns: the queue's JSON status document, or nil if the subcommand has none to print.
   func run(on name: String, _ client: ClusterClient) async throws(Failure) -> JSONValue? {
     let path = "/queues/\(name)"
     do throws(Failure) {

@@ -5,14 +5,17 @@ import Job
 import Loop
 import Net
 
-/// `ignareo queue NAME results`: writes a page, saves its cursor, and only then acknowledges it.
+/// Implements `ignareo queue NAME results`. For each page of results, it writes the page to standard output, saves the
+/// cursor (the position after the page) to the `--cursor` file, and only then acknowledges the page, which allows the
+/// queue to delete those results.
 struct QueueReader {
   struct Options: Sendable {
     fileprivate let cursorPath: String?
     /// Nil to start at the oldest result.
     fileprivate private(set) var cursor: String?
     fileprivate let follows: Bool
-    /// Keeps a second command, as from cron, from printing the same results. The cursor's own file is replaced.
+    /// A lock that prevents a concurrent command, such as a cron job, from printing the same results. The lock is on a
+    /// separate file because each save replaces the cursor file.
     private var lock: OutputFile?
 
     init(_ flags: ScannedFlags) throws(UsageError) {
@@ -25,7 +28,7 @@ struct QueueReader {
         throw flags.error("cursor", "cannot read \(shown): \(error.reason)")
       }
       let text = String(decoding: bytes.filter { $0 > 0x20 }, as: UTF8.self)
-      // It is about to be replaced, and may be the user's data.
+      // Refuse a file with any other content, because it may be the user's data and would be overwritten.
       guard text.isEmpty || QueueCursor(text) != nil else {
         throw flags.error("cursor", "\(shown) does not contain a cursor; name a new file to start at the oldest result")
       }
@@ -33,9 +36,9 @@ struct QueueReader {
     }
   }
 
-  /// Below `ClusterClient.silenceLimit`, so that a frozen coordinator is noticed.
+  /// The long-poll timeout. It is shorter than `ClusterClient.silenceLimit`, so that a hung coordinator is detected.
   private static let waitSeconds = 5
-  /// A page may end with one result of 256 MiB.
+  /// The maximum size of a page, whose last result alone may have 256 MiB.
   private static let pageBytes = 300 << 20
 
   private let path: String
@@ -59,16 +62,16 @@ struct QueueReader {
         try save(next)
       }
       cursor = next
-      // Also an unchanged one: a restarted coordinator has forgotten it.
+      // Acknowledge even an unchanged cursor, because a restarted coordinator has lost the acknowledgment.
       if acknowledges { acknowledges = try await acknowledge(next) }
       if results.isEmpty, !options.follows { return }
     }
   }
 
-  /// Whether standard output is a file in which a killed command has left part of a result.
+  /// Whether standard output is a file that ends in an incomplete line, left by an earlier command that was killed.
   private static var endsInPartialLine: Bool {
     guard let status = try? File.standardOutput.status(), status.isRegular, status.size > 0 else { return false }
-    // The shell has opened it only for writing.
+    // Reopen the file through /proc, because the shell opened standard output only for writing.
     return (try? File("/proc/self/fd/1").read(1, at: status.size - 1))?.contains { $0 != UInt8(ascii: "\n") } == true
   }
 
@@ -81,7 +84,7 @@ struct QueueReader {
       guard error.code == "cursor_gone", let file = options.cursorPath else { throw error }
       throw Failure("\(error)\nTo continue, write a cursor into \(Table.printable(file)).")
     }
-    // The page nests results that may be as deep as a task.
+    // A result may be nested as deeply as a task, and the page adds more levels.
     guard let page = try? JSONValue.parse(body, depthLimit: 2 * JSONLimits.depth),
       let results = page["results"]?.elements, let next = page["cursor"]?.string, QueueCursor(next) != nil
     else {
@@ -97,7 +100,7 @@ struct QueueReader {
     }
   }
 
-  /// - Returns: false if the token may only read.
+  /// - Returns: false if the client's token is not permitted to acknowledge.
   private func acknowledge(_ cursor: String) async throws(Failure) -> Bool {
     let request = client.request("\(path)/ack", method: "POST", json: .object { $0.member("cursor", cursor) })
     do throws(Failure) { _ = try await client.send(request) } catch {

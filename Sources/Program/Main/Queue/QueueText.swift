@@ -1,7 +1,8 @@
 import Flags
 import JSON
 
-/// Queues as tables for people.
+/// Formats the coordinator's JSON about queues as human-readable tables. A queue is stored as a chain of batches,
+/// called segments, and keeps its failed tasks as dead letters.
 enum QueueText {
   private static let shownSegments = 10
 
@@ -56,7 +57,7 @@ enum QueueText {
     return table.text() + segments(queue["segments"]?.elements ?? [])
   }
 
-  /// - Parameter response: of `GET /queues/{name}/errors`.
+  /// - Parameter response: the response to `GET /queues/{name}/errors`.
   static func errors(_ response: JSONValue, width: Int) -> String {
     guard let failed = response["failed"]?.int, failed > 0 else { return "no dead letters\n" }
     let command = "ignareo queue \(Table.printable(response["name"]?.string ?? "NAME"))"
@@ -71,7 +72,7 @@ enum QueueText {
     return table + "\n" + notes.map { HelpTable.wrappingLongLines($0, to: width) + "\n" }.joined()
   }
 
-  /// Unfinished ones are all shown, because they are the ones to ask `why` about.
+  /// Lists the newest segments and every unfinished one, because the user needs their batch ids for `ignareo why`.
   private static func segments(_ all: [JSONValue]) -> String {
     guard !all.isEmpty else { return "" }
     var table = Table([.right("SEGMENT"), .left("BATCH"), .left("STATE"), .right("TASKS"), .right("STORED")])

@@ -8,20 +8,25 @@ import Messages
 import Net
 import Role
 
-/// Runs a job's batches through a coordinator's API, on a cluster or on one that it embeds.
+/// Runs the batches of a job (`ignareo run` or `crawl`) through the coordinator's HTTP API, either on a remote cluster
+/// or on one embedded in this process.
+///
+/// A job is "remembered" if it has a state directory, from which a later run can resume it. With `--events`
+/// (`emitsResults`), another program reads the results from standard output.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ClusterBackend: JobBackend, @unchecked Sendable {
-  /// The default of `max_body_bytes`, by which the results' need for memory is estimated.
+  /// The default of `max_body_bytes`, used to estimate how much memory a result needs.
   private static let resultBytes = 1 << 20
   private static let defaultTimeout = Duration.seconds(60)
-  /// For a result to reach the journal after its request has ended.
+  /// Extra time for a result to reach the journal after its request has ended.
   private static let drainMargin = Duration.seconds(5)
-  /// For the requests in flight at a stop, if a later run could still get their results.
+  /// How long a stopping job waits for requests in flight that a later run could still complete.
   private static let readDrainTime = Duration.seconds(2)
-  /// A program may read results slowly, so more than these wait on disk.
+  /// With `--events`, a job with more tasks than this journals to disk, because the reading program may be slow.
   private static let unreadResults = 16
-  /// The results of a larger batch take so much memory that the embedded cluster should first return what it has freed.
+  /// After a batch with more tasks than this, an embedded cluster returns freed memory to the operating system, because
+  /// processing the results needs a lot of memory.
   private static let largeBatch = 100_000
   private static let cancelTime = Duration.seconds(300)
 
@@ -34,12 +39,15 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private let failures: FailureWatch?
   private let attemptLog = AttemptLog()
   private var cluster: EmbeddedCluster?
+  /// Whether the embedded node is connected to its coordinator. No task is dispatched until it is.
   private var isConnected = false
   private var isSuspended = false
+  /// Whether no task was left in flight when the job was suspended.
   private var isDrained = false
+  /// A temporary journal directory, for a job that has no state directory and whose results may not fit in memory.
   private var scratch: String?
   private var submitted: (batch: String, at: Instant)?
-  /// By batch.
+  /// When this command resumed each batch, and how many results the batch had by then. Keyed by batch id.
   private(set) var resumptions: [String: Resumption] = [:]
   /// The last batch that was followed to its end, and how long it took if this command submitted it.
   private(set) var ended: (document: JSONValue, status: BatchStatus, took: Duration?)?
@@ -100,15 +108,16 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     let start = MonotonicClock.now
     let (document, isNew): Upload.Response
     do {
-      // A connected node starts on the batch at once, so only `follow` may stop for a signal. The same goes for a
-      // cluster's batch that a program has left, which nobody else would cancel.
+      // Do not interrupt the submission if the embedded node is connected, because it starts the batch at once, and
+      // only `follow` stops a running batch cleanly. The same applies to a remote batch with `--events`, which would
+      // keep running uncanceled if the reading program exited during the submission.
       let isAtomic = cluster == nil ? plan.job.emitsResults && !interruption.hasHappened : isConnected
       (document, isNew) =
         if isAtomic { try await post(request) } else {
           try await interruption.allowed { [self] in try await post(request) }
         }
     } catch let failure as Failure {
-      // Without a response, the batch may be there; its idempotency key finds it on the next run.
+      // Without a response, the batch may exist. The next run finds it by its idempotency key.
       if [.interrupted, .unreachable].contains(failure.status) || failure.code == "key_in_use" { throw failure }
       throw BatchRejection(Self.explained(failure), isExplicit: failure.code != nil)
     }
@@ -144,7 +153,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         defaultName: JobName(submit), summaryField: submit.summaryBy, secrets: submit.secrets)
       let upload = Upload(client, submission, view: view)
       do {
-        // Not for the rows that keep their results, whose files may be gone.
+        // Check only the files of the tasks being sent. The files of rows that keep an earlier result may be gone.
         let reader = LineFile.Reader(lines)
         while let line = try reader.nextLine() { try submit.request.checkFiles(ofTask: JSONValue(trusted: line)) }
         return try await upload.send(linked ?? lines, from: inputName, checksFirstTask: request.isFirstRound)
@@ -212,10 +221,11 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       let total = Quantity.counted(batch.total, "task") + (batch.isGrowing ? " so far" : "")
       view.inform("\(Quantity.count(batch.done)) of \(total) have their results")
     }
-    // A cluster's batch that nobody has paused has run without this command.
+    // A remote batch that was not paused kept running between commands, so this is not a resumption.
     if cluster != nil || batch.isPaused { resumptions[id] = Resumption(time: MonotonicClock.now, results: batch.done) }
     let change = JSONValue.object {
-      // Resuming a batch in doubt gives up its writes and releases held webhooks, which an operator must decide.
+      // A batch is in doubt when a restored coordinator cannot know which tasks were sent. Resuming it abandons those
+      // writes and releases held webhooks, so that decision is left to an operator.
       if !batch.isInDoubt || cluster != nil { $0.member("paused", false) }
       $0.member("stop_after", plan.stopAfter(isRetry: isRetry))
       if !plan.submit.secrets.isEmpty { $0.member("secrets", plan.submit.secrets.json) }
@@ -237,7 +247,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   }
 
   func cancel(_ id: String) async throws {
-    // An embedded node must report before the tasks that it had can end, and must not get others.
+    // The embedded node must be connected before the tasks that were assigned to it can end. Pause the batch first, so
+    // that the node gets no new tasks.
     try await apply(.object { $0.member("paused", true) }, to: id)
     connect()
     try await client.order("/batches/\(id)", method: "DELETE")
@@ -285,7 +296,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     return ending
   }
 
-  /// A failure only ends the copying, because the batch still has the results.
+  /// Copies results as they arrive. An error only stops the copying, because the batch still has the results.
   private func copyResults(of id: String, to received: ReceivedResults) async {
     var isWritable = true
     let reader = ResultReader(client, id, after: 0, validates: false) { line in
@@ -310,7 +321,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         guard tasks.hasSideEffects || plan.job.emitsResults else {
           return try await followed.end(into: sink, isInOrder: isInOrder)
         }
-        // Without state, this is the only chance to report what was executed.
+        // Without a state directory, this is the only chance to report which tasks were executed.
         return try await followed.end(into: sink, isInOrder: isInOrder) { [self] in await suspend(id) }
       }
       if let damage = status.damage { view.show(.doubt(code: "journal_corrupt", "the journal is corrupt: \(damage)")) }
@@ -321,7 +332,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
       if isRemembered { await suspend(id) }
       if isRemembered, cluster == nil, cause.status != .interrupted {
-        // A stop is visible before the results that preceded it are durable. Until then, they count as running.
+        // The coordinator reports a stop before the preceding results are durable, and counts their tasks as running
+        // until then.
         try? await wait(for: id, within: Self.readDrainTime) { $0.running == 0 }
       }
       return .suspended(cause: cause, isDrained: isDrained)
@@ -337,10 +349,11 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     isDrained = await pause(id, waits: cluster != nil || plan.job.stateDirectory == nil)
   }
 
-  /// Stops sending.
+  /// Stops the batch from sending more requests.
   ///
-  /// - Parameter waits: for the requests that must not be repeated, because no later run could get their responses.
-  /// - Returns: whether nothing is in flight.
+  /// - Parameter waits: whether to wait for in-flight requests that have side effects. True when no later run could get
+  ///   their responses.
+  /// - Returns: true if no request is in flight.
   private func pause(_ id: String, waits: Bool) async -> Bool {
     var running: Int?
     do throws(Failure) {

@@ -5,9 +5,9 @@ import Ignareo
 import Loop
 import Role
 
-/// A coordinator and a node in this process, each on a loop of its own, connected as they are in a cluster.
+/// A coordinator and a node that run in this process, each on its own event loop, connected as in a real cluster.
 ///
-/// Guarded by: the command's loop, but for `heartbeat`, which only the node's loop touches.
+/// Guarded by: the command's loop, except for `heartbeat`, which only the node's loop accesses.
 final class EmbeddedCluster: @unchecked Sendable {
   static let coordinatorPort: UInt16 = 1
   private static let nodePort: UInt16 = 2
@@ -21,7 +21,7 @@ final class EmbeddedCluster: @unchecked Sendable {
 
   /// - Parameters:
   ///   - journal: a directory; nil keeps the journal in memory.
-  ///   - logLevel: of the node.
+  /// - logLevel: the node's log level.
   init(
     _ configuration: NodeConfiguration, journal: String?,
     access: EmbeddedCoordinator.Access = .inProcess(port: EmbeddedCluster.coordinatorPort),
@@ -31,7 +31,7 @@ final class EmbeddedCluster: @unchecked Sendable {
     ProcessSetup.retainFreedPages()
     ProcessSetup.growHeapsInLargeSteps()
     let (nodeLoop, loop) = (try EventLoop.start(name: "node"), try EventLoop.start(name: "coordinator"))
-    // The command itself reports what the coordinator's warnings would.
+    // The coordinator logs only errors, because the command reports the same warnings itself.
     let coordinator = loop.spawn {
       try EmbeddedCoordinator(
         directory: journal, access: access, memory: configuration.cluster.memory, on: loop,
@@ -43,7 +43,8 @@ final class EmbeddedCluster: @unchecked Sendable {
     (self.coordinator, self.node, tags) = (try await coordinator.value, try await node.value, configuration.tags)
   }
 
-  /// No task is dispatched before this, so a resumed batch can get its secrets and limits first.
+  /// Starts reporting the node's status to the coordinator. No task is dispatched before this call, so a resumed batch
+  /// can get its secrets and limits first.
   func connect(reportingEvery interval: Duration = .seconds(1)) {
     node.loop.execute { [self] in reportLoad(every: interval) }
   }
@@ -56,7 +57,7 @@ final class EmbeddedCluster: @unchecked Sendable {
     heartbeat = node.loop.schedule(after: interval) { [self] in reportLoad(every: interval) }
   }
 
-  /// Waits until the node has no task of a paused batch left, or the time is up.
+  /// Waits until no task is in flight, or until the timeout expires. The caller pauses the batch first.
   func settle(within patience: Duration) async {
     await coordinator.loop.spawn { [coordinator] in
       let deadline = MonotonicClock.now + patience

@@ -1,14 +1,15 @@
 import JSON
 
-/// Counts consecutive failed results, in the order of their arrival.
+/// Counts a job's consecutive failed results, in order of arrival, and decides when to stop the job or warn the user.
 struct FailureStreak {
   enum Verdict: Equatable {
+    /// Stop the job and show this message.
     case stop(String)
-    /// The job continues.
+    /// Show this message, and let the job continue.
     case advise(String)
   }
 
-  /// Without a limit, so many failures from the start are worth a message.
+  /// If there is no limit, the user is warned when this many results have failed and none has succeeded.
   static let advisedAfter = 20
 
   private let limit: Int?

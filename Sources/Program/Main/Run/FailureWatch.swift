@@ -3,7 +3,8 @@ import JSON
 import Job
 import Loop
 
-/// `--stop-after-failures`: reads the results of this run for a `FailureStreak`, so it needs nothing of a coordinator.
+/// Implements `--stop-after-failures` on the client, so that it needs no support from the coordinator. It streams the
+/// results of the current run into a `FailureStreak`, which counts consecutive failures.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class FailureWatch: @unchecked Sendable {
@@ -15,7 +16,7 @@ final class FailureWatch: @unchecked Sendable {
   private let view: any JobView
   private let isCrawl: Bool
   private var streak: FailureStreak
-  /// By batch, how many results it had before this run.
+  /// The number of results that each batch had before this run, keyed by batch id.
   private var earlierResults: [String: Int] = [:]
   private var reading: Task<Void, Never>?
 
@@ -27,7 +28,8 @@ final class FailureWatch: @unchecked Sendable {
     return limit
   }
 
-  /// Nil if there is nothing to watch for. Without the flag, only a job of many writes gets the advice to use it.
+  /// Returns nil if no watch is needed. Without the flag, only a job with many write requests is watched, in order to
+  /// suggest the flag when they keep failing.
   init?(_ plan: RunPlan, _ tasks: JobInput, _ client: ClusterClient, _ view: any JobView) {
     let count = min(tasks.count, plan.job.first ?? .max)
     guard plan.failureLimit.map({ $0 > 0 }) ?? (tasks.hasWrites && count > FailureStreak.advisedAfter) else {
@@ -41,7 +43,7 @@ final class FailureWatch: @unchecked Sendable {
 
   func ignore(first count: Int, of batch: String) { earlierResults[batch] = count }
 
-  /// A broken stream only ends the watching, because following the batch reports the same error.
+  /// Starts watching the batch. Stream errors are ignored, because the code that follows the batch reports them.
   func begin(_ batch: String, stop: @escaping @Sendable (String) -> Void) {
     guard streak.isWatching else { return }
     let reader = ResultReader(client, batch, after: earlierResults[batch] ?? 0) { [self] line in

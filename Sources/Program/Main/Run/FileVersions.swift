@@ -2,14 +2,15 @@ import Fetch
 import Ignareo
 import Loop
 
-/// Hashes the files that an embedded job uploads, off the event loop.
+/// Computes the version (content hash) of each file that a job uploads from a node embedded in this process, so that a
+/// rerun can detect changed files. Hashing runs off the event loop. A store is a named location for files.
 struct FileVersions {
   private static let cachedFiles = 1_024
 
   private let stores: [String: ReadableStore]
   private let loop: EventLoop
   private lazy var thread = try? BackgroundThread("file-versions")
-  /// By store and path. Many rows may attach the same file.
+  /// Versions keyed by `[store, path]`. They are cached because many input rows may upload the same file.
   private var cache: [[String]: String] = [:]
 
   init(_ stores: [String: ReadableStore], on loop: EventLoop) { (self.stores, self.loop) = (stores, loop) }

@@ -1,6 +1,7 @@
 import Loop
 
-/// Confines Ctrl-C to the waits of a job, so that it can still store and write its results afterwards.
+/// Restricts Ctrl-C to the points where a job is waiting, so that an interrupted job can still store and write its
+/// results. The whole job runs inside `deferred`, and each interruptible wait inside `allowed`.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class Interruption: @unchecked Sendable {
@@ -10,7 +11,7 @@ final class Interruption: @unchecked Sendable {
 
   init(on loop: EventLoop) { self.loop = loop }
 
-  /// The caller's cancellation reaches only the parts of `body` that are `allowed`.
+  /// Runs `body`. Canceling the calling task cancels only the parts of `body` that are wrapped in `allowed`.
   func deferred<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
     let task = loop.spawn { try await body() }
     return try await withTaskCancellationHandler {
@@ -25,6 +26,7 @@ final class Interruption: @unchecked Sendable {
     cancelWait?()
   }
 
+  /// Runs `body` as an interruptible wait. Throws an "interrupted" failure if `body` fails after an interruption.
   func allowed<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
     let task = loop.spawn { try await body() }
     if hasHappened { task.cancel() }

@@ -2,21 +2,27 @@ import Clockwork
 import Job
 import Messages
 
-/// What `run` says about a job's events.
+/// Builds the messages and warnings that `ignareo run` shows for a job's events.
+///
+/// A job turns each input row into a task and stores the results, so that a rerun sends only the rows that still need
+/// it. A listing is a paginated request. A result has the status `unknown` if its request may or may not have been
+/// executed.
 struct JobMessages: Sendable {
   typealias Warning = (code: String, text: String)
 
   let job: JobDescription
+  /// The display name of the output.
   let output: String
+  /// Whether results can add more tasks, as in a crawl.
   let mayGrow: Bool
-  /// The job has listings or crawls, and starting over repeats no side effect.
+  /// Whether the job has listings or crawls, and can start over without repeating a side effect.
   let rereadsPages: Bool
   let hasUploads: Bool
-  /// It reads listings, or the rows of one response, with a method that may write.
+  /// Whether the job fetches data (listings, or the rows of one response) with a method that may write, such as POST.
   let exportsByWrite: Bool
   let hasSideEffects: Bool
   let checksLinks: Bool
-  /// A `--fail-if` condition on durations.
+  /// The text of a `--fail-if` condition on durations, if the job has one.
   let latencyCondition: String?
 
   private var state: String { Table.printable(job.stateDirectory ?? "") }
@@ -80,7 +86,7 @@ struct JobMessages: Sendable {
     }
   }
 
-  /// These count for `--fail-if 'warnings>0'`.
+  /// The warnings for an event. They count toward `--fail-if 'warnings>0'`.
   func warnings(for event: JobEvent) -> [Warning] {
     switch event {
     case .planned(let summary): warnings(about: summary)
@@ -123,7 +129,7 @@ struct JobMessages: Sendable {
         + "will not get these pages even if they link to them; --fresh crawls all sites again"
       warnings.append(("shared_site", text))
     }
-    // A terminal shows the changed settings, and a program would not.
+    // Warn only with `--events`, because a terminal user already sees the list of changed settings.
     if summary.hasNewFilters, job.emitsResults {
       let text =
         "the crawl's filters have changed, but links that were skipped stay skipped; --fresh crawls all pages again"
@@ -138,7 +144,8 @@ struct JobMessages: Sendable {
     return warnings
   }
 
-  /// An export or a measurement is repeated for today's results. A run that fixes failures only continues it.
+  /// Warns that stored results were reused, because a user who repeats an export or a latency measurement expects fresh
+  /// ones. Returns nil for a run that fixes earlier failures, since that run only continues the job.
   private func staleness(_ summary: RerunSummary) -> String? {
     guard let age = summary.age, summary.kept > 0, summary.resent + summary.waived + summary.reassessed == 0 else {
       return nil
@@ -227,10 +234,13 @@ struct JobMessages: Sendable {
     return "\(Quantity.count(totals.results)) of \(total) are in \(output)."
   }
 
-  /// - Parameter repeatsCounts: the summary has covered only a part of the job.
+  /// The closing messages of a job.
+  ///
+  /// - Parameter repeatsCounts: whether to print the job's totals, because the batch summary covered only part of the
+  ///   job.
   func ending(_ totals: JobTotals, repeatsCounts: Bool) -> [String] {
     var lines: [String] = []
-    // Repeating a finished command with the same choice would repeat its requests.
+    // The suggested rerun must omit `--fresh` and `--resend`, which would send the requests again.
     let safely = job.isFresh ? " (and without --fresh)" : job.resend.repeatsEffects ? " (and without --resend)" : ""
     if repeatsCounts {
       lines.append("\(output) now has \(Quantity.count(totals.ok)) ok of \(Quantity.counted(totals.results, "result"))")

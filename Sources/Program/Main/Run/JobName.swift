@@ -3,16 +3,16 @@ import Job
 import Messages
 import Net
 
-/// The name of the batches of a job without `--name`.
+/// The default name for the batches of a job (`ignareo run`), used when `--name` is not given.
 struct JobName: Sendable {
-  /// Within the coordinator's 256 bytes, at four for each.
+  /// The coordinator allows 256 bytes, and a Unicode scalar takes up to 4 bytes in UTF-8.
   private static let scalarLimit = 64
 
   private let text: String
 
   /// The base name of the output file, or else of the input file, or else the host of the first URL.
   init?(_ submit: SubmitPlan) {
-    // With URLs, `file` is the first of them, whose path and query may hold a secret.
+    // If the input is URLs, `file` is the first URL. Use only its host, because its path and query may hold a secret.
     let source = submit.source.urls.first.map { ParsedURL($0)?.host } ?? submit.source.file.flatMap(Self.baseName)
     guard let name = submit.output.path.flatMap(Self.baseName) ?? source, !name.isEmpty else { return nil }
     text = String(name.unicodeScalars.prefix(Self.scalarLimit))

@@ -6,7 +6,8 @@ import Messages
 import Net
 import Tables
 
-/// Turns the input of `run` into a `JobInput`.
+/// Reads and validates the whole input of `ignareo run` (table rows, NDJSON lines or one JSON document), and collects
+/// the tasks in a `JobInput`. `Preflight` applies the checks that can refuse the job before anything is sent.
 struct JobReader {
   private static let reportedFaults = 5
 
@@ -18,7 +19,7 @@ struct JobReader {
   private let cache: CacheFlags?
   private let preflight: Preflight
   private var splitter = LineSplitter()
-  /// Only a dry run checks the arguments of every task.
+  /// The number of invalid tasks and the first few messages. Only a dry run validates every task's arguments.
   private var faults: (count: Int, first: [String]) = (0, [])
 
   init(
@@ -34,7 +35,8 @@ struct JobReader {
     self.preflight = preflight
     var submission = Submission(order: submit.source.order, preflight: preflight)
     submission.order.digestsRows = job.stateDirectory != nil
-    // `--resume` implies `--only-new`, so a changed flag would otherwise make each task a new row, and send it again.
+    // Identify each task by its input line, before flags are applied. Otherwise a changed flag would make every task
+    // look new, and `--resume`, which implies `--only-new`, would send them all again.
     submission.order.treatsTasksAsRows = job.emitsResults
     let showsFormat = submit.source.urls.isEmpty
     let source = try await submission.open(input, idColumn: job.idColumn, showsFormat: showsFormat, on: loop)
@@ -74,7 +76,7 @@ struct JobReader {
     } catch { throw Failure("interrupted; nothing was sent", status: .interrupted) }
   }
 
-  /// - Parameter source: has a digest for each line that it made of a row. Such a line needs no validation.
+  /// - Parameter source: supplies a digest for each line that it generated from a row. Those lines need no validation.
   private mutating func add(lines piece: [UInt8], from source: TaskSource? = nil) throws(Failure) {
     if Task.isCancelled { throw Failure("interrupted; nothing was sent", status: .interrupted) }
     var lines: [(text: ArraySlice<UInt8>, number: Int)] = []

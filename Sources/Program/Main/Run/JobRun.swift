@@ -4,8 +4,14 @@ import JSON
 import Job
 import Messages
 
-/// `run` and `crawl` after their input is read: runs the job, shows its events, and decides the exit status.
+/// Executes `ignareo run` or `crawl` once the input is read: runs the job, shows its events, and determines the exit
+/// status.
+///
+/// A job with a state directory stores its results, can be resumed, and may span several batches. A stateless job is a
+/// single batch. With `--events`, another program reads the results as JSON lines. A crawl's setup results
+/// (`CrawlSetup`, such as fetches of robots.txt) are left out of the output and the counts.
 struct JobRun: Sendable {
+  /// The number of tasks that a dry run prints.
   private static let previewed = 3
 
   private let plan: RunPlan
@@ -18,10 +24,10 @@ struct JobRun: Sendable {
   private let output: OutputFile?
   private let events: EventWriter?
   private let view: any JobView
-  /// Nil without `--cache`.
+  /// Counts how responses differ from the cached ones. Nil without `--cache`.
   private let changes: ChangeTally?
 
-  /// - Parameter output: nil for a dry run, and if only events carry the results.
+  /// - Parameter output: nil for a dry run, or if the results are delivered only as events.
   init(
     _ plan: RunPlan, _ tasks: JobInput, inputName: String, _ warnings: WarningCounts, _ client: ClusterClient,
     to output: OutputFile?
@@ -79,7 +85,7 @@ struct JobRun: Sendable {
   private func announce() {
     client.group.notify = view.alert
     events?.start(rows: tasks.count)
-    // A terminal has shown these while the input was read.
+    // Only `--events` needs these warnings here. A terminal showed them while the input was read.
     for entry in inputWarnings.entries { events?.show(.warning(code: entry.code, entry.example)) }
     if let caution = plan.caution { view.show(.warning(code: "logged_in_crawl", caution)) }
     if let notice = plan.cache?.rotationNotice { view.alert(notice) }
@@ -89,7 +95,8 @@ struct JobRun: Sendable {
   private func show(_ event: JobEvent) {
     switch event {
     case .result(let result):
-      // A remembered job has `FinalResults`, with those of its earlier runs.
+      // A job with a state directory feeds these observers through `FinalResults` instead, which includes the results
+      // of earlier runs.
       if plan.job.stateDirectory == nil {
         plan.coverage?.add(result)
         plan.audit?.add(result)
@@ -188,7 +195,7 @@ struct JobRun: Sendable {
     }
   }
 
-  /// Reports what only all results together show.
+  /// Reports the findings that need all results: crawl coverage, cache changes and broken links.
   private func review(isComplete: Bool) throws(Failure) -> (warnings: WarningCounts, links: LinkSummary?) {
     let last = backend.ended?.status
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
@@ -196,7 +203,7 @@ struct JobRun: Sendable {
     var notices = try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? []
     if let (code, text) = changes?.warning { notices.append(.warning(code: code, text)) }
     let links = try plan.audit?.end(isComplete: isComplete)
-    // A program learns of dead links from the warning, and a person from the list and the exit status.
+    // Only `--events` gets a warning for dead links. A terminal user sees the list of links and the exit status.
     notices += (events == nil ? [.unchecked] : [.dead, .unchecked]).compactMap { links?.warning(about: $0) }
     for notice in notices {
       if case .warning(let code, let text) = notice { warnings.add(code: code, text) }
@@ -210,7 +217,8 @@ struct JobRun: Sendable {
     return .well
   }
 
-  /// Errors such as a full disk advise repeating the command, which with `--fresh` would send every row again.
+  /// Runs the job, and corrects the advice in its errors. Errors such as a full disk suggest repeating the command, but
+  /// with `--fresh` that would send every row again.
   private func outcome(of runner: JobRunner, to output: FinalResults) async throws -> JobRunner.Ending {
     do { return try await runner.run(to: output) } catch  where plan.job.isFresh && tasks.hasSideEffects {
       let cause = (error as? JobError).map(Failure.init) ?? (error as? BatchRejection)?.cause ?? error
@@ -218,7 +226,7 @@ struct JobRun: Sendable {
     }
   }
 
-  /// Prints the summary of the last batch; nil if this run has sent nothing.
+  /// Prints the summary of the last batch and returns its status. Returns nil if this run sent nothing.
   private func conclude(
     totals: JobTotals?, _ warnings: WarningCounts, _ links: LinkSummary?,
     outputIndexes: [Int32] = []
@@ -228,7 +236,7 @@ struct JobRun: Sendable {
     let setups = plan.coverage?.setups ?? CrawlSetup.Counts()
     let counted = totals?.omitting(setups.all)
     let hasResultsOnStandardOutput = events != nil || output?.isStandardOutput == true
-    // Last, where a reader of a terminal or a CI log looks first.
+    // Print the link report last, because users look at the end of a terminal or a CI log first.
     defer {
       if let text = links?.text {
         if hasResultsOnStandardOutput || plan.submit.wantsJSON {
@@ -242,11 +250,12 @@ struct JobRun: Sendable {
       if plan.submit.wantsJSON, let counted { Terminal.write(Self.document(.null, with: counted).line) }
       return nil
     }
-    // The output of a job that has taken several batches omits results of the earlier ones too.
+    // If the job spans several batches, `setups` also counts those of earlier batches, so use the last batch's own
+    // counts.
     let isWhole = plan.coverage == nil || (totals?.results ?? status.total) == status.total
     let omitted = isWhole ? setups : CrawlSetup.Counts(of: document)
     var shown = CrawlSetup.subtracting(omitted, from: document)
-    // A program must not notice that a resumed job took several batches.
+    // The JSON summary has the whole job's totals, so that it looks the same whether or not the job was resumed.
     if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let counted, status.cancelled == 0 {
       shown = Self.document(shown, with: counted)
     }
@@ -265,7 +274,8 @@ struct JobRun: Sendable {
       .reduce(batch) { $0.setting($1.0, to: .int($1.1)) }
   }
 
-  /// The whole job's status. `JobRunner` has refused the conditions that only the last batch has figures for.
+  /// The status of the whole job, across its batches. `JobRunner` has already rejected any `--fail-if` condition that
+  /// needs statistics that are available only for the last batch.
   private func status(
     of totals: JobTotals, _ last: BatchStatus?, _ figures: ResultFigures?, _ warnings: WarningCounts,
     jobWarnings: WarningCounts
@@ -274,13 +284,14 @@ struct JobRun: Sendable {
     if last?.total != totals.results { figures?.apply(to: &status) }
     status.cancelled = totals.cancelled
     (status.total, status.ok) = (totals.results, totals.ok)
-    // A resend that failed without effect is an error, although its row keeps the earlier result.
+    // A resend that failed without taking effect counts as an error, although its row keeps the earlier result.
     (status.error, status.unknown) = (max(status.error, totals.failed - status.cancelled), totals.unknown)
     (status.warnings, status.outputWarnings) = (warnings, jobWarnings)
     return status
   }
 
-  /// A program sees failed tasks among its results. Any other failure must not look like a complete job to it.
+  /// Determines the exit status. With `--events`, the reading program sees failed tasks among the results, but any
+  /// other failure is thrown, so that the program does not mistake the job for complete.
   private func judge(_ status: BatchStatus, _ links: LinkSummary?) throws(Failure) -> ExitCode {
     let conditions = plan.submit.conditions
     let code = conditions.judge(status, view.inform)

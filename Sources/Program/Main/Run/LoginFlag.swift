@@ -10,25 +10,30 @@ import Loop
 import Messages
 import Tables
 
-/// `--login FLOW`: logs in before the job, and gives the cookies to its batches as secrets.
+/// Implements `--login FLOW`: runs a login flow (one task with a sequence of HTTP steps) before the job, and passes the
+/// resulting cookies to the job's batches as secrets (named values that replace `{{$secret.NAME}}` when a task runs).
 ///
-/// Tasks hold only a placeholder, so a new login changes nothing that a job remembers.
+/// The tasks contain only the placeholder, so a new login does not change the job's stored state.
 struct LoginFlag: Sendable {
   static let flag = Flag(
     "login", .value("FLOW"), "first run the one flow of this file, and send its cookies with every request",
     readsEnvironment: false)
-  /// The value of the tasks' `cookies`.
+  /// The value of each task's `cookies` argument.
   static let placeholder = "{{$secret.\(secretName)}}"
 
   private static let secretName = "IGNAREO_LOGIN"
   private static let defaultTimeout = JSONValue.int(60)
 
   private let task: JSONValue
+  /// A hash of the login flow without its passwords, which identifies the user across logins.
   private let account: String
+  /// Whether the user has disabled the check that the site accepted the login form.
   private let ignoresForm: Bool
+  /// Whether the user has disabled the check that detects a lost login during the job.
   private let ignoresLoss: Bool
   private let secrets: Secrets
-  /// The text of `--template`. Released jobs rely on an id in it being public, even in a header.
+  /// The text of `--template`. An id that appears in it, even in a header, is not treated as a secret, because jobs
+  /// from earlier releases rely on that.
   private let template: ArraySlice<UInt8>
 
   /// Nil without the flag.
@@ -44,7 +49,7 @@ struct LoginFlag: Sendable {
     if let name = Secrets.names(usedIn: task.bytes).subtracting(submit.secrets.names).min() {
       throw error("uses {{$secret.\(name)}}; export \(name) and add --secret \(name)")
     }
-    // The user's name may be a secret too, so it is the field's name that marks a password.
+    // The user name may be a secret too. Fill in all secrets, and then redact passwords by their field names.
     let filled = (try? submit.secrets.fill(flow, isTemplate: true)) ?? flow
     account = String(OnceKey(RedactedTask(filled).document.bytes).hash, radix: 16)
     (ignoresForm, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
@@ -71,7 +76,8 @@ struct LoginFlag: Sendable {
     return task
   }
 
-  /// Some sites bind a session to the client's address or its `User-Agent`, so the login must look like the job.
+  /// Applies the job's headers, proxy, checks and timeout to the flow. Some sites bind a session to the client's
+  /// address or `User-Agent`, so the login's requests must look like the job's.
   private static func applying(_ flags: JSONValue?, to flow: JSONValue, isCrawl: Bool) -> JSONValue {
     let arguments = flags?["args"]
     var headers = (arguments?["headers"]?.members ?? []).filter {
@@ -93,16 +99,19 @@ struct LoginFlag: Sendable {
 
   private var hasOwnCheck: Bool { [#""assert""#, #""ok_if""#].contains(where: task.text.contains) }
 
-  /// The job's secrets before the login, with which its tasks can be checked.
+  /// The job's secrets with a dummy value for the cookies, so that the tasks can be validated before the login.
   func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.dummyValue], to: secrets) }
 
-  /// For a job that sends nothing. The account alone selects its entries in the cache.
+  /// An empty session for a job that sends no requests. Its cache entries are selected by the account alone.
   var withoutSession: LoginCookies {
     LoginCookies(
       cookies: [], account: account, formURLs: [], landingURL: nil, landingOpensAgain: false, hasFormEverywhere: false)
   }
 
-  /// - Parameter needsWitness: a 404 may count as a success, so the job needs a page that shows a lost login.
+  /// Runs the login flow and returns its cookies.
+  ///
+  /// - Parameter needsWitness: true if a 404 may count as a success, so that the job needs a known page with which to
+  ///   detect a lost login.
   func logIn(needsWitness: Bool, on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts)
     async throws(Failure)
     -> LoginCookies
@@ -139,15 +148,16 @@ struct LoginFlag: Sendable {
     return login
   }
 
-  /// The secrets of the job's batches, without a password that only the login needs. Each token is a secret of its own,
-  /// so that it is masked wherever a page repeats it, and a link with it still works.
+  /// The secrets for the job's batches, without any that only the login uses, such as the password. Each token-like
+  /// cookie also becomes a separate secret, so that it is masked wherever a page repeats it, and links that contain it
+  /// still work.
   ///
-  /// - Parameter used: the names that the job's tasks use.
+  /// - Parameter used: the names of the secrets that the job's tasks use.
   func secrets(with login: LoginCookies, for tasks: JobInput, used: Set<String>) throws -> Secrets {
     let kept = secrets.removing(Secrets.names(usedIn: task.bytes).subtracting(used))
     var values = [Self.secretName: login.text]
     for cookie in login.tokens where values.count + kept.names.count < Secrets.maximumCount {
-      // An id that the user has written into a URL is no secret.
+      // A value that the user has written into a URL is not a secret.
       guard try !tasks.hasURL(containing: Array(cookie.value)) else { continue }
       let isCredential = LoginCookies.isCredential(name: cookie.name, value: cookie.value)
       guard isCredential || template.firstMatch(of: Array(cookie.value)) == nil else { continue }

@@ -3,7 +3,8 @@ import HTTP
 import Job
 import Loop
 
-/// The flags that say what repeating a job does.
+/// The flags that decide which input rows `ignareo run` sends, especially when a job is run again and has stored
+/// results from an earlier run.
 enum RerunFlags {
   private static let idFileBytes = 256 << 20
 

@@ -2,19 +2,22 @@ import Clockwork
 import Glibc
 import Loop
 
-/// `--resume DIR`. The state has its own subdirectory, because a job deletes the files there that it does not need.
+/// The directory given with `--resume DIR`, which stores a job's state between runs. The state is in a subdirectory,
+/// because a job deletes every file in its state directory that it does not need.
 struct ResumeDirectory: Sendable {
-  /// The run of a program that was just killed may still be storing its last results.
+  /// How long to wait for the lock. A previous run whose calling program was just killed may still be storing its last
+  /// results.
   private static let patience = Duration.seconds(10)
 
-  /// Without a final slash.
+  /// The path without a trailing slash.
   let path: String
 
   init(_ text: String) { path = String(text.dropLast(text.reversed().prefix { $0 == "/" }.count)) }
 
   var state: String { path + "/state.ignareo" }
 
-  /// Creates it, and keeps other runs out of it until the process ends, if its file system has locks.
+  /// Creates the directory and locks it against other runs until the process exits. Continues without a lock if the
+  /// file system does not support locks.
   func lock(on loop: EventLoop) async throws {
     let directory: Directory
     do throws(FileError) {

@@ -3,7 +3,8 @@ import Clockwork
 import JSON
 import Job
 
-/// Reads a coordinator's record of retried tasks.
+/// Asks the coordinator which batches have retried the tasks of a given batch. A link (`RetryLink`) maps tasks of the
+/// original batch to the tasks that retry them.
 struct RetryLookup: Sendable {
   let client: ClusterClient
 
@@ -18,7 +19,7 @@ struct RetryLookup: Sendable {
     }
   }
 
-  /// Nil at a released coordinator, which neither records nor accepts links.
+  /// Returns nil if the coordinator runs an older release, which neither records nor accepts links.
   private func linkedRetries(of id: String) async throws(Failure) -> [RetryBatch]? {
     var (retries, query) = ([RetryBatch](), String?.some(""))
     while let current = query {
@@ -36,7 +37,8 @@ struct RetryLookup: Sendable {
     return retries
   }
 
-  /// The tasks, followed by their links; nil if there are none, or the coordinator would refuse them.
+  /// Builds an upload body that has the tasks followed by their links. Returns nil if there are no links, or if the
+  /// coordinator does not support them.
   func body(_ tasks: LineFile, _ links: [RetryLink]) async throws -> LineFile? {
     guard let first = links.first, try await linkedRetries(of: first.source.text) != nil else { return nil }
     let (body, reader) = (LineFile(), LineFile.Reader(tasks))

@@ -6,8 +6,10 @@ import Job
 import Loop
 import Tables
 
-/// The flags of `run`.
+/// The parsed and validated flags of `ignareo run` and `crawl`. Without `--coordinator`, the job runs on a coordinator
+/// and a node that are embedded in this process.
 struct RunPlan: Sendable {
+  /// The default of `--stop-after`: a batch pauses after this many consecutive 401, 402 or 403 responses from one host.
   private static let defaultStopAfter = 50
 
   static let flags =
@@ -21,7 +23,7 @@ struct RunPlan: Sendable {
     ]
 
   var submit: SubmitPlan
-  /// That of the embedded node; nil on a cluster.
+  /// The configuration of the embedded node, or nil if the job runs on a remote cluster.
   let node: NodeConfiguration?
   let resumeDirectory: ResumeDirectory?
   let login: LoginFlag?
@@ -29,15 +31,15 @@ struct RunPlan: Sendable {
   /// Nil without `--stop-after-failures`.
   let failureLimit: Int?
   var job = JobDescription()
-  /// The warning before a crawl with credentials.
+  /// The warning to show before a crawl that uses credentials.
   var caution: String?
-  /// Nil for anything but a crawl that runs.
+  /// Tracks which pages a crawl did not reach. Nil unless a crawl is actually executed.
   var coverage: CrawlCoverage?
   /// Nil without `--check-links`.
   var audit: LinkAudit?
-  /// A feature of a crawl that the coordinator must have, with its `MessageVersion`.
+  /// The newest crawl feature that the job uses, and the `MessageVersion` that the coordinator needs to support it.
   var newestFeature: (name: String, version: Int)?
-  /// False if a link check has only its findings to show.
+  /// False if a link check outputs only its findings, and no task results.
   let writesResults: Bool
 
   init(_ flags: ScannedFlags, isCrawl: Bool = false, writesResults: Bool = true) throws(UsageError) {
@@ -65,7 +67,8 @@ struct RunPlan: Sendable {
     (job.columns, job.isTable, job.summaryField) = (
       submit.output.columns, submit.output.format != .lines, submit.summaryBy
     )
-    // The columns of `--each` are the fields of items, even if one is called `value`.
+    // With `--each`, the columns name fields of the extracted items and not of the result, even a column called
+    // `value`.
     if flags.has("each") { job.columns = nil }
     job.batchCondition = submit.conditions.all.first { !ResultFigures.covers($0.measure) }?.text
     job.splitsResponses = flags.has("rows")
@@ -85,7 +88,7 @@ struct RunPlan: Sendable {
     try RerunFlags.read(flags, into: &job)
   }
 
-  /// For `crawl FILE`.
+  /// Configures `crawl FILE`, in which each input row is a site to crawl.
   mutating func listSites() {
     submit.source.listSites()
     submit.output.hasSites = true
@@ -115,6 +118,7 @@ struct RunPlan: Sendable {
     job.stateDirectory = resumeDirectory?.state ?? job.stateDirectory
   }
 
-  /// Among tasks that have all failed before, a streak of denials says nothing about the credentials.
+  /// The `--stop-after` value for a batch. It is off by default for a retry, because all its tasks have failed before,
+  /// so consecutive 401 to 403 responses do not indicate bad credentials.
   func stopAfter(isRetry: Bool) -> Int { submit.stopAfter ?? (isRetry ? 0 : Self.defaultStopAfter) }
 }

@@ -2,7 +2,8 @@ import Flags
 import JSON
 import Job
 
-/// The input of `ignareo add`, `ignareo queue NAME add` and `ignareo pool NAME add`.
+/// The input and flags of `ignareo add`, `ignareo queue NAME add` and `ignareo pool NAME add`, which add tasks to an
+/// open batch or a queue, or items (values from which batches build tasks) to a pool.
 struct AddPlan: Sendable {
   static let flags =
     SourcePlan.flags + [

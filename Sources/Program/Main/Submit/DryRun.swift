@@ -3,7 +3,8 @@ import Job
 import Net
 import Tables
 
-/// `--dry-run`: makes and checks all tasks, prints the first ones, and sends nothing.
+/// Implements `--dry-run`: builds and validates all tasks, prints the first few, and sends nothing. It also handles
+/// items for a pool (a named collection of values from which batches build tasks).
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class DryRun: @unchecked Sendable {
@@ -43,13 +44,13 @@ final class DryRun: @unchecked Sendable {
     let amount = Quantity.counted(count, submission.order.makesItems ? "item" : "task")
     let more = count > Self.shownTasks ? ", the first \(Self.shownTasks) of them above" : ""
     Terminal.say("would send \(amount)\(more), to \(client.base)\(target.path); nothing was sent")
-    // This comes last, because an unreachable cluster delays it.
+    // Check for missing task types last, because an unreachable cluster delays this check.
     if let firstType { await MissingTypes.tell([firstType], client, hasBatch: false) }
   }
 
   private func checkLines(_ source: TaskSource) async throws {
     var lines = LineSplitter(limit: InputForm.headBytes)
-    // An upload does not look into a compressed file.
+    // A real upload does not inspect a compressed file, so the dry run skips this check too.
     var checksFlags = !source.isCompressed
     while let piece = try await source.nextLines() {
       try await submission.preflight?.check(lines: piece)
@@ -78,7 +79,7 @@ final class DryRun: @unchecked Sendable {
     }
   }
 
-  /// - Parameter isComplete: no defaults are added to the task, so it can be validated.
+  /// - Parameter isComplete: true if no defaults will be added to the task, so that it can be validated on its own.
   private func check(_ task: ArraySlice<UInt8>, at location: String, isComplete: Bool = true) {
     guard task.contains(where: { $0 > 0x20 }) else { return }
     count += 1

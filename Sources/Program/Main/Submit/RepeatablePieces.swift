@@ -1,30 +1,30 @@
 import Job
 
-/// The pieces of an upload, kept so that it can be sent again after a redirect or a failover, although a pipe gives
-/// everything once.
+/// Buffers the chunks of an upload body in a temporary file, so that the body can be sent again after a redirect or a
+/// failover, even if its source is a pipe that can be read only once.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class RepeatablePieces: @unchecked Sendable {
   typealias Source = @Sendable () async throws(Failure) -> [UInt8]?
 
-  /// Bounds the temporary file.
+  /// The maximum size of the temporary file.
   private static let mostBytes = 1 << 30
 
   private let source: Source
-  /// Nil once there is too much, or it cannot be written.
+  /// The chunks read so far. Nil once they exceed the size limit, or the file cannot be written.
   private var kept: LineFile?
-  /// Set while what is kept is being sent.
+  /// Non-nil while the buffered chunks are being replayed.
   private var replay: LineFile.Reader?
-  /// An attempt that fails for another reason must not lose it.
+  /// The source's error, saved so that a retry throws it again even if the previous upload failed for another reason.
   private var sourceFailure: Failure?
 
-  /// - Parameter source: gives nil at the end, however often it is asked.
+  /// - Parameter source: returns the next chunk. At the end, it must return nil on every call.
   init(_ source: @escaping Source) { (self.source, kept) = (source, LineFile()) }
 
-  /// All of them are there already.
+  /// Creates a body whose content is already complete in `lines`.
   init(_ lines: LineFile) { (source, kept, replay) = ({ nil }, lines, LineFile.Reader(lines)) }
 
-  /// The next piece; nil at the end.
+  /// Returns the next chunk, or nil at the end.
   func next() async throws(Failure) -> [UInt8]? {
     if let sourceFailure { throw sourceFailure }
     if let replay, let piece = try Failure.wrapping(replay.nextPiece) { return piece }
@@ -40,7 +40,7 @@ final class RepeatablePieces: @unchecked Sendable {
     return piece
   }
 
-  /// Whether it begins anew; it does not when too much has gone by.
+  /// Restarts from the first chunk. Returns false if that is impossible because the buffer was discarded.
   func rewind() -> Bool {
     replay = kept.map { LineFile.Reader($0) }
     return kept != nil

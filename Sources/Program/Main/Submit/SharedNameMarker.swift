@@ -1,7 +1,8 @@
 import JSON
 import Job
 
-/// Marks the downloads of a submission that may get the same name on different nodes.
+/// Marks the download tasks of a submission whose files may get the same name. Nodes with local storage cannot see each
+/// other's files, so the tasks themselves must say which names are shared.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class SharedNameMarker: @unchecked Sendable {
@@ -10,7 +11,7 @@ final class SharedNameMarker: @unchecked Sendable {
 
   init(_ preflight: Preflight) { self.preflight = preflight }
 
-  /// Earlier pieces are sent already, so a download in one of them keeps its plain name.
+  /// Marks the tasks in one chunk of NDJSON. Earlier chunks were already sent, so their downloads stay unmarked.
   func marking(lines piece: [UInt8]) async throws(Failure) -> [UInt8] {
     let lines = piece.split(separator: 0x0a)
     guard let tasks = try await marked(lines.map { try? JSONValue.parse($0) }) else { return piece }
@@ -26,7 +27,7 @@ final class SharedNameMarker: @unchecked Sendable {
     return Array(document.setting("tasks", to: JSONValue(trusted: list.bytes[...])).bytes)
   }
 
-  /// - Returns: the tasks that have changed, at their positions; nil if none can have.
+  /// - Returns: for each position, the marked task, or nil if that task is unchanged. Nil if no marking is needed.
   private func marked(_ tasks: [JSONValue?]) async throws(Failure) -> [JSONValue?]? {
     for case let task? in tasks { names.add(task) }
     guard try await preflight.check(names) else { return nil }

@@ -5,21 +5,23 @@ import Loop
 import Messages
 import Tables
 
-/// The settings with which a command reads and submits its input. An upload, a dry run and a job all open their input
-/// here, and the first two share the check of the first task.
+/// The settings with which a command reads and submits its input. `Upload`, `DryRun` and `JobReader` all open their
+/// input through this type, and the first two also use its check of the first task.
 struct Submission: Sendable {
+  /// The options for converting input rows into tasks.
   var order = TaskMaker.Order()
   var target = UploadTarget.batches(isOpen: false)
-  /// The user's key. Without one, the upload makes its own, so that it can be resent.
+  /// The key from `--idempotency-key`. If nil, the upload generates a key, so that it can be resent safely.
   var idempotencyKey: String?
   var name: String?
   var defaultName: JobName?
-  /// The field by which the results are to be counted.
+  /// The field by which the summary counts results (`--summary-by`).
   var summaryField: String?
   var secrets = Secrets()
+  /// The checks that can refuse the input before it is sent.
   var preflight: Preflight?
 
-  /// - Parameter showsFormat: whether to say which format was detected.
+  /// - Parameter showsFormat: whether to print the detected input format.
   func open(_ input: InputFile, idColumn: String? = nil, showsFormat: Bool = true, on loop: EventLoop)
     async throws(Failure) -> TaskSource
   {
@@ -36,7 +38,7 @@ struct Submission: Sendable {
     return source
   }
 
-  /// The first task in the first piece of NDJSON; nil if it is incomplete, or cannot be checked by itself.
+  /// The first task in the first chunk of NDJSON. Nil if the task is incomplete, or cannot be validated on its own.
   func firstTask(in piece: [UInt8]) -> JSONValue? {
     guard target.takesWholeTasks, let start = piece.firstIndex(where: { $0 > 0x20 }),
       let end = piece[start...].firstIndex(of: 0x0a)
@@ -44,7 +46,7 @@ struct Submission: Sendable {
     return try? JSONValue.parse(piece[start..<end])
   }
 
-  /// Refuses flags that do not fit the first task, because they most likely fit no other.
+  /// Rejects flags that do not apply to the first task, because they most likely apply to no other task either.
   func checkFlags(against task: JSONValue) throws(Failure) {
     if let summaryField, FetchKind(task: task) == .http, let why = ResultField.problem(ofPage: summaryField) {
       throw Failure("--summary-by: \(why)", status: .usage)

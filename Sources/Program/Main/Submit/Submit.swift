@@ -4,7 +4,7 @@ import Job
 import Loop
 import Messages
 
-/// The story of `submit`: the file goes up, the batch is followed, and what it came to is told.
+/// Implements `ignareo submit`: uploads the input, follows the batch until it ends, and prints a summary.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class Submit: @unchecked Sendable {
@@ -34,7 +34,7 @@ final class Submit: @unchecked Sendable {
       return .well
     }
     if isNew {
-      // In a log, runs must be told apart.
+      // In a log, a timestamp distinguishes one run from another.
       let time = Terminal.errorIsTerminal ? "" : ", submitted \(WallClock.now.rfc3339)"
       Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))\(time)")
     }
@@ -65,7 +65,7 @@ final class Submit: @unchecked Sendable {
     return (answer, batch, isNew)
   }
 
-  /// - Parameter took: nil where the batch had begun before.
+  /// - Parameter took: the elapsed time, or nil if the batch was created before this command started.
   private func report(_ answer: JSONValue, _ batch: BatchStatus, took: Duration?) async throws(Failure) -> ExitCode {
     var batch = batch
     batch.outputWarnings.add(preflight.warnings)
@@ -83,21 +83,24 @@ final class Submit: @unchecked Sendable {
     return plan.conditions.judge(report.batch)
   }
 
+  /// The message about duplicate tasks. A once key is a task's deduplication key within its batch.
   static func note(duplicates count: Int) -> String {
     "dropped \(Quantity.counted(count, "task")) whose once key the batch already has"
   }
 
-  /// For a key that was used before.
+  /// The message for an idempotency key that was used before.
   static func isThere(_ batch: BatchStatus) -> String {
     let time = batch.createdAt.map { " (created \($0))" } ?? ""
     return "this idempotency key was used before: batch \(batch.id) with \(Quantity.counted(batch.total, "task")) "
       + "exists\(time), and nothing was sent twice"
   }
 
-  /// What a person does about tasks that failed; nil where none did.
+  /// Suggests the command to run for failed or unknown tasks. Returns nil if there are none.
+  ///
   /// - Parameters:
-  ///   - flags: `ClusterClient.sameFlags`.
-  ///   - retryFlags: what a retry needs besides; nil if it would not help, or would repeat an effect.
+  ///   - flags: the flags that select the same cluster (`ClusterClient.sameFlags`).
+  ///   - retryFlags: the additional flags that a retry needs. Nil if a retry would not help, or would repeat a side
+  ///     effect.
   static func nextStep(_ batch: BatchStatus, _ flags: String, retryFlags: String? = "") -> String? {
     if batch.error > 0 {
       let retry = retryFlags.map { ", `ignareo retry \(batch.id)\($0)\(flags)` runs it again" } ?? ""
@@ -107,7 +110,7 @@ final class Submit: @unchecked Sendable {
     return "`ignareo results \(batch.id) --status unknown\(flags)` shows what may or may not have taken effect"
   }
 
-  /// What a person needs who has stopped following.
+  /// The message for a user who has stopped following a batch that is still running.
   static func goesOn(_ id: String, _ flags: String) -> String {
     """
     the batch continues without this command

@@ -6,7 +6,7 @@ import Job
 import Messages
 import Tables
 
-/// The flags of `submit`, which `run` takes too.
+/// The parsed and validated flags of `ignareo submit`, which `ignareo run` also accepts.
 struct SubmitPlan: Sendable {
   var source: SourcePlan
   let request: RequestFlags
@@ -48,12 +48,14 @@ struct SubmitPlan: Sendable {
       idempotencyKey: idempotencyKey, name: name, summaryField: summaryBy, secrets: secrets, preflight: preflight)
   }
 
-  /// A released coordinator ignores the header with the secrets, and would send placeholders. It refuses this field.
+  /// The `stop_after` value to send. With secrets it is always sent, so that an older coordinator rejects the batch for
+  /// the unknown field. That coordinator would otherwise ignore the secrets header and run the tasks with unfilled
+  /// placeholders.
   private var sentStopAfter: Int? { stopAfter ?? (secrets.isEmpty ? nil : 0) }
 
   /// - Parameters:
-  ///   - isEmbedded: the tasks run in this process.
-  ///   - isJob: for `run`, which writes results even without `--output`.
+  /// - isEmbedded: whether the tasks run in this process.
+  ///   - isJob: true for `run`, which writes results even without `--output`.
   init(_ flags: ScannedFlags, isEmbedded: Bool = false, isJob: Bool = false, defaultLimit: String? = nil)
     throws(UsageError)
   {

@@ -6,11 +6,13 @@ import Loop
 import Net
 import Tables
 
-/// Sends tasks or items to a coordinator: a document in one piece, or lines as they are read.
+/// Uploads tasks, or items for a pool (a named collection of values), to a coordinator. A JSON document is sent at
+/// once, and NDJSON lines are streamed as they are read.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class Upload: @unchecked Sendable {
-  /// The batch or the pool, and whether this upload created it. Otherwise an earlier one with the same key did.
+  /// The JSON document of the batch or pool. `isNew` is false if an earlier upload with the same idempotency key
+  /// created it.
   typealias Response = (document: JSONValue, isNew: Bool)
 
   private let client: ClusterClient
@@ -50,7 +52,7 @@ final class Upload: @unchecked Sendable {
     return try await send(pieces, from: input.name, isGzip: source.isCompressed, checksFirstTask: !source.isCompressed)
   }
 
-  /// Sends tasks that were made before.
+  /// Sends tasks that were already built.
   func send(_ lines: LineFile, from inputName: String, checksFirstTask: Bool) async throws(Failure) -> Response {
     try await send(RepeatablePieces(lines), from: inputName, isGzip: false, checksFirstTask: checksFirstTask)
   }
@@ -73,7 +75,8 @@ final class Upload: @unchecked Sendable {
     return try await submit(request, rewind: pieces.rewind) { call throws(Failure) in try await sendOnce(pieces, call) }
   }
 
-  /// Retries while another command is sending under the same key, whose outcome is then the response to this one too.
+  /// Sends the request, and retries while another command is uploading with the same idempotency key. Once that upload
+  /// ends, the coordinator responds with its outcome.
   ///
   /// - Parameter rewind: returns whether the body can be sent again.
   private func submit(
@@ -88,7 +91,7 @@ final class Upload: @unchecked Sendable {
       let hadSent = exchange(&hasSent, with: true)
       do throws(Failure) {
         let response = try await failover.run(rewind: rewind, attempt)
-        // Only an earlier attempt of this command can have used a key of its own.
+        // A generated key can only have been used by an earlier try of this command, so the batch counts as new.
         return (try client.json(response), response.status == 202 || submission.idempotencyKey == nil)
       } catch {
         if error.status == .unreachable, !failover.hasConnected { hasSent = hadSent }
@@ -125,7 +128,7 @@ final class Upload: @unchecked Sendable {
     }
     let outcome = await asking.join().get()
     let cause = inputFailure
-    // This task must stop reading the file before another attempt starts.
+    // The task that feeds the body must stop reading the file before the next try starts.
     feeding.cancel()
     await feeding.value
     inputFailure = nil
@@ -133,7 +136,7 @@ final class Upload: @unchecked Sendable {
     return outcome
   }
 
-  /// An error in the first task is most likely in all.
+  /// Validates the first task, because an error in it is most likely in all tasks.
   private func check(_ task: JSONValue, from inputName: String) throws(Failure) {
     if let why = TaskCheck.fault(of: task.bytes) {
       throw Failure("\(inputName): \(why)", status: submission.order.template == nil ? .failed : .usage)
@@ -145,7 +148,7 @@ final class Upload: @unchecked Sendable {
     }
   }
 
-  /// Reads no faster than the connection sends, so that a file of any size takes the memory of a few pieces.
+  /// Streams the body with backpressure, so that only a few chunks are in memory, whatever the size of the file.
   private func feed(_ upload: HTTPUpload, _ pieces: RepeatablePieces) async throws(Failure) {
     while let piece = try await pieces.next() {
       if Task.isCancelled { return }
@@ -172,7 +175,8 @@ final class Upload: @unchecked Sendable {
     var request = client.request(path, method: "POST", headers: headers, body: body)
     SecretFlag.attach(submission.secrets, to: &request)
     submission.defaultName?.attach(to: &request)
-    // An upload takes as long as its file does, and the writer of a pipe may pause for any time.
+    // No overall timeout, because the file may be of any size. No idle timeout for a pipe, whose writer may pause
+    // indefinitely.
     request.timeout = nil
     request.idleTimeout = isStream ? nil : ClusterClient.answerTimeout
     return request

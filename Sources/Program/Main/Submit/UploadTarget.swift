@@ -1,18 +1,24 @@
 import HTTP
 import JSON
 
-/// Where a file goes.
+/// The API endpoint to which an input file is uploaded.
 enum UploadTarget: Equatable {
-  /// A batch of its own; an open one may begin with nothing.
+  /// A new batch. An open batch accepts more tasks later, and may start empty.
   ///
-  /// - Parameter limit: the `limit` object for each host.
+  /// - Parameters:
+  ///   - resultsTo: the pool that receives the values of successful tasks.
+  ///   - limit: the `limit` object that applies to each host.
+  ///   - stopAfter: the number of consecutive 401, 402 or 403 responses that pauses the batch.
+  ///   - inherit: the id of the batch whose deduplication keys and context the new batch starts with.
+  ///   - hasLinks: whether the body also lists the earlier tasks that the new ones retry.
   case batches(
     isOpen: Bool, resultsTo: String? = nil, limit: JSONValue? = nil, stopAfter: Int? = nil, inherit: String? = nil,
     hasLinks: Bool = false)
-  /// An open batch.
+  /// An existing open batch.
   case tasks(batch: String)
   case queue(String)
-  /// A pool; so many tasks at a time may hold an item that is put back, and nil is for items that are used once.
+  /// A pool: a named collection of items (values) from which batches build tasks. `reuse` is the number of tasks that
+  /// may hold a reusable item at once, or nil if each item is used only once.
   case items(pool: String, reuse: Int?)
 
   var path: String {
@@ -24,7 +30,7 @@ enum UploadTarget: Equatable {
     }
   }
 
-  /// What stands in the query beside a name.
+  /// The query parameters, other than `name`.
   var parameters: [String] {
     switch self {
     case .batches(let isOpen, let pool, let limit, let stopAfter, let inherit, let hasLinks):
@@ -45,6 +51,7 @@ enum UploadTarget: Equatable {
 
   var mayBeEmpty: Bool { if case .batches(isOpen: true, _, _, _, _, _) = self { true } else { false } }
 
-  /// An open batch has defaults of its own, and items are no tasks.
+  /// Whether the uploaded lines are complete tasks that can be validated on their own. An existing batch or queue adds
+  /// its own defaults, and pool items are not tasks.
   var takesWholeTasks: Bool { if case .batches = self { true } else { false } }
 }

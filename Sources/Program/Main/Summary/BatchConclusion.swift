@@ -5,26 +5,29 @@ import Job
 import Messages
 import Net
 
-/// What `submit` and `run` say when their batch has ended.
+/// Fetches and prints the summary that `submit` and `run` show when their batch has ended, followed by advice on
+/// problems such as timeouts or missed pages.
 struct BatchConclusion {
   private(set) var batch: BatchStatus
   let counts: SummaryCounts
 
-  /// Prints the summary, to standard output unless the results are there, and what is worth knowing about it.
+  /// Prints the summary and the advice. The summary goes to standard output, unless the results are written there.
   ///
   /// - Parameters:
-  ///   - took: nil if the batch began before this command did.
-  ///   - resumption: the time before it does not count as lateness.
-  ///   - omitted: how many results of the batch are a `CrawlSetup`.
-  ///   - outputIndexes: by index in the batch, that in the output of a job that has taken several batches.
-  ///   - findings: further members of the summary, which only the command can count.
+  ///   - took: the elapsed time, or nil if the batch began before this command did.
+  ///   - resumption: when this command resumed the batch. Earlier time does not count as falling short of the rate
+  ///     limit.
+  ///   - omitted: the number of a crawl's setup results, such as fetches of robots.txt, to leave out of the counts.
+  ///   - outputIndexes: maps a task's index in the batch to its index in the output, for a job that spans several
+  ///     batches.
+  ///   - findings: additional members of the summary, which the client computes.
   init(
     printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
     hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0, outputIndexes: [Int32] = [],
     findings: KeyValuePairs<String, JSONValue?> = [:], view: any NoticeView = NoticePrinter()
   ) async throws(Failure) {
     let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
-    // It may read every result, which may be more than a minute's work.
+    // No timeout, because the coordinator may have to read every result, which can take more than a minute.
     var request = client.request("/batches/\(batch.id)/summary\(by)")
     request.timeout = nil
     var summary = CrawlSetup.subtracting(omitted, fromSummary: try await client.ask(request))
@@ -64,7 +67,8 @@ struct BatchConclusion {
         + "and makes a finished `run` start over unless it has --only-new")
   }
 
-  /// Each code, and each status below one, has a result as its example.
+  /// Converts the indexes of example results to output indexes. Each error code has an example, and so does each HTTP
+  /// status listed under a code.
   private static func renumbered(_ kinds: JSONValue, _ outputIndexes: [Int32]) -> JSONValue {
     .object { object in
       kinds.forEachMember { name, kind in

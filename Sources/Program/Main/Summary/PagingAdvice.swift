@@ -1,7 +1,8 @@
 import JSON
 import Net
 
-/// What a batch with `--next` has to say about pages that it may have missed.
+/// Warnings about pages that a paginated batch (`--next`) may have missed. A listing is the chain of pages that starts
+/// from one request.
 enum PagingAdvice {
   private static let explanations = [
     "max_pages": "stopped at the page cap, and may have more pages; --max-pages raises it",
@@ -15,7 +16,8 @@ enum PagingAdvice {
     let stops = batch.skipped.compactMap { reason, count in
       explanations[reason].map { "\(Quantity.counted(count, "listing")) \($0)" }
     }
-    // Many APIs leave the pointer's member out of their last page, so its absence matters only if nothing was followed.
+    // Many APIs omit the next-page field from their last page, so a missing field matters only if no next page was
+    // fetched.
     guard batch.added == 0, batch.ok > 0,
       let note = await firstResult(of: batch, client)?["value"]?["page_note"]?.string
     else { return stops }

@@ -6,16 +6,17 @@ struct SummaryCounts {
   struct Kind {
     let code: String
     let count: Int
-    /// One such error's message and its task.
+    /// The task and the message of one such error.
     let example: String
   }
 
+  /// Each value of the `--summary-by` field, with its count.
   private(set) var values: [(String, Int)] = []
   private(set) var errors: [Kind] = []
 
-  /// Errors that may pass, of tasks that are safe to resend.
+  /// The number of possibly transient errors in tasks that are safe to resend.
   private(set) var worthRetrying = 0
-  /// Errors of tasks that had attempts left, but may have been executed.
+  /// The number of errors in tasks that had attempts left, but were not retried because they may have been executed.
   private(set) var notRepeatable = 0
 
   init(_ summary: JSONValue) {
@@ -24,7 +25,8 @@ struct SummaryCounts {
     }
     summary["errors"]?.forEachMember { code, entry in
       guard let count = entry["count"]?.int else { return }
-      // Other codes have a status too, such as that of a page that is too large, but it is not their cause.
+      // Split only `http_status` errors by status. Other errors, such as an oversized page, have a status that is not
+      // their cause.
       let statuses = code == "http_status" ? entry["statuses"]?.members ?? [] : []
       var rest = count
       for (status, entry) in statuses.map({ ($0.key.string, $0.value) }) {
@@ -33,7 +35,7 @@ struct SummaryCounts {
         rest -= count
       }
       if rest > 0 { errors.append(Kind(code: code.string, count: rest, example: Self.example(entry["example"]))) }
-      // A released coordinator does not say.
+      // Older coordinators do not send `worth_retrying`, so all their errors count.
       worthRetrying += entry["worth_retrying"]?.int ?? count
       notRepeatable += entry["not_repeatable"]?.int ?? 0
     }

@@ -4,17 +4,18 @@ import Ignareo
 import JSON
 import Messages
 
-/// What a batch came to, for people: counts, durations, where it ran, what failed and how.
+/// Formats the summary of a finished batch: counts, durations, tasks per node, errors and warnings.
 struct SummaryReport {
   let batch: BatchStatus
-  /// The coordinator's answer to `GET /batches/{id}/summary`.
+  /// The coordinator's response to `GET /batches/{id}/summary`.
   let summary: JSONValue
+  /// The field by which results are counted (`--summary-by`).
   let field: String?
-  /// Nil where nobody took the time.
+  /// The elapsed time, or nil if it was not measured.
   let took: Duration?
 
   private static let mostValues = 20
-  /// Lines are broken there also where no terminal sets a limit.
+  /// Lines wrap at this width even if the output is not a terminal.
   private static let widest = 160
   private static let longestExample = 300
 
@@ -22,7 +23,7 @@ struct SummaryReport {
     (self.batch, self.summary, self.field, self.took) = (batch, summary, field, took)
   }
 
-  /// The batch's own answer with the summary as one more member.
+  /// The batch's JSON document with an additional `summary` member.
   static func json(_ batch: JSONValue, _ summary: JSONValue, outputWarnings: WarningCounts = WarningCounts())
     -> JSONValue
   {
@@ -37,7 +38,7 @@ struct SummaryReport {
     }
   }
 
-  /// - Parameter width: the columns that there are.
+  /// - Parameter width: the available width in columns.
   func text(width: Int = .max) -> String {
     let width = min(width, Self.widest)
     return head + facts + values(width) + changes + Self.section("errors", SummaryCounts(summary).errors, width)
@@ -72,7 +73,7 @@ struct SummaryReport {
     return table.text(indent: 2)
   }
 
-  /// How often each value of the field came, the most frequent first.
+  /// The count of each value of `field`, most frequent first.
   private func values(_ width: Int) -> String {
     guard let field else { return "" }
     let counts = SummaryCounts(summary).values
@@ -84,6 +85,7 @@ struct SummaryReport {
       + (more > 0 ? "  and \(Quantity.counted(more, "more value"))\n" : "")
   }
 
+  /// The counts of how responses differ from the cached ones (`--cache`).
   private var changes: String {
     guard let counts = summary["changes"]?.members else { return "" }
     var table = Table([.left(""), .right("")])

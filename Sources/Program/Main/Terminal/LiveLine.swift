@@ -1,18 +1,18 @@
-/// A line of a terminal that is drawn over and over in place.
+/// A terminal line that is redrawn in place, such as a progress bar.
 ///
-/// A window that was made narrower has wrapped the last drawing into several rows: the next one goes up over all of
-/// them, so that no piece of an old bar stays behind.
+/// If the window was made narrower, the terminal has wrapped the previous text into several rows. A redraw moves the
+/// cursor up and erases all those rows, so that no old text remains.
 struct LiveLine {
   private var drawnColumns = 0
 
-  /// The bytes that replace what was drawn before by `line`.
+  /// Returns the escape sequences and text that replace the previous line with `line`.
   mutating func redraw(_ line: String, width: Int) -> String {
     let text = erase(width: width) + line
     drawnColumns = line.count
     return text
   }
 
-  /// The bytes that take the line away, so that others can be written in its place.
+  /// Returns the escape sequences that erase the line, so that other output can be written there.
   mutating func erase(width: Int) -> String {
     let rows = width > 0 ? max(0, drawnColumns - 1) / width : 0
     drawnColumns = 0

@@ -1,23 +1,24 @@
-/// One line that says how far a batch is: a bar, done of total, rate, time to go, failures.
+/// A one-line display of a batch's progress: a bar, finished and total tasks, rate, remaining time and failures.
 ///
 ///     ███████████▌         1,180/2,048  58%  3,110/s  0 s left  3 failed
 ///
-/// While results add tasks, a bar or a percentage would run backwards, so it shows counts only:
+/// While results keep adding tasks, a bar or a percentage would move backward, so the line has neither:
 ///
 ///     1,180/2,048 so far (the total grows)  3,110/s  3 failed
 ///
-/// On a narrow terminal the bar shrinks first, then the least important parts go; the line never wraps.
+/// On a narrow terminal, the bar shrinks first, and then the least important parts are dropped. The line never wraps.
 struct ProgressBar: Equatable {
   var total: Int
   var done: Int
   var failed: Int
   var ratePerSecond: Double?
   var secondsLeft: Double?
-  /// Why nothing moves, when the coordinator says so.
+  /// The reason why the batch is not progressing, if the coordinator reports one.
   var waitingFor: String?
   var isGrowing = false
-  /// The leading cause of failed tasks, and that of attempts that are being retried.
+  /// The most common cause of failed tasks.
   var cause: String?
+  /// The most common cause of the failed attempts that are being retried.
   var retrying: String?
   var download: Download?
 
@@ -28,18 +29,19 @@ struct ProgressBar: Equatable {
     var bytesPerSecond: Int?
   }
 
-  /// From the least important.
+  /// The parts of the line, from least to most important.
   private enum Part: Comparable { case rate, percent, timeLeft, byteRate, retrying, bytes, failed, waiting, counts }
 
   static let widestBar = 30
   static let narrowestBar = 8
 
-  /// - Parameter width: the terminal's columns; the last one stays free, because some terminals wrap there at once.
+  /// - Parameter width: the terminal's width. The last column stays empty, because some terminals wrap as soon as it is
+  ///   filled.
   func line(width: Int) -> String {
     let room = max(0, width - 1)
     var parts = self.parts
     var text: String { parts.map(\.text).joined(separator: "  ") }
-    // The reason for a wait is cut rather than dropped.
+    // The reason for a wait is truncated rather than dropped.
     while text.count > room, let least = parts.map(\.kind).min(), least < .waiting {
       parts.removeAll { $0.kind == least }
     }
@@ -48,7 +50,7 @@ struct ProgressBar: Equatable {
     return String(line.prefix(room))
   }
 
-  /// For a log, where a bar would be in the way.
+  /// The progress as text without a bar, for logs.
   var words: String { parts.map(\.text).joined(separator: ", ") }
 
   private var parts: [(kind: Part, text: String)] {
@@ -69,9 +71,9 @@ struct ProgressBar: Equatable {
     return all.compactMap { kind, text in text.map { (kind, Table.printable($0)) } }
   }
 
-  /// Rounded down: 100 % is said when all is done, not before.
+  /// Rounded down, so that 100% appears only when the batch is done.
   private var percent: Int { Int(part * 100) }
-  /// Of a batch that waits for its first task, nothing is done.
+  /// The completed fraction, from 0 to 1. It is 0 for an empty batch that is waiting for its first task.
   private var part: Double {
     guard total > 0 else { return waitingFor == nil ? 1 : 0 }
     let tasks = Double(done) / Double(total)
@@ -79,7 +81,7 @@ struct ProgressBar: Equatable {
     return max(tasks, min(0.99, Double(download.bytes) / Double(size)))
   }
 
-  /// Block characters in eighths of a column.
+  /// Draws the bar with block characters, at a resolution of one eighth of a column.
   func bar(width: Int) -> String {
     let eighths = Int(part * Double(width * 8))
     let filled = min(width, max(0, eighths / 8))

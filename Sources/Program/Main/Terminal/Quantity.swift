@@ -1,10 +1,10 @@
 import Clockwork
 
-/// Numbers as people read them: `12,345`, `3,110/s`, `18.4 ms`, `2 min 05 s`.
+/// Formats numbers in human-readable form: `12,345`, `3,110/s`, `18.4 ms`, `2 min 05 s`.
 enum Quantity {
   static func count(_ value: Int) -> String { value.grouped }
 
-  /// Tasks a second: one decimal below 100, none above.
+  /// Formats tasks per second, with one decimal below 100 and none above.
   static func rate(_ perSecond: Double) -> String {
     guard perSecond.isFinite, perSecond >= 0, perSecond < 1e15 else { return "-" }
     return (perSecond < 99.95 ? decimal(perSecond) : count(Int(perSecond.rounded()))) + "/s"
@@ -25,14 +25,14 @@ enum Quantity {
     return "\(count(hundredths / 100)).\(twoDigits(hundredths % 100))"
   }
 
-  /// A latency: three digits or so, in the unit that fits.
+  /// Formats a latency with about three significant digits, in a suitable unit.
   static func milliseconds(_ value: Double) -> String {
     guard value.isFinite, value >= 0, value < 1e15 else { return "-" }
     if value < 1000 { return (value < 99.95 ? decimal(value) : count(Int(value.rounded()))) + " ms" }
     return value < 60_000 ? decimal(value / 1000) + " s" : span(seconds: value / 1000)
   }
 
-  /// A time to wait, to the second: `0 s`, `59 s`, `1 min 00 s`, `2 h 03 min`, `3 d 04 h`.
+  /// Formats a duration with at most two units: `0 s`, `59 s`, `1 min 00 s`, `2 h 03 min`, `3 d 04 h`.
   static func span(seconds: Double) -> String {
     guard seconds.isFinite, seconds >= 0, seconds < 1e15 else { return "-" }
     let whole = Int(seconds.rounded())
@@ -44,7 +44,7 @@ enum Quantity {
     }
   }
 
-  /// Since when something is there, as short as people say it.
+  /// Formats an age in a single unit, such as `5 min` or `3 d`.
   static func age(seconds: Double) -> String {
     switch seconds {
     case ..<60: "\(Int(max(0, seconds))) s"
@@ -55,7 +55,7 @@ enum Quantity {
     }
   }
 
-  /// To a thousandth, and no more digits than it takes: for a value that stands beside its limit.
+  /// Formats a value with up to three decimals and no trailing zeros, for comparison with its limit.
   static func exact(_ value: Double) -> String { value.formattedToThreeDecimals }
 
   static func counted(_ value: Int, _ noun: String) -> String { value.counted(noun) }

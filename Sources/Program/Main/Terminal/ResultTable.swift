@@ -1,10 +1,10 @@
 import JSON
 import Job
 
-/// Results as rows of a table for a terminal. They are printed as they come, so that the first ones decide how wide the
-/// columns are.
+/// Formats task results as a table for a terminal. Results are printed as they arrive, so the first page of rows
+/// determines the column widths.
 struct ResultTable: ResultPager {
-  /// What a value's text is cut to before anybody measures it.
+  /// Cells are truncated to this many characters before their width is measured.
   private static let longestCell = 1000
 
   private let names: [String]?
@@ -14,8 +14,8 @@ struct ResultTable: ResultPager {
   private var hasIDs = false
 
   /// - Parameters:
-  ///   - names: the fields that were asked for; nil for the usual ones.
-  ///   - width: the terminal's columns.
+  /// - names: the fields to show, or nil for the default columns.
+  ///   - width: the terminal's width in columns.
   init(names: [String]?, width: Int) { (self.names, self.width) = (names, width) }
 
   mutating func add(_ line: ArraySlice<UInt8>) {
@@ -24,7 +24,7 @@ struct ResultTable: ResultPager {
       (names.map { Self.cells(result, $0) } ?? Self.usual(result)).map { String($0.prefix(Self.longestCell)) })
   }
 
-  /// What has come since the last page.
+  /// Formats the rows that were added since the previous call.
   mutating func page() -> String {
     guard !rows.isEmpty else { return "" }
     if layout == nil { hasIDs = rows.contains { !$0[0].isEmpty } }
@@ -50,7 +50,7 @@ struct ResultTable: ResultPager {
 
   private static func usual(_ result: JSONValue) -> [String] {
     let error = result["error"].map { error in
-      // A narrow terminal cuts the message, and a 404 is another thing than a 500.
+      // Put the HTTP status before the message, which a narrow terminal truncates.
       let status = error["http"]?["status"]?.int.map { " \($0)" } ?? ""
       return "\(error["code"]?.string ?? "error")\(status): \(error["message"]?.string ?? "")"
     }

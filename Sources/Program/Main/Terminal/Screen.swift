@@ -1,19 +1,20 @@
 import Glibc
 import Loop
 
-/// The whole terminal, drawn over and over, with what stood there before back at the end.
+/// A full-screen terminal display. It uses the alternate screen buffer, so `close` restores the previous content.
 ///
 /// Guarded by: the loop's thread.
 final class Screen: @unchecked Sendable {
+  /// The original terminal settings, or nil if standard input is not a terminal.
   private let settings: termios?
   private var keys: Watch?
 
-  /// - Parameter pressed: told of each key, where there are any.
+  /// - Parameter pressed: called for each key press, if standard input is a terminal.
   init(on loop: EventLoop, pressed: @escaping (UInt8) -> Void) {
     var before = termios()
     settings = tcgetattr(STDIN_FILENO, &before) == 0 ? before : nil
     if settings != nil {
-      // Each key at once, and not shown; Ctrl-C is a signal still.
+      // Disable line buffering and echo. Ctrl-C still raises a signal.
       var raw = before
       raw.c_lflag &= ~tcflag_t(ICANON | ECHO)
       tcsetattr(STDIN_FILENO, TCSANOW, &raw)
@@ -22,10 +23,11 @@ final class Screen: @unchecked Sendable {
         if read(STDIN_FILENO, &key, 1) == 1 { pressed(key) }
       }
     }
+    // Switch to the alternate screen buffer and hide the cursor.
     Terminal.draw("\u{1b}[?1049h\u{1b}[?25l")
   }
 
-  /// - Parameter lines: no wider than the terminal, and without what it would obey.
+  /// - Parameter lines: must fit the terminal's width, and must not contain control characters.
   func draw(_ lines: [String]) {
     Terminal.draw("\u{1b}[H" + lines.map { $0 + "\u{1b}[K" }.joined(separator: "\r\n") + "\u{1b}[J")
   }

@@ -1,16 +1,17 @@
 import Clockwork
 
-/// Rows under headings, each column as wide as its widest cell: what people read where machines take `--json`.
+/// A plain-text table for terminal output. Each column is as wide as its widest cell, unless the table must shrink to
+/// fit the terminal.
 struct Table {
   enum Alignment { case left, right }
 
-  /// What becomes of a column for which the terminal has no room.
+  /// How a column is treated when the table is wider than the terminal.
   enum Yielding: Equatable {
-    /// It stays as it is: an id that is cut is of no use.
+    /// The column keeps its full width. For example, a truncated id would be useless.
     case never
-    /// Its cells are cut.
+    /// The column's cells are truncated.
     case cut
-    /// It is left out, the one with the highest number first.
+    /// The column is dropped. Columns with higher numbers are dropped first.
     case goes(Int)
   }
 
@@ -38,8 +39,10 @@ struct Table {
     rows.append(cells.map(Self.printable))
   }
 
-  /// Lines that end in a line break, indented by `indent` blanks; headings are left out where all are empty.
-  /// - Parameter width: the columns that there are.
+  /// Renders the table as newline-terminated lines, indented by `indent` spaces. The heading row is omitted if all
+  /// headings are empty.
+  ///
+  /// - Parameter width: the available width in characters.
   func text(indent: Int = 0, width: Int = .max) -> String {
     text(layout(width: width - indent), indent: indent, width: width)
   }
@@ -49,18 +52,19 @@ struct Table {
     return alignment == .left ? text + blanks : blanks + text
   }
 
-  /// A cell comes from elsewhere, an error's text perhaps.
+  /// Makes text safe to print on a terminal. A cell may hold untrusted text, such as a server's error message.
   static func printable(_ text: String) -> String { text.printable }
 }
 
 // MARK: Fitting a terminal
 
 extension Table {
+  /// The number of spaces between columns.
   private static let gap = 2
-  /// A cell that is cut further says nothing.
+  /// The minimum width of a truncated column. A narrower cell would be unreadable.
   private static let narrowest = 8
 
-  /// The width of each column that is shown.
+  /// The width of each visible column, keyed by column index.
   struct Layout: Equatable { fileprivate(set) var widths: [Int: Int] = [:] }
 
   private var hasHeadings: Bool { columns.contains { !$0.heading.isEmpty } }
@@ -83,7 +87,7 @@ extension Table {
     return layout
   }
 
-  /// The column that is missed least.
+  /// The index of the next column to drop, or nil if no remaining column may be dropped.
   private func dispensable(in layout: Layout) -> Int? {
     let ranks = layout.widths.keys.compactMap { place -> (rank: Int, place: Int)? in
       guard case .goes(let rank) = columns[place].yielding else { return nil }
@@ -92,7 +96,8 @@ extension Table {
     return ranks.max { $0 < $1 }?.place
   }
 
-  /// Rows that came later may be wider than the layout, which was made for others.
+  /// Renders the rows with a given layout. The layout may have been computed for earlier rows, so cells may exceed its
+  /// widths.
   func text(_ layout: Layout, indent: Int = 0, width: Int = .max, withHeadings: Bool = true) -> String {
     let lines = (withHeadings && hasHeadings ? [columns.map(\.heading)] : []) + rows
     return lines.map { cells in

@@ -3,7 +3,7 @@ import Glibc
 import Job
 import Loop
 
-/// The two streams of the program: data goes to standard output, all that is said about it to standard error.
+/// Access to the program's output streams. Data goes to standard output, and messages go to standard error.
 enum Terminal {
   static var outputIsTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
   static var errorIsTerminal: Bool { isatty(STDERR_FILENO) == 1 }
@@ -12,10 +12,10 @@ enum Terminal {
 
   static func write(_ text: String, orSay remark: String? = nil) { write(Array(text.utf8), orSay: remark) }
 
-  /// Writes data. Where they cannot be written there is nothing left to do: the program ends, and says why unless their
-  /// reader has gone on purpose (`ignareo batches | head`).
+  /// Writes data to standard output. If the write fails, the program exits. It prints the error first, unless the
+  /// reader closed the pipe, as in `ignareo batches | head`.
   ///
-  /// - Parameter remark: what must be known all the same.
+  /// - Parameter remark: essential information to print to standard error if the write fails.
   static func write(_ bytes: [UInt8], orSay remark: String? = nil) {
     do { try File.standardOutput.writeForDisplay(bytes[...]) } catch {
       if error.code != EPIPE { say("ignareo: cannot write to standard output: \(error.systemMessage)") }
@@ -24,8 +24,8 @@ enum Terminal {
     }
   }
 
-  /// Says a line to the person in front; a standard error that is closed changes nothing. What it cites of others is
-  /// shown without what terminals obey, in a file too: that is read at a terminal later.
+  /// Prints a message to standard error, ignoring write errors. Control characters are escaped, because the message may
+  /// quote untrusted text. That also applies when standard error is a file, which may be viewed in a terminal later.
   static func say(_ text: String) {
     draw(String(decoding: TerminalEscaping.escape(Array(text.utf8)[...]), as: UTF8.self) + "\n")
   }
@@ -34,7 +34,7 @@ enum Terminal {
     switch event {
     case .formatNote(let text): say(text)
     case .remark(let text):
-      // The line may have a progress bar.
+      // Erase the current line first, because it may show a progress bar.
       if errorIsTerminal { draw("\r\u{1b}[J") }
       say(text)
     case .keptPrevious(let name):
@@ -42,18 +42,18 @@ enum Terminal {
     }
   }
 
-  /// Sends the terminal of the person in front what it is to obey.
+  /// Writes text to standard error without escaping, so that it can contain terminal control sequences.
   ///
-  /// - Parameter text: nobody else's, or made `printable`.
+  /// - Parameter text: any untrusted part must have been passed through `printable`.
   static func draw(_ text: String) { try? File.standardError.write(ArraySlice(text.utf8)) }
 
-  /// The columns of the terminal behind standard error, asked anew each time, because windows are resized.
+  /// The width of standard error's terminal. It is queried each time, because the window may be resized.
   static var columns: Int { columns(of: STDERR_FILENO) }
 
-  /// Its lines.
+  /// The height of standard error's terminal.
   static var rows: Int { size(of: STDERR_FILENO).rows }
 
-  /// The columns that a table on standard output has; a file or a pipe takes lines of any length.
+  /// The width available to a table on standard output. It is unlimited for a file or a pipe.
   static var outputColumns: Int { outputIsTerminal ? columns(of: STDOUT_FILENO) : .max }
 
   private static func columns(of descriptor: Int32) -> Int { size(of: descriptor).columns }

@@ -1,14 +1,17 @@
 import JSON
 
-/// The cluster as the coordinator's stream of events tells it: everything first, then what has changed.
+/// The cluster state that `ignareo top` displays, built from the coordinator's event stream. The first frame (JSON
+/// event) has the full state, and later frames have only the changes. Frames identify each node by a number, its slot.
 struct ClusterPicture {
-  /// Rates of five seconds each that the coordinator tells at first.
+  /// The length of the throughput history, as in the coordinator's first frame. There is one sample per five seconds.
   private static let mostRates = 60
 
+  /// The latest value of each top-level JSON member that has no dedicated property.
   private var members: [String: JSONValue] = [:]
+  /// The batches, keyed by id.
   private var rows: [String: JSONValue] = [:]
   private(set) var batchCount = 0
-  /// By place: state, load in percent, lag in milliseconds.
+  /// Each node's state, load in percent and lag in milliseconds, keyed by slot.
   private var nodes: [Int: [Int]] = [:]
   private var usage: [Int: NodeUsage] = [:]
   private var names: [Int: String] = [:]
@@ -32,7 +35,7 @@ struct ClusterPicture {
     noteRate()
   }
 
-  /// A frame comes each second.
+  /// Samples the rate on every fifth frame. The coordinator sends one frame per second.
   private mutating func noteRate() {
     framesSinceRate += 1
     guard framesSinceRate >= 5 else { return }
@@ -58,7 +61,7 @@ struct ClusterPicture {
     }
   }
 
-  /// Those that run first, then the newest.
+  /// The batches, with running ones first, and newest first within each group.
   var batches: [JSONValue] {
     func runs(_ row: JSONValue) -> Bool { row["state"]?.string == "running" }
     return rows.sorted { left, right in
@@ -66,7 +69,7 @@ struct ClusterPicture {
     }.map(\.value)
   }
 
-  /// Names by state, in the order in which the stream numbers states.
+  /// Node names grouped by state, in the order of `stateNames`, which is how the stream numbers the states.
   var nodesByState: [[String]] {
     var states = Array(repeating: [String](), count: Self.stateNames.count)
     for (place, name) in names.sorted(by: { $0.value < $1.value }) {
@@ -75,7 +78,7 @@ struct ClusterPicture {
     return states
   }
 
-  /// The nodes with a problem, and then those that report a rate, by CPU.
+  /// The nodes that have a problem or report a rate, sorted by severity and then by CPU usage, highest first.
   var busiestNodes: [(name: String, usage: NodeUsage)] {
     names.compactMap { slot, name in
       usage[slot].flatMap { $0.rate == nil && $0.severity == 0 ? nil : (name: name, usage: $0) }

@@ -1,14 +1,16 @@
 import JSON
 
-/// A row of `usage` in the coordinator's event stream. The figures that the node does not report are nil.
+/// One node's resource usage, from a row of `usage` in the coordinator's event stream. Values that the node does not
+/// report are nil.
 struct NodeUsage {
+  /// The number that identifies the node in the event stream.
   let slot: Int
   /// The severity of the node's `problem`: 0 for none, 1 for a warning, 2 for an error.
   let severity: Int
   let rate: Double?
   let cores: Double?
   let memoryBytes: Int?
-  /// The least free space among the node's directory stores.
+  /// The lowest free space among the node's stores (the local directories where it saves downloads).
   let freeBytes: Int?
 
   init?(_ row: JSONValue) {
@@ -16,6 +18,7 @@ struct NodeUsage {
       return nil
     }
     func value(at index: Int) -> JSONValue? { values.dropFirst(index).first }
+    // The stream reports sizes in MB, and CPU usage in percent of one core.
     func bytes(at index: Int) -> Int? { value(at: index)?.double.map { Int((max(0, min($0, 1e10)) * 1e6).rounded()) } }
     (self.slot, self.severity) = (slot, severity)
     (rate, cores) = (value(at: 2)?.double, value(at: 3)?.double.map { $0 / 100 })

@@ -1,17 +1,17 @@
 import Clockwork
 import JSON
 
-/// The cluster on one page of a terminal: whether all is well, how much there is to do, the batches, the nodes.
+/// Renders one screen of `ignareo top`: the cluster's problems, task totals, nodes and batches.
 struct TopPage {
   private static let nodesShown = 5
 
   let picture: ClusterPicture
-  /// Why it may be old; nil while news come.
+  /// A warning that the data may be stale. Nil while updates are arriving.
   var doubt: String?
 
   /// - Parameters:
-  ///   - width: the columns that there are.
-  ///   - height: the lines; the last batches go first where they do not fit.
+  /// - width: the available width in columns.
+  ///   - height: the available lines. If the page is too long, the last batches are dropped first.
   func lines(width: Int = .max, height: Int = .max) -> [String] {
     let head = verdict(width: width, height: height) + [""] + sums + nodeLines(width: width, height: height) + [""]
     let table = batches.text(width: width).split(separator: "\n").map(String.init)
@@ -22,7 +22,8 @@ struct TopPage {
 
   // MARK: The verdict
 
-  /// With two lines each, the problems leave two thirds of a terminal to the rest.
+  /// The health line and the list of problems. At two lines each, the problems take up to about a third of the
+  /// terminal.
   private func verdict(width: Int, height: Int) -> [String] {
     let problems = picture["problems"]?.elements ?? []
     let count = problems.count + (picture["problems_omitted"]?.int ?? 0)
@@ -39,7 +40,8 @@ struct TopPage {
       + shown.flatMap { Self.lines(of: $0, width: width) } + rest
   }
 
-  /// The fix gets a line of its own if it would be cut off.
+  /// Formats a problem. If one line would be truncated, the suggested fix (after the first sentence) moves to a second
+  /// line.
   private static func lines(of problem: JSONValue, width: Int) -> [String] {
     let message = problem["message"]?.string ?? kindAndFields(of: problem)
     let end = problem["ends_in_s"]?.double.map { ", about \(Quantity.span(seconds: $0)) left" } ?? ""
@@ -50,7 +52,7 @@ struct TopPage {
     return ["  " + message[..<stop.lowerBound] + suffix, "    " + message[stop.upperBound...]]
   }
 
-  /// A coordinator up to 0.6.0 sends no message.
+  /// A fallback description, because coordinators up to version 0.6.0 send no message.
   private static func kindAndFields(of problem: JSONValue) -> String {
     let common = ["kind", "tasks", "since", "ends_in_s", "batch", "name"]
     let fields = (problem.members ?? []).filter { !common.contains($0.key.string) }.map {
@@ -67,7 +69,7 @@ struct TopPage {
     let states = ["ok", "error", "cancelled", "unknown", "running", "queued"].compactMap { state in
       tasks?[state]?.int.flatMap { $0 > 0 ? "\(Quantity.count($0)) \(state)" : nil }
     }
-    // Behind the queued ones, which come last.
+    // The reasons for waiting are printed right after the count of queued tasks, which is the last state.
     let reasons = (picture["waiting"]?.members ?? []).map { "\($0.key.string) \(Quantity.count($0.value.int ?? 0))" }
     let total = Quantity.counted(tasks?["total"]?.int ?? 0, "task")
     return [
@@ -77,7 +79,7 @@ struct TopPage {
     ]
   }
 
-  /// How many are how, and who is not well.
+  /// The number of nodes in each state, with the names of the first few for every state except alive.
   private var nodes: String {
     let states = zip(ClusterPicture.stateNames, picture.nodesByState).filter { !$0.1.isEmpty }.map { state, names in
       let count = Quantity.count(names.count)
@@ -88,7 +90,7 @@ struct TopPage {
     return states.isEmpty ? "no nodes" : "nodes: \(states.joined(separator: ", "))"
   }
 
-  /// A column for each ten seconds, as high as the rate was.
+  /// A sparkline of the throughput. Each character averages two five-second samples.
   static func curve(_ rates: [Double]) -> String {
     let signs = Array("▁▂▃▄▅▆▇█")
     let pairs = stride(from: rates.count % 2, to: rates.count, by: 2).map { (rates[$0] + rates[$0 + 1]) / 2 }
@@ -98,7 +100,7 @@ struct TopPage {
 
   // MARK: Nodes
 
-  /// A table of the busiest nodes, which leaves most of a low terminal to the batches.
+  /// A table of the busiest nodes. It has fewer rows on a short terminal, to leave most lines for the batches.
   private func nodeLines(width: Int, height: Int) -> [String] {
     let all = picture.busiestNodes
     let shown = all.prefix(min(Self.nodesShown, height / 6))

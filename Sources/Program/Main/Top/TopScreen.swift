@@ -3,11 +3,11 @@ import Glibc
 import JSON
 import Loop
 
-/// `ignareo top` on a terminal: the page, drawn anew with each piece of news.
+/// Runs `ignareo top` in a terminal, and redraws the page for each update from the coordinator's event stream.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class TopScreen: @unchecked Sendable {
-  /// The coordinator tells something each second.
+  /// The page is marked as stale after this long without an update. The coordinator sends one every second.
   private static let patience: Duration = .seconds(3)
 
   private let client: ClusterClient
@@ -22,12 +22,12 @@ final class TopScreen: @unchecked Sendable {
     picture.take(first)
   }
 
-  /// Until a key or a signal ends it.
+  /// Runs until the user presses `q` or a signal cancels the command.
   func run() async {
     let story = client.loop.spawn { [self] in await follow() }
     let screen = Screen(on: client.loop) { key in if key == UInt8(ascii: "q") { story.cancel() } }
     self.screen = screen
-    // The page shows an outage itself.
+    // Suppress the client's connection messages, because the page itself shows an outage.
     client.group.notify = { _ in }
     draw()
     await story.join().get()
@@ -35,7 +35,7 @@ final class TopScreen: @unchecked Sendable {
     screen.close()
   }
 
-  /// A line that is cut is made anew, for as long as somebody looks.
+  /// Follows the event stream, and reconnects whenever it breaks, until the task is canceled.
   private func follow() async {
     while !Task.isCancelled {
       try? await client.followCluster { [self] frame in

@@ -1,8 +1,9 @@
 import Glibc
 import JSON
 
-/// What `up` says of its cluster, and what it reads in the coordinator's answers.
+/// The messages that `ignareo up` prints about its local cluster, and its check of the nodes' readiness.
 enum ClusterWords {
+  /// The JSON line that signals on standard output that the whole cluster is ready.
   static func readyLine(coordinator: ReadyMember, nodes: [ReadyMember]) -> String {
     var writer = JSONWriter()
     writer.object {
@@ -45,7 +46,7 @@ enum ClusterWords {
       """
   }
 
-  /// The nodes of a `GET /nodes` that are alive and whose load is known.
+  /// Counts the nodes in a `GET /nodes` response that are alive and whose capacity is known.
   static func countReady(_ answer: JSONValue) -> Int {
     (answer["nodes"]?.elements ?? []).count { node in
       node["role"]?.string == "node" && node["state"]?.string == "alive" && node["capacity"]?.int != nil

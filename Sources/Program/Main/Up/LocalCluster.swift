@@ -4,10 +4,11 @@ import Loop
 import Net
 import Role
 
-/// A whole cluster on this machine: a coordinator and nodes, each a process of its own, joined through gossip.
+/// The local cluster of `ignareo up`: a coordinator and nodes (its members), each in a child process, joined through
+/// gossip.
 ///
-/// The coordinator starts first, because the nodes join through it, and ends first: it drains while the nodes still
-/// run what its batches wait for.
+/// The coordinator starts first, because the nodes join through it. It also stops first, so that the nodes can still
+/// run its outstanding tasks while it drains.
 ///
 /// Guarded by: the loop's thread.
 final class LocalCluster: @unchecked Sendable {
@@ -15,14 +16,15 @@ final class LocalCluster: @unchecked Sendable {
     var nodes = 3
     var httpPort = 55555
     var data = "ignareo-data"
-    /// Cluster flags that each member gets as they are, such as `--log-level`.
+    /// Flags that are passed unchanged to every member, such as `--log-level`.
     var shared: [String] = []
     var drainTimeout = Duration.seconds(30)
   }
 
-  /// Past its own drain time-out a member gets this long to say good-bye and to write down whom it knows, before it is
+  /// The time that a member gets after its drain timeout to leave the cluster and save its list of peers, before it is
   /// killed.
   private static let graceAfterDrain = Duration.seconds(12)
+  /// How long to wait for the coordinator to discover all nodes.
   private static let meetingLimit = Duration.seconds(10)
 
   private let plan: Plan
@@ -37,7 +39,7 @@ final class LocalCluster: @unchecked Sendable {
 
   init(_ plan: Plan, on loop: EventLoop) { (self.plan, self.loop) = (plan, loop) }
 
-  /// Runs the cluster until it is told to stop or is one no longer.
+  /// Runs the cluster until a signal stops it, or until the coordinator or the last node exits.
   func run() async -> ExitCode {
     do {
       let signals = try Signals([SIGINT, SIGTERM], on: loop) { [unowned self] in received($0) }
@@ -65,7 +67,8 @@ final class LocalCluster: @unchecked Sendable {
 
   // MARK: Start
 
-  /// Its data folder and its port would both be taken, and each alone sends a person into the next trap.
+  /// Fails early if the HTTP port is in use. A running cluster would occupy both the port and the data directory, and
+  /// separate errors would make the user fix one only to hit the other.
   private func refuseSecond() async throws(Failure) {
     guard plan.httpPort != 0 else { return }
     let http = HTTPClient(loop: loop)
@@ -96,7 +99,7 @@ final class LocalCluster: @unchecked Sendable {
 
   private func child(_ role: String, number: Int? = nil, _ arguments: [String]) throws(Failure) -> MemberProcess {
     let name = number.map { "\(role)-\($0)" } ?? role
-    // All that the environment might say differently for each member is said here: flags come before it.
+    // Set every per-member option explicitly, because flags override the inherited environment variables.
     let own = [
       "--name", name, "--gossip", "127.0.0.1:0", "--advertise", "127.0.0.1", "--advertise-http", "127.0.0.1",
       "--profile", "local",
@@ -106,8 +109,9 @@ final class LocalCluster: @unchecked Sendable {
     }
   }
 
-  /// The ready lines of all of them; fewer when the cluster was told to stop meanwhile.
-  /// - Throws: `Failure` when one ended instead.
+  /// Waits until all children have reported that they are ready. Returns an empty array if a stop is requested first.
+  ///
+  /// - Throws: `Failure` if a child exits before it is ready.
   private func ready(_ children: [MemberProcess]) async throws(Failure) -> [ReadyMember] {
     while !mustStop {
       var members: [ReadyMember] = []
@@ -124,8 +128,8 @@ final class LocalCluster: @unchecked Sendable {
     return []
   }
 
-  /// Waits until the coordinator knows what each node can take, so that the first batch is spread over all of them.
-  /// Gossip takes milliseconds here; should it take longer than the limit, the cluster is ready all the same.
+  /// Waits until the coordinator knows each node's capacity, so that the first batch is spread over all nodes. Local
+  /// gossip takes milliseconds. If the wait times out, the cluster is reported as ready anyway.
   private func met(at coordinator: ReadyMember) async {
     let http = HTTPClient(loop: loop)
     defer { http.close() }
@@ -139,8 +143,9 @@ final class LocalCluster: @unchecked Sendable {
 
   // MARK: Life
 
-  /// Returns when the cluster is told to stop.
-  /// - Throws: `Failure` when the coordinator or the last node has ended by itself.
+  /// Monitors the children, and returns when a stop is requested.
+  ///
+  /// - Throws: `Failure` if the coordinator or the last node exits unexpectedly.
   private func watch() async throws(Failure) {
     var reported: Set<pid_t> = []
     while !mustStop {
@@ -190,8 +195,8 @@ final class LocalCluster: @unchecked Sendable {
     waiter.resume()
   }
 
-  /// Suspends until a child or a signal has changed something since the last call. What comes between a caller's look
-  /// at the children and its wait counts: an await may take a turn of the loop before it begins.
+  /// Suspends until a child changes state or a signal arrives. Returns immediately if that has happened since the last
+  /// call, so that no event is lost when the loop runs between the caller's check of the children and this wait.
   private func change() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       if hasChanged { continuation.resume() } else { waiter = continuation }

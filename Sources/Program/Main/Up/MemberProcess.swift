@@ -3,14 +3,16 @@ import JSON
 import Loop
 import Net
 
-/// A member's process that `up` started: this same program, in a process group of its own, so that a Ctrl-C reaches
-/// `up` alone and the members end in their order. When `up` ends, in whatever way, its members are told to drain.
+/// A coordinator or node (a cluster member) that `ignareo up` runs as a child process of the same executable. The child
+/// has its own process group, so that Ctrl-C reaches only `up`, which stops the members in order. If `up` exits for any
+/// reason, the child gets SIGTERM and drains.
 ///
 /// Guarded by: the loop's thread.
 final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
   enum State: Equatable {
     case starting
     case ready(ReadyMember)
+    /// The process has exited. The text describes how.
     case ended(String)
   }
 
@@ -20,15 +22,15 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
   private let changed: () -> Void
   private var lines = Net.LineSplitter(limit: MemberProcess.readyLineBytes)
 
-  /// Far more than what a ready line has.
+  /// A generous limit for the ready line, the JSON line that a member prints to standard output once it has started.
   private static let readyLineBytes = 65_536
 
-  /// - Parameter changed: called on the loop when the process has said that it is ready, and when it has ended.
-  /// - Throws: `Failure` when the system starts no further process.
+  /// - Parameter changed: called on the loop when the process reports that it is ready, and when it exits.
+  /// - Throws: `Failure` if the process cannot be started.
   init(_ name: String, arguments: [String], on loop: EventLoop, changed: @escaping () -> Void) throws(Failure) {
     self.name = name
     self.changed = changed
-    // Left out is what would lead all members to another cluster.
+    // Remove IGNAREO_JOIN, which would make all members join another cluster.
     var command = ProcessCommand(
       executable: Self.program, arguments: CommandLine.arguments.prefix(1) + arguments,
       environment: ProcessCommand.environment(without: ["IGNAREO_JOIN"]))
@@ -63,15 +65,15 @@ final class MemberProcess: ChildProcessDelegate, @unchecked Sendable {
     changed()
   }
 
-  /// This program's own file, so that a child is listed under its name; where it has been replaced since, the kernel
-  /// still knows the one that runs.
+  /// The path of this executable, resolved so that process listings show a child under the program's name. If the file
+  /// has been replaced since, this is `/proc/self/exe`, which still refers to the running binary.
   private static let program: String = {
     let link = "/proc/self/exe"
     return (try? Directory.resolve(link)).flatMap { access($0, X_OK) == 0 ? $0 : nil } ?? link
   }()
 }
 
-/// What a member's ready line says of it.
+/// A member's identity and addresses, parsed from its ready line.
 struct ReadyMember: Equatable {
   let role: String
   let name: String
@@ -79,7 +81,7 @@ struct ReadyMember: Equatable {
   let gossip: String
   let pid: Int
 
-  /// Nil for any other line.
+  /// Returns nil if `line` is not a ready line.
   init?(_ line: ArraySlice<UInt8>) {
     guard let value = try? JSONValue.parse(line), value["event"]?.string == "ready",
       let role = value["role"]?.string, let name = value["name"]?.string, let http = value["http"]?.string,

@@ -7,9 +7,10 @@ import Loop
 import Messages
 import Pagination
 
-/// `--events`: writes a job's results and notices to standard output as JSON lines (`reference/output.md`).
+/// Implements `--events`: writes a job's results and notices to standard output as JSON lines, for another program to
+/// read (see `reference/output.md`).
 ///
-/// A write waits for the reader. That is the backpressure: unread results stay in the journal.
+/// Writes block until the reader catches up. This provides backpressure, and unread results stay in the journal.
 /// Guarded by: the loop's thread, on which the command runs.
 final class EventWriter: JobView, @unchecked Sendable {
   let drawsProgress = false
@@ -19,15 +20,18 @@ final class EventWriter: JobView, @unchecked Sendable {
   private let isCrawl: Bool
   private let fields: ResultFields
   private let onClose: () -> Void
+  /// Extracts the rows from each response, if the output is split into rows.
   private var pages: PageReader?
+  /// Detects extraction selectors that match nothing.
   private var selectors: SelectorWatch
   private var resultWarnings = WarningCounts()
   private var reportedCodes: Set<String> = []
-  /// Nil before the first result.
+  /// Whether every result so far was a 401, 402 or 403 error. Nil before the first result.
   private var isAllDenied: Bool?
   private var watch: Watch?
 
-  /// - Parameter onClose: called, perhaps repeatedly, once nobody reads the events.
+  /// - Parameter onClose: called when the reader has closed standard output or a write has failed. It may be called
+  ///   more than once.
   init(_ plan: SubmitPlan, on loop: EventLoop, onClose: @escaping () -> Void) throws(UsageError) {
     let choice = plan.output
     (output, isCrawl, self.onClose) = (try OutputFile("-"), choice.isCrawl, onClose)
@@ -39,7 +43,8 @@ final class EventWriter: JobView, @unchecked Sendable {
     let change = choice.hasChanges ? [PageChange.field] : []
     fields = ResultFields(expected: choice.extracted + converted + saved + change, reserved: reserved)
     (pages, selectors) = (choice.split.map { PageReader($0, isCrawl: choice.isCrawl) }, SelectorWatch(choice))
-    // A job may write nothing for hours. epoll refuses a regular file, which has no reader to lose.
+    // Watch for a closed pipe, because a job may write nothing for hours. epoll rejects a regular file, which needs no
+    // watch.
     watch = try? loop.watch(STDOUT_FILENO, .failed) { [self] _ in
       close()
       output.fail(FileError("write", code: EPIPE))
@@ -53,7 +58,7 @@ final class EventWriter: JobView, @unchecked Sendable {
 
   func start(rows: Int) { write("start") { $0.member("rows", rows) } }
 
-  /// Has what a caller needs to continue the job in another run.
+  /// Writes the `end` event, which has the settings that the reading program needs to continue the job in another run.
   func end(limit: JSONValue, stopAfter: Int) {
     write("end") {
       $0.member("interval_s", ifPresent: limit["rate_per_s"]?.double.map { 1 / $0 })

@@ -1,8 +1,9 @@
 import Job
 import Messages
 
+/// Displays a command's notices: log messages, warnings and progress reports.
 protocol NoticeView: AnyObject, Sendable {
-  /// Whether it shows each change of progress, which is then worth polling often.
+  /// Whether the view shows every progress update, so that frequent polling is worthwhile.
   var drawsProgress: Bool { get }
   func show(_ notice: Notice)
 }
@@ -14,13 +15,13 @@ extension NoticeView {
 
 /// Shows the notices and results of a job, to a person or to a program.
 protocol JobView: NoticeView, ResultSink {
-  /// Why it takes no more results.
+  /// The output error after which the view accepts no more results, or nil.
   var failure: JobError? { get }
   /// Whether each result must be validated as JSON first.
   var needsValidation: Bool { get }
 
-  /// Call it after the last result.
+  /// Finishes the output. Call it after the last result.
   ///
-  /// - Returns: what the results lack.
+  /// - Returns: warnings about data that the results lack, such as a selector that matched nothing.
   @discardableResult func endResults() -> WarningCounts
 }

@@ -2,7 +2,8 @@ import Clockwork
 import Job
 import Loop
 
-/// Prints notices to standard error, above a progress bar if that is a terminal.
+/// Prints notices (messages, warnings and progress) to standard error. If that is a terminal, messages appear above a
+/// progress bar.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class NoticePrinter: NoticeView, @unchecked Sendable {
@@ -10,7 +11,8 @@ final class NoticePrinter: NoticeView, @unchecked Sendable {
   private var line = LiveLine()
   private var hasBar = false
 
-  /// - Parameter output: where results are written meanwhile. They cannot share a terminal with a bar.
+  /// - Parameter output: the destination of the results. No progress bar is drawn if the results also go to the
+  ///   terminal.
   init(sharingWith output: OutputFile? = nil) {
     drawsProgress = Terminal.errorIsTerminal && !(output?.isStandardOutput == true && Terminal.outputIsTerminal)
   }

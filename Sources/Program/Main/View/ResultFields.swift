@@ -6,12 +6,13 @@ struct ResultFields {
   private let expected: [String]
   private let omitted: Set<String>
 
-  /// - Parameter reserved: the members that the job's flags add to each value.
+  /// - Parameter reserved: the names of built-in members that the job's flags add to each value. They are left out.
   init(expected: [String], reserved: [String]) {
     (self.expected, omitted) = (expected, Set(FieldSelectors.reservedNames + reserved))
   }
 
-  /// A failure or a redirect gets null for each expected field, so that all results have the same names.
+  /// Writes the selected members. A failure or a redirect gets null for each expected field, so that all results have
+  /// the same fields.
   func write(of value: JSONValue?, into fields: inout JSONWriter) {
     var missing = expected
     value?.forEachMember { key, member in

@@ -1,7 +1,8 @@
 import Job
 import Messages
 
-/// Prints notices, and writes results in the format that was asked for.
+/// The view of a job without `--events`. It prints notices (messages, warnings and progress) to standard error, and
+/// writes results in the requested format.
 final class TerminalView: JobView {
   private let printer: NoticePrinter
   private let writer: ResultWriter?
