@@ -1,17 +1,17 @@
 import Flags
 
-/// One command of the program: its words for the help page, its flags, and what it does.
+/// A subcommand of the `ignareo` program: its help text, its flags, and the closure that runs it.
 struct Command: Sendable {
   let name: String
-  /// What stands behind the name: `FILE|-`, `ID`.
+  /// The operands (positional arguments) as the usage line shows them, such as `FILE|-` or `ID`.
   let operands: String
   let summary: String
-  /// Command lines, shown above the flags.
+  /// Example command lines, which the help page shows above the flags.
   let examples: [String]
   /// Paragraphs of the help page below the flags.
   let details: String
   let flags: [Flag]
-  /// - Returns: how the program ends.
+  /// - Returns: the process's exit code.
   /// - Throws: `UsageError`, `Failure`.
   let run: @Sendable (ScannedFlags) throws -> ExitCode
 
@@ -44,13 +44,14 @@ struct Command: Sendable {
     Group(heading: "Other commands", commands: [.gate, .simulate, .completion, .version, .help]),
   ]
 
-  /// In the order of the help page.
+  /// All commands, in the order in which `ignareo help` lists them.
   static let all: [Command] = groups.flatMap { $0.commands }
 
-  /// What other tools call a command. Their spelling would suggest an unrelated one.
+  /// Maps command names from other tools to Ignareo's equivalents, for the "did you mean" hint. Edit distance alone
+  /// would suggest an unrelated command.
   private static let synonyms = ["status": "top", "ps": "batches", "list": "batches", "members": "nodes"]
 
-  /// - Throws: `UsageError` that names the nearest command.
+  /// - Throws: a `UsageError` if the name is unknown. The error suggests the most similar command, if there is one.
   static func named(_ name: String) throws(UsageError) -> Command {
     if let command = all.first(where: { $0.name == name }) { return command }
     let meant = synonyms[name] ?? name
@@ -63,7 +64,9 @@ struct Command: Sendable {
 
   var page: String { page(width: .max) }
 
-  /// - Parameter width: the columns that there are.
+  /// Renders the command's help page.
+  ///
+  /// - Parameter width: the available width, in terminal columns.
   func page(width: Int) -> String {
     let width = min(width, HelpTable.maxHelpWidth)
     let head = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
@@ -77,8 +80,9 @@ struct Command: Sendable {
   }
 }
 
+/// Access to a command's operands (positional arguments), with checks of their number.
 extension ScannedFlags {
-  /// The first so many operands, which all must be there.
+  /// Returns the operands, and throws unless there is exactly one non-empty operand for each of `names`.
   func operands(_ names: String...) throws(UsageError) -> [String] {
     for (place, name) in names.enumerated() where operands.count <= place || operands[place].isEmpty {
       throw UsageError(origin: name, reason: "is missing")
@@ -87,7 +91,7 @@ extension ScannedFlags {
     return operands
   }
 
-  /// The one operand that a command takes.
+  /// Returns the only operand, and throws if it is missing or if there are more.
   func operand(_ name: String) throws(UsageError) -> String {
     guard let first = operands.first, !first.isEmpty else { throw UsageError(origin: name, reason: "is missing") }
     try expectOperands(atMost: 1)

@@ -1,12 +1,12 @@
 import Job
 import Loop
 
-/// Why a command could not do its work, in words for the person in front, and how the program ends then.
+/// An error that ends a command, with a message for the user and the process's exit code.
 struct Failure: Error, Equatable, CustomStringConvertible {
   let status: ExitCode
-  /// The cause and the way out; a line, or several where there is a list.
+  /// The message, which gives the cause and the fix. It is one line, unless it includes a list.
   let text: String
-  /// The code of the coordinator's problem, where it is one.
+  /// A machine-readable error code, if any. It usually comes from the coordinator's error response.
   let code: String?
 
   init(_ text: String, status: ExitCode = .failed, code: String? = nil) {

@@ -1,21 +1,23 @@
 import Flags
 import JSON
 
-/// `--flags-from FILE`: a command line as a JSON object, which other users cannot see and which needs no quoting.
+/// The contents of `--flags-from FILE`: a command line written as a JSON object. Unlike real arguments, the file is not
+/// visible in the process list and needs no shell quoting.
 ///
-/// The declarations decide what each flag takes, so a caller needs no list of flags.
+/// The command's flag declarations determine how each JSON value is converted to arguments.
 struct FlagDocument {
   static let flag = Flag(
     "flags-from", .value("FILE"), "read flags from a JSON object, which keeps secrets off the command line",
     readsEnvironment: false)
   static let byteLimit = 16 << 20
+  /// The JSON key whose value holds the operands (positional arguments).
   private static let operandsName = "--"
 
   private var arguments: [String] = []
   private var operands: [String] = []
   private let scanner: FlagScanner
 
-  /// Errors do not quote a value, which may be a secret.
+  /// Parses the document. Error messages never quote a value, because the value may be a secret.
   init(_ bytes: [UInt8], declared: [Flag]) throws(UsageError) {
     scanner = FlagScanner(declared)
     guard bytes.count < Self.byteLimit, let members = (try? JSONValue.parse(bytes))?.members else {
@@ -35,7 +37,9 @@ struct FlagDocument {
     }
   }
 
-  /// - Parameter commandLine: comes after the document's flags, and before its operands.
+  /// Parses the document's flags together with the real command line.
+  ///
+  /// - Parameter commandLine: the real arguments, which are placed after the document's flags and before its operands.
   func scan(with commandLine: [String]) throws(UsageError) -> ScannedFlags {
     var flags = try scanner.scan(arguments + commandLine)
     flags.operands += operands
@@ -58,9 +62,10 @@ struct FlagDocument {
     case (.value(let operand), _), (.list(let operand), _), (.repeated(let operand), _):
       throw error(name, "takes \(operand) as text: \(flag.summary)")
     }
-    // A command line cannot hold one either, and a path would end there.
+    // A real argument cannot contain NUL either, and NUL would truncate a path.
     guard !texts.contains(where: { $0.utf8.contains(0) }) else { throw error(name, "contains a NUL character") }
-    // The scanner splits by character, so a combining mark must not follow its `=`.
+    // The scanner splits `--name=value` by `Character`, so a value that starts with a combining mark would merge with
+    // the `=`. That form is therefore used only for values that look like flags.
     return texts.flatMap { $0.hasPrefix("--") ? ["--\(flag.name)=\($0)"] : ["--" + flag.name, $0] }
   }
 

@@ -30,11 +30,13 @@ struct FlagGroup {
   private let heading: String
   private let names: [String]
 
+  /// - Parameter names: the names of the group's flags, separated by spaces.
   private init(_ heading: String, _ names: String) {
     (self.heading, self.names) = (heading, names.split(separator: " ").map(String.init))
   }
 
-  /// Each flag is in the first group that names it, or else in a last section.
+  /// Splits a command's flags into help sections. Each flag goes into the first group that lists it. Flags that no
+  /// group lists go into a final section.
   static func sections(of command: Command) -> [(heading: String, flags: [Flag])] {
     let groups: [FlagGroup] =
       switch command.name {

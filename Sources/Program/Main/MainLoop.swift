@@ -1,6 +1,6 @@
 import Loop
 
-/// Runs `body` as a task of a loop on the calling thread, and hands its value back when it is over.
+/// Runs `body` on a new event loop on the calling thread, blocks until `body` finishes, and returns its result.
 func runOnLoop<Value: Sendable>(_ body: @escaping @Sendable (EventLoop) async throws -> Value) throws -> Value {
   let loop = try EventLoop(name: "main")
   let outcome = Outcome<Value>()
@@ -13,7 +13,9 @@ func runOnLoop<Value: Sendable>(_ body: @escaping @Sendable (EventLoop) async th
   return try result.get()
 }
 
-/// Guarded by: the loop's thread, which is the thread that reads it after the loop has ended.
+/// Passes the result of `body` out of the event loop.
+///
+/// Guarded by: the loop's thread, which also reads the result after the loop has stopped.
 private final class Outcome<Value: Sendable>: @unchecked Sendable {
   var result: Result<Value, any Error>?
 }

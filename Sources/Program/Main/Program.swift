@@ -2,7 +2,7 @@ import Flags
 import Glibc
 import Loop
 
-/// The program `ignareo`: its first argument names a command, one file each in Commands.
+/// The entry point of `ignareo`. The first argument selects a command; the commands are defined in `Commands/`.
 @main enum Program {
   static func main() {
     _ = ProcessSetup.closedStandardStreams
@@ -22,7 +22,7 @@ import Loop
     }
   }
 
-  /// Every way for a command to fail comes by here and becomes one line and a status.
+  /// Runs the named command. Catches every error, prints it to standard error, and converts it to an exit code.
   private static func run(_ name: String, _ arguments: [String]) -> ExitCode {
     let command: Command
     do throws(UsageError) {

@@ -1,15 +1,19 @@
 import Batch
 
-/// Verifies a backup as it passes, and counts what it holds.
+/// Verifies a backup (a tar archive of a coordinator's data directory) as it streams through, and counts the batches
+/// and pools in it. A pool is a stored collection of input items for tasks.
 struct BackupContents {
-  /// Of the list of what a backup lacks.
+  /// How many bytes to keep, for display, of the list of directories that an incomplete backup omits.
   private static let shownBytes = 1 << 10
 
   private var reader = BackupReader()
   private(set) var totals = JournalTotals()
+  /// The name of the archive member (file) that is being read.
   private var member = ""
-  /// Reads the first record of a pool, which says whether it only holds dead letters.
+  /// Reads the first record of a pool's log. That record shows whether the log only holds a queue's dead letters
+  /// (failed tasks), in which case the log is not counted as a pool.
   private var poolScanner: RecordScanner?
+  /// The number of omitted directories, and the start of their list, which has one name per line.
   private var omitted = (count: 0, lines: [UInt8]())
 
   mutating func read(_ piece: [UInt8]) throws(BackupReader.Failure) -> [BackupReader.Event] {
@@ -45,7 +49,7 @@ struct BackupContents {
 
   func finish() throws(BackupReader.Failure) { try reader.finish() }
 
-  /// Nil for a complete backup.
+  /// A message that lists the directories missing from the backup, or nil if the backup is complete.
   var omission: String? {
     guard omitted.count > 0 else { return nil }
     let lines = omitted.lines.split(separator: 0x0a, omittingEmptySubsequences: false).dropLast()

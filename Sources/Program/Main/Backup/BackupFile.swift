@@ -1,7 +1,8 @@
 import Glibc
 import Loop
 
-/// Where a backup is written: a private temporary file that gets its name once it is complete, or standard output.
+/// The destination of a backup: either standard output, or a temporary file that only its owner can read and that
+/// `commit()` renames to the final path.
 final class BackupFile {
   private let path: String
   /// Nil for standard output.
@@ -17,7 +18,7 @@ final class BackupFile {
       }
       return
     }
-    // The rename would replace a device, a pipe or a link.
+    // The final rename would replace a device, a pipe or a symbolic link instead of writing to it.
     guard (try? FileStatus(at: path, followsLink: false).isRegular) != false else {
       throw Failure("\(path) is not a regular file: name a file, or - for standard output", status: .usage)
     }
@@ -38,7 +39,7 @@ final class BackupFile {
       try replacement.file.sync(.all)
       outcome = try replacement.publish()
     } catch { throw Failure(error, "cannot write \(path)") }
-    // A directory that is writable and not readable cannot be synced.
+    // Ignore `EACCES`, because a directory that is writable but not readable cannot be synced.
     guard case .unsynced(let error) = outcome, error.code != EACCES else { return }
     throw Failure(error, "cannot sync the directory of \(path)")
   }

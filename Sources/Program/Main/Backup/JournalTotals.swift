@@ -1,12 +1,14 @@
 import JSON
 
-/// What a backup, a restore or an import has copied.
+/// The number of batches, pools (stored collections of task inputs) and bytes that a backup, restore or import copied.
 struct JournalTotals: Sendable {
   var batches = 0
   var pools = 0
   var bytes = 0
 
-  /// - Parameter verb: in the past tense.
+  /// Prints the totals.
+  ///
+  /// - Parameter verb: the action in the past tense, such as "restored".
   func report(_ verb: String, asJSON: Bool = false) {
     guard asJSON else {
       let batches = "\(Quantity.count(batches)) \(batches == 1 ? "batch" : "batches")"

@@ -1,16 +1,21 @@
 import Batch
 import Loop
 
-/// A data directory that a backup is being extracted into.
+/// A coordinator's data directory into which a backup (a tar archive) is being extracted.
+///
+/// A coordinator opens a directory only if the file named `format` in it is valid, so that file's real contents are
+/// written last.
 final class RestoredDirectory {
-  /// Is in `format` until the backup is verified, so that no coordinator opens what a killed restore has left.
+  /// The contents of the `format` file until the backup is verified. They stop a coordinator from opening the remains
+  /// of a restore that was killed.
   private static let unfinished = "unfinished restore: delete this directory and restore again\n"
   private static let mostFormatBytes = 256
 
   private let path: String
   private let directory: Directory
+  /// Whether this restore created the directory, in which case `discard()` removes it.
   private let wasCreated: Bool
-  /// The member that is being written; nil for `format`, which stays in memory until the end.
+  /// The archive member (file) that is being written. Nil for the `format` file, which is buffered until `commit()`.
   private var member: File?
   private var format: [UInt8] = []
 
@@ -25,11 +30,11 @@ final class RestoredDirectory {
       directory = try Directory(path)
       names = try Directory.names(in: path)
     } catch { throw Failure(error, "cannot open \(path)") }
-    // A new volume has that one.
+    // A newly formatted volume contains `lost+found`.
     guard names.allSatisfy({ $0 == "lost+found" }) else {
       throw Failure("\(path) is not empty; restore into a new or empty directory, so that no data is overwritten")
     }
-    // Exclusive, so that of two restores only one continues.
+    // The file is created exclusively, so only one of two concurrent restores continues.
     try create("format")
     do throws(Failure) { try write(Array(Self.unfinished.utf8)[...]) } catch {
       discard()
@@ -46,7 +51,7 @@ final class RestoredDirectory {
     }
   }
 
-  /// The backup is verified.
+  /// Syncs the extracted files and then writes the real `format` file. Call this only after the backup is verified.
   func commit() throws(Failure) {
     try closeMember()
     guard !format.isEmpty else { throw Failure("the backup has no file `format`") }
@@ -58,7 +63,7 @@ final class RestoredDirectory {
     }
   }
 
-  /// Leaves the directory as it was found.
+  /// Deletes everything that the restore created.
   func discard() {
     try? closeMember()
     let names = ["batches", "pools", BackupFormat.markerName, BackupFormat.omittedName]

@@ -2,16 +2,18 @@ import Digests
 import JSON
 import Loop
 
-/// Names the account of an embedded job's credentials, so that its entries stay apart from those of other accounts.
+/// Assigns an account ID to the credentials of an embedded job (one that runs in this process, without a cluster). The
+/// response cache uses the ID to keep the entries of different accounts separate.
 ///
-/// As with saved files, the same credentials are the same account, and new ones in the same job take it over. In the
-/// cache, a file for the hash of the credentials and one for the job hold the account's id. A file for that id holds
-/// the hash of its latest credentials.
+/// Identical credentials map to the same account. If a job is rerun with new credentials, they inherit the job's
+/// account. The cache's `accounts` directory stores three mappings, as one file per key: credentials hash to account
+/// ID, job hash to account ID, and account ID to the hash of its latest credentials.
 struct CacheAccount: Sendable {
-  /// Whether the job's earlier credentials were different.
+  /// Whether the credentials are new and inherited the account from an earlier run of the job.
   let isRotated: Bool
-  /// Empty if no credential is written out in the command.
+  /// The account ID. Empty if the command contains no literal credentials.
   private let id: String
+  /// The names of the headers that carry the credentials.
   private let headers: [String]
   private let files: HashFiles
   private let credentials: String
@@ -29,7 +31,7 @@ struct CacheAccount: Sendable {
     id = known ?? inherited ?? Digest.identifier("account", String(UInt64.random(in: 0 ... .max)))
   }
 
-  /// The member `account` of `cache`.
+  /// The value of `cache.account` in the tasks' arguments.
   var argument: JSONValue {
     .object {
       $0.member("id", id)
@@ -37,9 +39,11 @@ struct CacheAccount: Sendable {
     }
   }
 
+  /// Writes the three mappings to the cache directory.
   func record() throws(FileError) {
     guard !id.isEmpty else { return }
-    // The earlier credentials may be another account's after all, which must not get this one's responses.
+    // Unmap the previous credentials. They may belong to a different account, which must not get this account's
+    // responses.
     if let earlier = files[id], earlier != credentials { try files.remove(earlier) }
     for case (let name?, let hash) in [(job, id), (id, credentials), (credentials, id)] {
       try files.set(name, to: hash)

@@ -5,7 +5,10 @@ import JSON
 import Job
 import Loop
 
-/// `--cache DIR` and `--offline`.
+/// The parsed flags `--cache DIR` and `--offline`, which configure a job's HTTP response cache.
+///
+/// An embedded job runs on a node inside this process instead of on a cluster. A store is a named directory in which a
+/// node saves files; the cache lives in a store.
 struct CacheFlags: Sendable {
   static let flags = [
     Flag(
@@ -16,7 +19,8 @@ struct CacheFlags: Sendable {
       readsEnvironment: false),
   ]
 
-  /// The cache of an embedded job.
+  /// The cache of an embedded job: its directory, and the IDs that keep responses separate by credentials (`account`)
+  /// and by secrets and proxy (`source`).
   private struct Local {
     let directory: String
     let account: CacheAccount
@@ -30,15 +34,16 @@ struct CacheFlags: Sendable {
     }
   }
 
+  /// The name of the store that holds an embedded job's cache.
   private static let embeddedStore = "ignareo-cache"
 
   let isOffline: Bool
-  /// The argument `cache` of the tasks.
+  /// The value of `cache` in the tasks' arguments.
   let argument: JSONValue
-  /// Nil on a cluster.
+  /// Nil if the job runs on a cluster.
   private let local: Local?
 
-  /// Nil without `--cache`.
+  /// Returns nil if `--cache` is not given.
   init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isEmbedded: Bool) throws(UsageError) {
     let isOffline = flags.has("offline")
     guard let path = flags.text("cache") else {
@@ -58,10 +63,11 @@ struct CacheFlags: Sendable {
     }
   }
 
-  /// For the embedded node.
+  /// Identifies the job's secrets and proxy to the embedded node. Nil if the job runs on a cluster.
   var source: CacheSource? { local?.source.source }
 
-  /// For the user, who alone knows whether the credentials are those of the same account.
+  /// A notice that the job's credentials, secrets or proxy have changed, or nil if they have not. Only the user knows
+  /// whether the new values belong to the same account.
   var rotationNotice: String? {
     guard let local, local.account.isRotated || local.source.isRotated else { return nil }
     let (changed, other) =
@@ -101,31 +107,33 @@ struct CacheFlags: Sendable {
     return store
   }
 
-  /// Creates the directory of an embedded run.
+  /// Creates the cache directory of an embedded job.
   ///
-  /// - Returns: the store that its node needs.
+  /// - Returns: the name and directory of the store to configure on the embedded node, or nil if the job runs on a
+  ///   cluster.
   func openStore() throws(Failure) -> (key: String, value: String)? {
     guard let local, case let directory = local.directory else { return nil }
     do throws(FileError) {
       if !isOffline {
         try Directory.createWithParents(directory)
-        // Other files may be there for others to read. The cache's own subdirectories are private in any case.
+        // Restrict only an empty directory, because other users may need to read existing files. The cache's own
+        // subdirectories are always private.
         if try Directory.names(in: directory).isEmpty { try Directory(directory).file.restrictToOwner() }
         try local.account.record()
-        // Without its files, the source is new in each run, which only costs downloads.
+        // A failure here is harmless: each run then gets a new source ID, which only causes extra downloads.
         try? local.source.record()
       }
     } catch { throw Failure(error, "--cache cannot use the directory \(Table.printable(directory))") }
     return (Self.embeddedStore, directory)
   }
 
-  /// Refuses a task that the flags cannot apply to.
+  /// Throws if the task cannot be used with `--cache` or `--offline`.
   func check(_ task: JSONValue, row: Int) throws(Failure) {
     let isRequest = FetchKind(task: task) == .http
     if isRequest, task["args"]?["next"]?.isNull == false {
       throw Failure("--cache: row \(row) has next, and listings are not cached; nothing was sent", status: .usage)
     }
-    // An invalid row becomes a task of the type `fail`.
+    // Tasks of type `fail` are allowed offline, because they represent invalid input rows.
     guard isOffline, task["task"]?.isString("fail") != true else { return }
     guard !isRequest || task["args"]?["method"]?.string?.uppercased() ?? "GET" != "GET" else { return }
     throw Failure(

@@ -2,16 +2,18 @@ import Fetch
 import JSON
 import Job
 
-/// Counts the `value.change` of all results of a job, whichever run or batch they come from.
+/// Counts a job's results by their `value.change` field, which says how a page differs from its cached copy
+/// (`--cache`). The counts cover all of the job's results, including those from earlier runs and batches.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ChangeTally: ResultObserver, @unchecked Sendable {
-  /// So few pages may all have changed.
+  /// No warning is given for this many pages or fewer, because so few pages can plausibly all change.
   private static let fewPages = 4
 
   private var counts: [PageChange: Int] = [:]
-  /// The results that are the same, without redirects, which rarely change on any site.
+  /// The number of unchanged pages. Redirects are excluded, because they rarely change on any site.
   private var samePages = 0
+  /// The number of pages that were missing in the cached response and are still missing.
   private var stillMissing = 0
 
   func begin() {
@@ -30,13 +32,15 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
     if CachedResponse.isMissing(status: status) { stillMissing += 1 }
   }
 
+  /// Returns the result as it should appear in the output. This observer does not modify results.
   func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
 
-  /// The member `changes` of the summary.
+  /// The `changes` field of the job's JSON summary.
   var json: JSONValue {
     .object { object in for change in PageChange.allCases { object.member(change.rawValue, counts[change] ?? 0) } }
   }
 
+  /// A warning if nearly all pages were removed or changed, which usually indicates a configuration problem.
   var warning: (code: String, text: String)? {
     let (changed, missing) = (counts[.changed] ?? 0, (counts[.removed] ?? 0) + stillMissing)
     if let share = Self.nearlyAll(missing, against: changed + samePages) {
@@ -49,7 +53,8 @@ final class ChangeTally: ResultObserver, @unchecked Sendable {
     return Self.nearlyAll(changed, against: samePages).map { ("all_changed", "\($0) have changed; \(advice)") }
   }
 
-  /// The share in words; nil unless it is 90% or more.
+  /// Returns text such as "95 of 100 pages" if `count` is at least 90% of the total and exceeds `fewPages`; otherwise
+  /// nil.
   private static func nearlyAll(_ count: Int, against others: Int) -> String? {
     guard count > fewPages, count >= 9 * others else { return nil }
     return "\(Quantity.count(count)) of \(Quantity.counted(count + others, "page"))"

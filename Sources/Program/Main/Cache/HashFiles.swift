@@ -1,16 +1,17 @@
 import Loop
 
-/// A directory of a cache whose files map one hash to another.
+/// A small on-disk map inside the response cache. Each file's name is a key and its content is the value; both are
+/// hexadecimal hashes.
 struct HashFiles: Sendable {
   let directory: String
 
-  /// Nil unless the file holds a hash.
+  /// The hash stored under `name`, or nil if the file is missing or does not contain a hash.
   subscript(name: String) -> String? {
     let text = File.text(at: "\(directory)/\(name)")
     return !text.isEmpty && text.allSatisfy(\.isHexDigit) ? text : nil
   }
 
-  /// Writes nothing if the file has that hash already.
+  /// Stores `hash` under `name`. Skips the write if the file already contains that hash.
   func set(_ name: String, to hash: String) throws(FileError) {
     guard self[name] != hash else { return }
     try Directory.create(directory)

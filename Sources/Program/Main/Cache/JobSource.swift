@@ -4,17 +4,20 @@ import JSON
 import Loop
 import Messages
 
-/// Names the `CacheSource` of an embedded job.
+/// Assigns a source ID to the secrets and proxy of an embedded job (one that runs in this process, without a cluster).
+/// The response cache records which sources received each response, because a server may send them different bodies.
 ///
-/// The same secrets and proxy are the same source, and new ones in the same job take it over. In the cache, a file for
-/// the hash of those values holds the source's id, and one for the job holds the hash of its latest values.
+/// Identical secrets and proxy map to the same ID. If a job is rerun with new values, they inherit the job's ID. The
+/// cache's `sources` directory stores two mappings, as one file per key: values hash to source ID, and job hash to the
+/// hash of the job's latest values.
 struct JobSource: Sendable {
   let source: CacheSource
   private let id: String
   private let files: HashFiles
+  /// The hash of the secrets and the proxy.
   private let values: String
   private let job: String?
-  /// The job's earlier values, if the new ones take over their source.
+  /// The hash of the job's previous values, if the new values inherit their source ID.
   private let replaced: String?
 
   init(in cache: String, _ given: JobCredentials, _ secrets: Secrets) {
@@ -23,7 +26,7 @@ struct JobSource: Sendable {
     values = Digest.identifier("values", secrets.json.text, given.proxy ?? "")
     job = given.jobID.map { Digest.identifier("job", $0) }
     let known = secrets.isEmpty && given.proxy == nil ? "" : files[values]
-    // Nothing is inherited if another job has taken that source over meanwhile.
+    // No ID is inherited if another job has since taken over that ID, which removes the previous values' mapping.
     let earlier = job.flatMap { files[$0] }
     let inherited = earlier.flatMap { files[$0] }
     replaced = known == nil && inherited != nil ? earlier : nil
@@ -33,9 +36,10 @@ struct JobSource: Sendable {
 
   var isRotated: Bool { replaced != nil }
 
+  /// Writes the two mappings to the cache directory.
   func record() throws(FileError) {
     guard !id.isEmpty else { return }
-    // The earlier values may be another account's after all, which must not get this one's responses.
+    // Unmap the previous values. They may belong to a different account, which must not get this account's responses.
     if let replaced { try files.remove(replaced) }
     try files.set(values, to: id)
     if let job { try files.set(job, to: values) }

@@ -1,10 +1,13 @@
 import JSON
 
-/// Task types that no node has: misspelt, or of a node that is yet to come, as all are where there is no node.
+/// Explains to the user that no node supports a task type. Either the type is misspelled, or a node that supports it
+/// has not joined yet.
 enum MissingTypes {
+  /// The maximum number of task types to report.
   private static let most = 5
 
-  /// Why an embedded run, which no other node will join, cannot run the batch's queued tasks; nil while it starts.
+  /// Returns the reason why an embedded run (a single in-process node, which no other node will join) can never run the
+  /// batch's queued tasks. Returns nil if there is no such reason, or if the node is still starting.
   static func obstacle(to batch: BatchStatus, _ client: ClusterClient) async -> String? {
     guard let known = await known(client), !known.isEmpty else { return nil }
     if let type = batch.missingTypes.first(where: { !known.contains($0) }) {
@@ -17,13 +20,15 @@ enum MissingTypes {
       : "the tasks name a store that this run lacks; pass --save DIR/ to download, or -T or -F to upload"
   }
 
+  /// Fetches the task types that the nodes support. Returns nil if the request fails.
   private static func known(_ client: ClusterClient) async -> [String]? {
     (try? await client.ask("/task-types")).map { $0["task_types"]?.elements?.compactMap { $0["name"]?.string } ?? [] }
   }
 
-  /// Names those that the nodes lack, and the nearest that there are; without any node, how to start one.
+  /// Prints each of `types` that no node supports, with the most similar supported name. If the cluster has no nodes,
+  /// prints how to start one.
   ///
-  /// - Parameter hasBatch: a batch was accepted, and waits for them.
+  /// - Parameter hasBatch: whether a batch has already been accepted and is waiting for these types.
   static func tell(
     _ types: [String], _ client: ClusterClient, hasBatch: Bool = true, say: (String) -> Void = Terminal.say
   ) async {

@@ -5,17 +5,21 @@ import Job
 import Loop
 import Messages
 
-/// Applies the checks that refuse a job before its batch exists, and collects the warnings of those that are ignored.
+/// Runs the safety checks that can reject a job before its batch is submitted. If the user has disabled a check with
+/// `--ignore-check`, a failure of that check becomes a warning, which this class prints and collects.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class Preflight: @unchecked Sendable {
+  /// Substrings for a quick filter. JSON text that contains none of them cannot fail a check, and is not parsed.
   private static let markers = (WriteCollisions.markers + ["\"crawl\""]).map { Array($0.utf8) }
 
   private(set) var warnings = WarningCounts()
   private let request: RequestFlags
-  /// Nil if no cluster is to be contacted.
+  /// Nil if the command does not contact a cluster.
   private let coordinator: CoordinatorFeatures?
+  /// Detects write requests that would overwrite each other on the server.
   private var collisions: WriteCollisions
+  /// Whether any task so far is a logged-in crawl, which must not follow action links such as "delete".
   private var skipsActionLinks = false
   private var hasCheckedCoordinator = false
 
@@ -25,11 +29,14 @@ final class Preflight: @unchecked Sendable {
     collisions = WriteCollisions(generatedHeader: idempotencyHeader, showsResponses: plan.output.namesResponseBody)
   }
 
-  /// Nil on a cluster.
+  /// The local files that tasks may upload. Nil if the job runs on a cluster.
   var files: ReadableFiles? { request.files }
 
-  /// Braces that name no column are the file's own, as in a Mustache template. So may the others be, in a file
-  /// that is not data: a mail template is for the server to fill.
+  /// Checks files that are sent unchanged as request bodies for `{{name}}` placeholders, which would not be filled in.
+  ///
+  /// Braces that name neither an input column nor a secret are ordinary content, as in a Mustache template. In a file
+  /// that is not data, a matching placeholder only causes a warning, because the server may fill it in, as with an
+  /// email template.
   func checkBodyFiles(against rows: TaskSource) throws(Failure) {
     for body in request.constantBodies {
       let path = body.path
@@ -44,7 +51,9 @@ final class Preflight: @unchecked Sendable {
     }
   }
 
-  /// - Parameter text: one task or a batch document. Invalid JSON is left to the coordinator.
+  /// Checks tasks for conflicting writes, and notes whether any is a logged-in crawl.
+  ///
+  /// - Parameter text: one task or a batch document. Invalid JSON is skipped here, because the coordinator rejects it.
   func check(_ text: ArraySlice<UInt8>) throws(Failure) {
     guard Self.isRelevant(text), let value = try? JSONValue.parse(text) else { return }
     for task in value["tasks"]?.elements ?? [value] where FetchKind(task: task) == .http {
@@ -57,14 +66,15 @@ final class Preflight: @unchecked Sendable {
     }
   }
 
-  /// For a piece of NDJSON that is about to be submitted.
+  /// Checks a chunk of NDJSON tasks that is about to be submitted.
   func check(lines: [UInt8]) async throws(Failure) {
     guard Self.isRelevant(lines[...]) else { return }
     for line in lines.split(separator: 0x0a) { try check(line) }
     try await checkCoordinator()
   }
 
-  /// Whether the coordinator keeps the tasks so far from nodes that would do harm with them.
+  /// If the job has a logged-in crawl, checks once that the coordinator will not send the crawl to old nodes, which
+  /// would follow destructive links.
   func checkCoordinator() async throws(Failure) {
     guard skipsActionLinks, let coordinator, !exchange(&hasCheckedCoordinator, with: true),
       try await !coordinator.routesLoggedInCrawls()
@@ -75,7 +85,8 @@ final class Preflight: @unchecked Sendable {
     try report(CheckFailure([.oldCoordinator], cause))
   }
 
-  /// An older coordinator would give the tasks to nodes that lack the feature.
+  /// Throws if the coordinator's message version is below `version`, because such a coordinator would send the tasks to
+  /// nodes that do not support `flag`.
   func checkSupport(of flag: String, since version: Int) async throws(Failure) {
     guard let coordinator, try await coordinator.messageVersion() ?? .max < version else { return }
     throw Failure(
@@ -83,9 +94,10 @@ final class Preflight: @unchecked Sendable {
       status: .usage)
   }
 
-  /// Warns of downloads that may get the same path on different nodes.
+  /// Warns about downloads that may be saved under the same path on different nodes.
   ///
-  /// - Returns: whether tasks may be marked. Released members refuse the mark, and their jobs must keep working.
+  /// - Returns: whether tasks may carry `save.shared_names`, which gives such downloads distinct paths. Older
+  ///   coordinators and nodes reject that field, and jobs must keep working with them.
   func check(_ names: DownloadNames, hasEarlierRows: Bool = false) async throws(Failure) -> Bool {
     guard let coordinator else { return false }
     func warn(of path: String, _ fix: String) {
@@ -102,6 +114,7 @@ final class Preflight: @unchecked Sendable {
     markers.contains { text.firstMatch(of: $0) != nil }
   }
 
+  /// Throws for a failed check. Only warns if the user ignores the check or if the finding is uncertain (`isGuess`).
   private func report(_ failure: CheckFailure, isGuess: Bool = false, ignoring ignored: CheckSet = []) throws(Failure) {
     guard isGuess || failure.checks.isSubset(of: request.ignoredChecks.union(ignored)) else {
       throw Failure(Table.printable("nothing was sent: \(failure.message)"), status: .usage)

@@ -4,12 +4,12 @@ import JSON
 import Messages
 import Tables
 
-/// What can be told of a task before it is sent.
+/// Client-side validation of a task before it is submitted.
 enum TaskCheck {
   private static let types = Dictionary(uniqueKeysWithValues: TaskTypes.builtIn.inOrder.map { ($0.name, $0) })
 
-  /// Why nobody would run it: a field that there is not, or an argument that its type has not; nil for a good one, and
-  /// for arguments of types that nodes alone know.
+  /// Returns the reason why the task is invalid, such as an unknown field or argument, or nil if it is valid. Arguments
+  /// are checked only for built-in task types, because only the nodes know the other types.
   static func fault(of task: ArraySlice<UInt8>) -> String? {
     if let why = TaskMaker.fault(of: task) { return why }
     let value = JSONValue(trusted: task)
@@ -22,7 +22,7 @@ enum TaskCheck {
     }
   }
 
-  /// What is allowed and hardly ever meant.
+  /// Returns a warning if the task is valid but probably a mistake: it has a request body but defaults to GET.
   static func doubt(of task: ArraySlice<UInt8>) -> String? {
     let value = JSONValue(trusted: task)
     guard FetchKind(task: value) == .http, let args = value["args"], args["method"] == nil,

@@ -2,26 +2,27 @@ import HTTP
 import Loop
 import Net
 
-/// One answer whose body is handed on as it comes; what a refusal says is kept instead.
+/// Streams the body of one HTTP response to a callback. The body of a non-2xx response is buffered instead.
 ///
-/// Guarded by: the loop's thread; the client calls back there, and commands run there.
+/// Guarded by: the loop's thread, on which both the HTTP client's callbacks and the commands run.
 final class AnswerStream: @unchecked Sendable {
-  /// A refusal's words are short; what is more is cut off.
+  /// Buffering of an error body stops at this size. Real error bodies are short.
   private static let refusedLimit = 64 << 10
 
   private(set) var status = 0
   private(set) var headers = HTTPHeaders()
+  /// The body of a non-2xx response.
   private(set) var refused: [UInt8] = []
-  /// Whether its reader has all that he wants.
+  /// Whether the callback has returned false to stop the stream.
   private(set) var isOver = false
   private let chunk: ([UInt8]) -> Bool
   private var transfer: HTTPTransfer?
 
-  /// - Parameter chunk: gets the body's pieces until it answers false.
+  /// - Parameter chunk: called with each chunk of the body, until it returns false.
   init(_ chunk: @escaping ([UInt8]) -> Bool) { self.chunk = chunk }
 
-  /// Runs the request to its end; cancelling the task ends it early.
-  /// - Returns: nil for an answer that came whole.
+  /// Sends the request and waits for the response to end. Cancelling the Swift task cancels the request.
+  /// - Returns: the error, or nil if the response arrived completely.
   func run(_ request: HTTPClientRequest, _ client: HTTPClient) async -> HTTPClientError? {
     await withTaskCancellationHandler {
       await withUnsafeContinuation { (continuation: UnsafeContinuation<HTTPClientError?, Never>) in

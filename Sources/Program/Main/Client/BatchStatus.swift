@@ -1,67 +1,75 @@
 import JSON
 import Messages
 
-/// What `GET /batches/{id}` says, as far as people are shown it. A field that is missing counts as nothing.
+/// The fields of a `GET /batches/{id}` response that the command line displays. A missing field becomes zero, empty or
+/// nil.
 struct BatchStatus {
   var id = ""
   var name: String?
   var owner: String?
   var state = ""
   var isPaused = false
+  /// Whether the batch was paused because it comes from restored or outdated data, so its unfinished tasks may already
+  /// have run.
   var isInDoubt = false
   var total = 0
-  /// How many of `total` were added by results.
+  /// How many of `total` were added by the results of other tasks, such as links found by a crawl.
   var added = 0
-  /// Tasks that results did not add, the most frequent reason first.
+  /// The number of follow-up tasks that were skipped instead of added, by reason, most frequent first.
   var skipped: [(reason: String, count: Int)] = []
   var ok = 0
   var error = 0
   var cancelled = 0
+  /// The number of tasks whose outcome is unknown: they may or may not have run.
   var unknown = 0
   var running = 0
   var queued = 0
   var retried = 0
+  /// The count of hedges: duplicate attempts that are started for slow tasks.
   var hedged = 0
-  /// Complete only in the batch's summary: a restarted coordinator counts from zero here.
+  /// After a coordinator restart, these counts start again from zero. Only the batch's summary has the complete counts.
   var warnings = WarningCounts()
-  /// What this command noticed while it wrote the results.
+  /// Warnings that this command produced while writing the results.
   var outputWarnings = WarningCounts()
-  /// Known only to an embedded run.
+  /// Set only in an embedded run (one that runs in this process, without a cluster).
   var downloadedBytes = 0
   var ratePerSecond: Double?
-  /// Nil once results have added tasks: the estimate covers only the tasks known so far.
+  /// The estimated time remaining. Nil once results have added tasks, because the estimate covers only the tasks known
+  /// so far.
   var secondsLeft: Double?
   var createdAt: String?
   var finishedAt: String?
   var waitingFor: String?
-  /// What keeps its tasks waiting, where an operator has to act.
+  /// Details of why the tasks are waiting, if an operator needs to act.
   var detail: String?
-  /// Why the coordinator has paused it.
+  /// The reason why the coordinator paused the batch.
   var stopReason: String?
-  /// How far it fell behind its rate or its start time. Only its submitter knows what was asked for.
+  /// How far the batch lagged its requested rate or start time. Set by the submitting command, which alone knows what
+  /// was requested.
   var lateMilliseconds: Double?
-  /// The most frequent cause of recent attempts that failed and are retried.
+  /// The most frequent cause of recent failed attempts that are being retried.
   var failing: FailureCause?
-  /// That of failed tasks, while the batch runs.
+  /// The most frequent cause among failed tasks, while the batch is running.
   var leadingError: FailureCause?
+  /// The target host that the tasks are waiting for, and why.
   var awaited: (host: String, reason: String)?
-  /// When a backoff or a delay ends.
+  /// The time at which the current backoff or delay ends.
   var until: String?
-  /// Queued tasks whose type, tags or store no node has.
+  /// The number of queued tasks that need a task type, tags or a file store that no node has.
   var unservable = 0
-  /// Why results cannot be stored.
+  /// The error that prevents the coordinator from writing results to its journal.
   var journalError: (isDiskFull: Bool, message: String)?
   var fullStorage: FullStorage?
-  /// What was changed since the batch began.
+  /// The priority and the limits, if they were changed after submission.
   var priority: Int?
   var limits: [(key: String, words: String)] = []
-  /// Types of waiting tasks that no node has.
+  /// The task types that queued tasks need and that no node supports.
   var missingTypes: [String] = []
-  /// Nodes that may have those types or tags, but that the coordinator cannot reach.
+  /// Nodes that may have the missing types or tags, but that the coordinator cannot reach.
   var unreachableNodes: [(name: String, cause: String)] = []
   var nodes: [NodeShare] = []
   var duration: Percentiles?
-  /// What of it the coordinator's disk has lost, in its words.
+  /// The coordinator's description of any corruption in the batch's journal.
   var damage: String?
 
   struct NodeShare: Equatable {
@@ -69,15 +77,15 @@ struct BatchStatus {
     let tasks: Int
   }
 
-  /// Milliseconds on a node, over the tasks that ended there.
+  /// Percentiles of task duration in milliseconds, as measured on the nodes.
   struct Percentiles: Equatable {
     let p50, p90, p99, max: Double
   }
 
-  /// The API's `state` is `running` until a batch ends.
+  /// The state to display. The API reports `running` until a batch ends, even while the batch is paused.
   var shownState: String { state != "running" || !isPaused ? state : isInDoubt ? "in doubt" : "paused" }
 
-  /// Nil for what is no batch: an object with an id and a state.
+  /// Returns nil unless `json` is an object with an `id` and a `state`.
   init?(_ json: JSONValue) {
     let value = json.fields
     guard let id = value["id"]?.string, let state = value["state"]?.string else { return nil }
@@ -125,13 +133,13 @@ struct BatchStatus {
     }
   }
 
-  /// A cancelled batch has ended once its last task has.
+  /// Whether the batch has ended. A cancelled batch ends only when none of its tasks is running or queued.
   var hasEnded: Bool { state != "running" && running == 0 && queued == 0 }
   var isGrowing: Bool { added > 0 && !hasEnded }
   var done: Int { ok + notOK }
-  /// Ended, and not as the submitter wished.
+  /// The number of tasks that ended without success.
   var notOK: Int { error + cancelled + unknown }
 
-  /// The contract's exit status for a batch that was followed to its end.
+  /// The exit code of a command that followed this batch to its end.
   var exitCode: ExitCode { state == "done" && notOK == 0 ? .well : .failed }
 }

@@ -4,14 +4,15 @@ import Loop
 import Net
 import Role
 
-/// What opens a locked cluster to a client command: a token, and whom to believe.
+/// The credentials with which a client command connects to a secured cluster: an access token and the CA certificates
+/// to trust.
 struct ClusterAccess: Sendable {
   private static let fileBytes = 1 << 20
 
   var token: String?
-  /// PEM text; nil: the system's authorities.
+  /// The CA bundle in PEM format, or nil to use the system's CAs.
   var authorities: String?
-  /// The flags that named them, for commands that people are told to give next.
+  /// The `--ca` and `--secure` flags as the user gave them, for inclusion in suggested follow-up commands.
   private(set) var flags = ""
   /// Whether the coordinator's URL has a password and comes from `IGNAREO_COORDINATOR`.
   private(set) var hasPasswordInEnvironment = false
@@ -37,12 +38,14 @@ struct ClusterAccess: Sendable {
       }
     }
     guard token == nil, let folder else { return }
-    // The authority's own folder has one for each role; who was given less finds what he was given.
+    // Use the token of the most privileged role that is present. The CA's directory has a token for every role, but a
+    // user's copy may have only some.
     token = AccessRole.allCases.reversed().lazy.compactMap { try? Self.text("\(folder)/\($0.rawValue).token") }.first
     token = token.map { String($0.prefix { !$0.isWhitespace }) }
   }
 
-  /// A directory counts as empty: a container mounts one for a missing file, and plain HTTP needs no CA.
+  /// Reads a file. A directory is treated as an empty file, because a container runtime mounts a directory when the
+  /// source file is missing, and plain HTTP needs no CA.
   private static func text(_ path: String) throws(FileError) -> String {
     let file = try File(path)
     return String(decoding: (try? file.readToEnd(limit: fileBytes)) ?? [], as: UTF8.self)
@@ -50,7 +53,7 @@ struct ClusterAccess: Sendable {
 
   func authenticate(_ request: inout HTTPClientRequest, at url: CoordinatorURL) {
     if let basicAuth = url.basicAuth {
-      // A request has only one `Authorization` header, so the token goes where a browser sends it.
+      // A request has only one `Authorization` header, so the token is sent in the login cookie, as a browser sends it.
       request.headers["Authorization"] = basicAuth
       if let token { request.headers["Cookie"] = "\(LoginPage.cookie)=\(token)" }
     } else if let token {

@@ -6,25 +6,29 @@ import JSON
 import Loop
 import Net
 
-/// A client command's way to the active coordinator.
+/// The HTTP client with which commands call the cluster's active coordinator. Requests fail over between the
+/// coordinator and its standbys.
 struct ClusterClient: Sendable {
-  /// How long a plain question may take; a batch that is being written to disk takes its time.
+  /// The timeout of a non-streaming request. It is long because writing a large batch to disk is slow.
   static let answerTimeout = Duration.seconds(60)
-  /// A stream with heartbeats that is silent for this long has lost its coordinator.
+  /// The idle timeout of a stream that has heartbeats. After this long without data, the coordinator is considered
+  /// lost.
   static let silenceLimit = Duration.seconds(10)
-  /// The code of the `Failure` for such a stream.
+  /// The `Failure.code` of a stream that timed out.
   static let silent = "silent"
 
   let loop: EventLoop
   let http: HTTPClient
   let group: CoordinatorGroup
   var access = ClusterAccess()
+  /// Whether the coordinator runs inside this process.
   var isEmbedded = false
   /// The URL of the coordinator in use, for messages.
   var base: String { group.preferred.description }
-  /// What another command needs to reach the same cluster.
+  /// The flags that a suggested follow-up command needs to reach the same cluster.
   var sameFlags: String {
-    // The flag has no password, and would override the variable that has it.
+    // Omit `--coordinator` if the environment variable has a password, because the flag would override the variable and
+    // lacks the password.
     let isImplied = access.hasPasswordInEnvironment || group.text == "http://127.0.0.1:55555"
     return (isImplied ? "" : " --coordinator \(group.text)") + access.flags
   }
@@ -35,7 +39,7 @@ struct ClusterClient: Sendable {
       Flag("json", .boolean, "print the output as JSON"),
     ] + ClusterAccess.flags
 
-  /// Runs a client command on a loop of its own.
+  /// Runs `body` on a new event loop, with a client that is configured by `flags`.
   static func run(
     _ flags: ScannedFlags, _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
   ) throws -> ExitCode {
@@ -48,7 +52,7 @@ struct ClusterClient: Sendable {
     }
   }
 
-  /// The same with a coordinator in this process.
+  /// Like `run`, but the client connects to a coordinator inside this process.
   static func runEmbedded(_ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode) throws -> ExitCode {
     try runOnLoop { loop in
       var configuration = HTTPClientConfiguration()
@@ -62,7 +66,8 @@ struct ClusterClient: Sendable {
     }
   }
 
-  /// The same for a story that a person may end: Ctrl-C cancels it, so that it can finish what it has begun to write.
+  /// Like `run`, but Ctrl-C cancels `body` instead of killing the process, so that `body` can finish its pending
+  /// writes.
   /// - Precondition: SIGINT and SIGTERM are blocked.
   static func runUntilSignal(
     _ flags: ScannedFlags, _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
@@ -70,7 +75,8 @@ struct ClusterClient: Sendable {
     try run(flags) { try await $0.untilSignal(body) }
   }
 
-  /// The first signal cancels `body`, and the second ends the process. A closing terminal may send SIGHUP twice.
+  /// Runs `body`. The first signal cancels `body`, and a second signal exits the process. A second SIGHUP does not,
+  /// because a closing terminal may send SIGHUP twice.
   func untilSignal(
     of numbers: [Int32] = [SIGINT, SIGTERM], _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
   ) async throws -> ExitCode {
@@ -83,9 +89,10 @@ struct ClusterClient: Sendable {
     return try await story.value
   }
 
-  /// A request whose `url` is only a path: `CoordinatorCall` adds the coordinator that is tried, and its credentials.
+  /// Creates a request whose `url` is only a path. `CoordinatorCall` later adds a coordinator's address and the
+  /// credentials.
   ///
-  /// - Parameter path: with its query.
+  /// - Parameter path: the path, including any query string.
   func request(
     _ path: String, method: String = "GET", headers: HTTPHeaders = [:], body: HTTPClientRequest.Body = .none
   ) -> HTTPClientRequest {
@@ -98,35 +105,37 @@ struct ClusterClient: Sendable {
     request(path, method: method, headers: ["Content-Type": "application/json"], body: .bytes(Array(json.bytes)))
   }
 
-  /// For a request that creates something, so that `Failover` may resend it.
+  /// Generates an idempotency key. A request that creates something needs one so that `Failover` can safely resend it.
   static func newIdempotencyKey() -> String {
     var random = SystemRandomNumberGenerator()
     return "cli-\(UUIDv7(at: WallClock.now, using: &random).text)"
   }
 
-  /// The JSON that the coordinator answers.
-  /// - Throws: `Failure`: unreachable, or refused with the problem's words.
+  /// Sends a request and returns the JSON body of the response.
+  /// - Throws: a `Failure` if no coordinator is reachable or the coordinator rejects the request.
   func ask(_ path: String, method: String = "GET") async throws(Failure) -> JSONValue {
     try await ask(request(path, method: method))
   }
 
   func ask(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue { try json(await send(request)) }
 
-  /// The same for a request that must not be repeated, and can have no idempotency key.
+  /// Like `ask`, but never resends a request that may have arrived. For non-idempotent requests that cannot have an
+  /// idempotency key.
   func askOnce(_ request: HTTPClientRequest) async throws(Failure) -> JSONValue {
     var failover = Failover(request, self)
     failover.sendsOnce = true
     return try json(await failover.run { await $0.fetch() })
   }
 
-  /// The same for a cheap question. It is retried sooner, because behind a proxy no probe finds a frozen coordinator.
+  /// Like `ask`, for a request that is cheap to serve. It uses a short idle timeout and so is retried sooner, because
+  /// health checks through a proxy cannot detect a frozen coordinator.
   func poll(_ path: String) async throws(Failure) -> JSONValue {
     var request = request(path)
     request.idleTimeout = Self.silenceLimit
     return try await ask(request)
   }
 
-  /// The same where nothing is answered but that it is done.
+  /// Sends a request and discards the response body.
   func order(_ path: String, method: String) async throws(Failure) {
     _ = try await send(request(path, method: method))
   }
@@ -142,8 +151,9 @@ struct ClusterClient: Sendable {
     return value
   }
 
-  /// Hands out a response's body as it comes, until `chunk` returns false.
-  /// - Throws: `Failure`; a refusal before any byte was handed out.
+  /// Streams the body of a response to `chunk`, until the body ends or `chunk` returns false. `silence` is the idle
+  /// timeout.
+  /// - Throws: a `Failure`. If the coordinator rejects the request, `chunk` is never called.
   func follow(
     _ path: String, silence: Duration? = Self.silenceLimit, while chunk: @escaping ([UInt8]) -> Bool
   ) async throws(Failure) {
@@ -155,7 +165,7 @@ struct ClusterClient: Sendable {
 }
 
 extension ClusterClient {
-  /// For one coordinator that this program has started.
+  /// Creates a client for a single coordinator that this program has started.
   init(loop: EventLoop, http: HTTPClient, base: String, patience: Duration = Patience.limit) {
     guard let url = CoordinatorURL(base) else { preconditionFailure("\(base) is not a coordinator's URL") }
     self.init(loop: loop, http: http, group: CoordinatorGroup([url], patience: patience))

@@ -2,12 +2,13 @@ import HTTP
 import Loop
 import Net
 
-/// One attempt of a request, at one coordinator.
+/// A single attempt to send a request to one specific coordinator. While the request is in flight, a `LivenessProbe` (a
+/// periodic health check) cancels it if the coordinator is frozen.
 struct CoordinatorCall: Sendable {
   struct Response: Sendable {
     let status: Int
     let headers: HTTPHeaders
-    /// Empty if it was streamed.
+    /// Empty if the body was streamed.
     let body: [UInt8]
   }
 
@@ -17,7 +18,7 @@ struct CoordinatorCall: Sendable {
   private let url: CoordinatorURL
   var request: HTTPClientRequest
 
-  /// - Parameter request: as `ClusterClient.request` makes it.
+  /// - Parameter request: a request from `ClusterClient.request`, whose `url` is only a path.
   init(_ request: HTTPClientRequest, at url: CoordinatorURL, _ client: ClusterClient) {
     (self.client, self.url, self.request) = (client, url, request)
     self.request.url = url.description + request.url
@@ -36,8 +37,10 @@ struct CoordinatorCall: Sendable {
     } catch { return .failure(probe.failure ?? error) }
   }
 
-  /// - Parameter chunk: gets the body of a 2xx response until it returns false.
-  /// - Throws: if that body breaks off; only the caller knows where to resume.
+  /// Sends the request and streams the response.
+  ///
+  /// - Parameter chunk: called with each chunk of a 2xx response's body, until it returns false.
+  /// - Throws: a `Failure` if that body is cut off. This is not retried, because only the caller knows where to resume.
   func stream(_ chunk: @escaping ([UInt8]) -> Bool) async throws(Failure) -> Outcome {
     let stream = AnswerStream(chunk)
     let probe = LivenessProbe(url, client) { stream.cancel() }

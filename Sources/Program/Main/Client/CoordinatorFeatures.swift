@@ -3,26 +3,28 @@ import JSON
 import Job
 import Messages
 
-/// Finds out which features a coordinator has. Only 0.5.0 and later report a version, so the features of earlier
-/// releases show in their responses.
+/// Detects which features a coordinator supports. Releases from 0.5.0 on report a message (protocol) version. For
+/// earlier releases, support is inferred from their responses.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class CoordinatorFeatures: @unchecked Sendable {
   private let client: ClusterClient
-  /// The response to `GET /nodes`, once it was needed; null if this client may not read it.
+  /// The cached response to `GET /nodes`. Nil until it is fetched, and JSON null if this client cannot read it.
   private var members: JSONValue?
 
   init(_ client: ClusterClient) { self.client = client }
 
   var url: String { client.base }
 
-  /// The advice for a submission that was refused for `stop_after`, which came with bcc77c34; otherwise nil.
+  /// Returns advice to upgrade if the coordinator rejected a submission because it predates the `stop_after` parameter
+  /// (commit bcc77c34); otherwise nil.
   func upgradeAdvice(for refusal: Failure) -> String? {
     guard refusal.text.contains("?stop_after=") else { return nil }
     return "\(url) runs an older release; upgrade it to use run, --secret and --stop-after"
   }
 
-  /// Finds a batch by its idempotency key. A coordinator before 6bb1acf2 ignores the key, and does not repeat it.
+  /// Finds a batch by its idempotency key. A coordinator that predates commit 6bb1acf2 ignores the key, which shows
+  /// because its response does not echo the key.
   func lookUp(key: String) async throws(Failure) -> KeyLookup {
     let page: JSONValue
     do { page = try await client.ask("/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))") } catch {
@@ -33,22 +35,25 @@ final class CoordinatorFeatures: @unchecked Sendable {
     return page["batches"]?.elements?.first?["id"]?.string.map(KeyLookup.batch) ?? .unused
   }
 
-  /// Whether it keeps logged-in crawls from old nodes, which came with the lookup of keys.
+  /// Whether the coordinator avoids sending logged-in crawls to old nodes. That feature was released together with
+  /// lookup by idempotency key, so this method tests for the lookup.
   func routesLoggedInCrawls() async throws(Failure) -> Bool { try await lookUp(key: "probe") != .unsupported }
 
-  /// Its `MessageVersion`, or 1 before 0.5.0. Nil if this client may not read it.
+  /// Returns the coordinator's `MessageVersion`, which is 1 for releases before 0.5.0. Returns nil if this client
+  /// cannot read the version.
   func messageVersion() async throws(Failure) -> Int? {
     do throws(Failure) {
       if members == nil { members = try await client.ask("/nodes?role=node&state=alive,suspect") }
     } catch {
       guard error.status != .unreachable, !Task.isCancelled else { throw error }
-      // A proxy may expose only the routes of batches.
+      // A proxy may expose only the batch endpoints.
       members = .some(.null)
     }
     return members?.isNull == false ? members?[MessageVersion.name]?.int ?? 1 : nil
   }
 
-  /// The fix, if the coordinator or a node with one of these stores may refuse `save.shared_names`; otherwise nil.
+  /// Checks that the coordinator, and every node that has one of `stores` (download destinations), supports the task
+  /// field `save.shared_names`. Returns what the user must do if support is missing or unknown; otherwise nil.
   func obstacleToSharedNames(in stores: Set<String>) async throws(Failure) -> String? {
     guard let version = try await messageVersion(), let members else { return "let this client read /nodes" }
     guard version >= MessageVersion.sharedNames else { return "upgrade the coordinator" }

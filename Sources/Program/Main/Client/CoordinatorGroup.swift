@@ -1,32 +1,36 @@
 import Clockwork
 
-/// The coordinators that a command may use, and what its requests have learned about them.
+/// The coordinators (one active, the others standbys) that a command may use, and the failover state that all of the
+/// command's requests share.
 ///
 /// Guarded by: the loop's thread, on which commands run.
 final class CoordinatorGroup: @unchecked Sendable {
-  /// What the user named; never empty.
+  /// The URLs that the user specified. Never empty.
   let listed: [CoordinatorURL]
   /// How long a command waits for an active coordinator.
   let patience: Duration
-  /// The one to try first.
+  /// The coordinator to try first.
   private(set) var preferred: CoordinatorURL
-  /// Whether a coordinator, a standby or a proxy has responded. Until then the URL may be wrong, and nothing waits.
+  /// Whether a coordinator, a standby or a proxy has responded. Until then, requests fail without waiting, because the
+  /// URL may be wrong.
   private(set) var exists = false
-  /// Shared, so that requests which fail one after the other do not each wait the whole time.
+  /// When the current outage began. Requests share this time so that consecutive failing requests do not each wait for
+  /// the full timeout.
   private var outageStart: Instant?
-  /// The `journal_id` of each coordinator that has reported one.
+  /// The `journal_id` of each coordinator that has reported one. Coordinators with the same ID share a journal.
   var journals: [CoordinatorURL: String] = [:]
-  /// Shows that the command is waiting. A command that draws on the terminal replaces it.
+  /// Shows the user a message that the command is waiting. Commands that redraw the terminal replace this closure.
   var notify: (String) -> Void = { Terminal.say($0) }
 
   init(_ listed: [CoordinatorURL], patience: Duration = Patience.limit) {
     (self.listed, self.patience, preferred) = (listed, patience, listed[0])
   }
 
-  /// As `--coordinator` takes it.
+  /// The listed URLs in the format of `--coordinator`.
   var text: String { listed.map(\.description).joined(separator: ",") }
 
-  /// Whether two values of `--coordinator` name the same group: its members may be reordered, added or removed.
+  /// Whether two values of `--coordinator` refer to the same group. One common URL is enough, because coordinators may
+  /// be reordered, added or removed.
   static func overlap(_ first: String?, _ second: String?) -> Bool {
     guard let first, let second else { return first == second }
     return !Set(first.split(separator: ",")).isDisjoint(with: second.split(separator: ","))
@@ -34,15 +38,15 @@ final class CoordinatorGroup: @unchecked Sendable {
 
   func recordActive(_ url: CoordinatorURL) { (preferred, exists, outageStart) = (url, true, nil) }
 
-  /// Its response broke off, so the next request begins with another one.
+  /// Records that a response from `url` was cut off, so that the next request starts with another coordinator.
   func recordInterruption(_ url: CoordinatorURL) {
     guard url == preferred else { return }
     preferred = listed[listed.firstIndex(of: url).map { ($0 + 1) % listed.count } ?? 0]
   }
 
-  /// None of them served a request.
+  /// Records that no coordinator served a request.
   ///
-  /// - Parameter cause: nil waits silently.
+  /// - Parameter cause: the reason to show to the user, or nil to show nothing.
   /// - Returns: when the outage began.
   func recordOutage(_ cause: String?, at now: Instant) -> Instant {
     if let outageStart { return outageStart }
@@ -52,9 +56,9 @@ final class CoordinatorGroup: @unchecked Sendable {
   }
 }
 
-/// The order in which one request tries the coordinators, each once.
+/// One pass of a request over the coordinators. It yields each coordinator once, in the order in which to try them.
 struct FailoverRound {
-  /// Bounds a chain of redirects.
+  /// The maximum number of redirect targets that the user did not list. It bounds a chain of redirects.
   private static let mostUnlisted = 4
 
   private let listed: [CoordinatorURL]
@@ -68,8 +72,8 @@ struct FailoverRound {
 
   mutating func next() -> CoordinatorURL? { queue.isEmpty ? nil : queue.removeFirst() }
 
-  /// A listed target is next. Another one is last, because behind NAT its address may be unreachable while a listed
-  /// URL leads to the same coordinator.
+  /// Handles a redirect. A target that the user listed is tried next. Any other target is tried last, because NAT may
+  /// make its address unreachable while a listed URL leads to the same coordinator.
   mutating func redirect(to target: CoordinatorURL) {
     if listed.contains(target) {
       if let index = queue.firstIndex(of: target) { queue.insert(queue.remove(at: index), at: 0) }

@@ -1,10 +1,10 @@
 import Flags
 import HTTP
 
-/// Where a coordinator is: `http://host:port`, or `https://user:password@host/path` behind a reverse proxy,
-/// without a trailing slash.
+/// A coordinator's base URL, without a trailing slash: `http://host:port`, or `https://user:password@host/path` for a
+/// coordinator behind a reverse proxy.
 struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
-  /// As the user or the redirect wrote it, but without credentials, because it is printed and stored.
+  /// The URL as the user or a redirect gave it. Credentials are removed, because this text is printed and stored.
   let description: String
   let isHTTPS: Bool
   /// The `Authorization` value for a proxy's basic auth.
@@ -26,14 +26,16 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
     basicAuth = userInfo.map { BasicCredentials.fieldValue(userInfo: Array($0.utf8)) }
   }
 
-  /// The coordinator that a redirect of `path` names; nil if it leads to something else, such as a login page.
+  /// Extracts a coordinator's URL from the `Location` header of a redirect for `path`. Returns nil if the redirect
+  /// leads elsewhere, such as to a login page.
   init?(location: String, of path: String) {
     let (target, path) = (location.prefix { $0 != "?" }, path.prefix { $0 != "?" })
     guard target.hasSuffix(path), !target.contains("@") else { return nil }
     self.init(String(target.dropLast(path.count)))
   }
 
-  /// `--coordinator`. A URL without a scheme gets `http://`, or `https://` if there is a CA or a secret to protect.
+  /// Parses `--coordinator`. A URL without a scheme gets `https://` if a CA is configured or if a secret would be sent
+  /// to a remote host, and `http://` otherwise.
   static func list(_ flags: ScannedFlags, _ access: ClusterAccess = ClusterAccess()) throws(UsageError) -> [Self] {
     var urls: [Self] = []
     let value = flags.text("coordinator") ?? "127.0.0.1:55555"
@@ -56,7 +58,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
     return urls
   }
 
-  /// Does not quote the URL, any part of which may belong to the password.
+  /// This message does not quote the URL, because any part of an invalid URL may belong to the password.
   private static let invalidWithPassword =
     "is not a valid URL such as https://USER:PASSWORD@HOST/PATH; percent-encode commas and slashes in the password"
 
@@ -65,11 +67,12 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
     return (text[..<separator], text[separator...].dropFirst())
   }
 
-  /// Whether a request for this coordinator may follow its redirect to one that the user has not listed.
+  /// Whether a request to this coordinator may follow a redirect to `target`, which the user has not listed.
   func mayRedirect(to target: Self, _ access: ClusterAccess) -> Bool {
     guard target.isHTTPS else { return !isHTTPS && access.token == nil }
     let isUpgrade = !isHTTPS && authority.host == target.authority.host
-    // The system's CAs sign for any host, so only the cluster's own CA shows that the target may see the token.
+    // The system's CAs sign certificates for unrelated hosts too, so only the cluster's own CA proves that the target
+    // may receive the token.
     return access.token == nil || access.authorities != nil || isUpgrade
   }
 

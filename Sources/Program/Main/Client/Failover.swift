@@ -4,32 +4,36 @@ import JSON
 import Loop
 import Net
 
-/// Takes one request to the active coordinator: tries each URL, follows a standby's redirect, and waits out a takeover.
+/// Delivers one request to the active coordinator. It tries each URL in turn, follows redirects from standbys, and
+/// retries with backoff while a standby takes over.
 ///
-/// It resends requests that may have arrived, so one that creates something must have an `Idempotency-Key`.
-/// Among several URLs, such a request is resent only to coordinators that share their keys.
+/// A request may be resent even though it has already arrived, so a request that creates something must have an
+/// `Idempotency-Key`. If several URLs are listed, such a request is resent only to coordinators that share a journal,
+/// and therefore know the same idempotency keys.
 struct Failover {
   typealias Response = CoordinatorCall.Response
 
-  /// Problems by which a coordinator says that another one, or a later attempt, will serve the request.
+  /// Error codes which mean that another coordinator, or a later attempt, can serve the request.
   private static let transientCodes: Set = [
     "starting", "draining", "standby", "deposed", "twin_active", "journal_failing",
   ]
 
-  /// Ends with an error instead of resending a request that may have arrived.
+  /// If true, `run` throws instead of resending a request that may have arrived.
   var sendsOnce = false
   private let client: ClusterClient
   private var request: HTTPClientRequest
+  /// The coordinators that remain to be tried in the current round (one pass over all coordinators).
   private var round: FailoverRound
   private var resends = ResendGuard()
-  /// Why each coordinator of this round did not serve it.
+  /// For each coordinator tried in this round, the reason why it did not serve the request.
   private var causes: [String] = []
+  /// A suggested fix to append to the error message.
   private var advice: String?
-  /// Whether there is reason to expect a coordinator: something has responded, or a change has been sent.
+  /// Whether to retry after a failed round. True once any server has responded, or a non-GET request may have arrived.
   private var isWorthWaiting: Bool
-  /// Whether an attempt without a response may have reached a coordinator.
+  /// Whether an attempt that got no response may have reached a coordinator.
   private(set) var mayHaveArrived = false
-  /// False as long as every connection for the request was refused.
+  /// False as long as every connection attempt for this request has been refused.
   private(set) var hasConnected = false
 
   init(_ request: HTTPClientRequest, _ client: ClusterClient) {
@@ -37,7 +41,9 @@ struct Failover {
     round = FailoverRound(client.group.listed, first: client.group.preferred)
   }
 
-  /// - Parameter rewind: prepares the body for another attempt; false if it cannot be sent again.
+  /// Calls `attempt` for one coordinator after another until the request succeeds.
+  ///
+  /// - Parameter rewind: prepares the request body for another attempt, and returns false if the body cannot be resent.
   /// - Returns: a 2xx response.
   mutating func run(
     rewind: () -> Bool = { true }, _ attempt: (CoordinatorCall) async throws(Failure) -> CoordinatorCall.Outcome
@@ -66,16 +72,17 @@ struct Failover {
       }
       guard isWorthWaiting else { throw unavailable }
       let start = client.group.recordOutage(client.isEmbedded ? nil : "\(unavailable)", at: MonotonicClock.now)
-      // A load balancer chooses its coordinator for each connection, and a kept-alive one may lead to a standby.
+      // A load balancer picks a coordinator per connection, so a kept-alive connection could stay pinned to a standby.
       request.headers["Connection"] = "close"
-      // Its own deadline stays, even if other requests succeed meanwhile.
+      // This request keeps its first deadline, even if other requests succeed in the meantime and end the outage.
       patience = patience ?? Patience(client, since: start)
       try await patience?.wait(after: unavailable)
       (round, causes, advice) = (FailoverRound(client.group.listed, first: client.group.preferred), [], nil)
     }
   }
 
-  /// Asks for the coordinator's journal before the first attempt, because after a lost response it may be gone.
+  /// Returns whether the request may be sent to `url` without the risk of running twice. Fetches the coordinator's
+  /// journal ID before the first attempt, because the coordinator may be gone after a response is lost.
   private mutating func maySend(to url: CoordinatorURL) async throws(Failure) -> Bool {
     guard request.headers["Idempotency-Key"] != nil, client.group.listed.count > 1 else { return true }
     if client.group.journals[url] == nil {
@@ -98,7 +105,9 @@ struct Failover {
     return false
   }
 
-  /// - Throws: the coordinator's refusal.
+  /// Returns true for a 2xx response, and false if the request should be tried again or at another coordinator.
+  ///
+  /// - Throws: the error in the response, unless that error is transient.
   private mutating func isFinal(_ response: Response, from url: CoordinatorURL) throws(Failure) -> Bool {
     if [301, 302, 307, 308].contains(response.status) {
       try redirect(to: response.headers["Location"] ?? "", from: url)
@@ -111,9 +120,11 @@ struct Failover {
     let refusal = Self.refusal(response, from: url)
     if client.isEmbedded, !["starting", "key_in_use"].contains(refusal.code) { throw refusal.forEmbeddedRun }
     let isProxy = (502...504).contains(response.status) && refusal.code == nil
-    // An earlier attempt holds the key until the coordinator has committed or discarded it.
+    // An earlier attempt of this request holds the idempotency key until the coordinator commits or discards that
+    // attempt.
     let isOwnKey = refusal.code == "key_in_use" && mayHaveArrived
-    // A command that waited at a trial copy would take effect as soon as the live coordinator stops.
+    // `twin_active` means that this coordinator runs on a copy of a live coordinator's data. If it is the only URL, do
+    // not wait, because the command would take effect on the copy as soon as the live coordinator stops.
     let isTrialCopy = refusal.code == "twin_active" && client.group.listed.count == 1
     guard isProxy || isOwnKey || Self.transientCodes.contains(refusal.code ?? "") && !isTrialCopy else {
       if refusal.status != .unreachable { client.group.recordActive(url) }
@@ -180,14 +191,15 @@ struct Failover {
       return status == 404 ? .notACoordinator(url.description) : Failure(explain(status, ofProxy: url))
     }
     let wait = response.headers["Retry-After"].map { " (retry in \(Table.printable($0)) s)" } ?? ""
-    // A gateway's errors may be problem documents too, of its own types.
+    // A gateway may also send RFC 9457 problem documents, with its own `type` values.
     let prefix = "urn:ignareo:problem:"
     let code = problem["type"]?.string.flatMap { $0.hasPrefix(prefix) ? String($0.dropFirst(prefix.count)) : nil }
     let isTransient = transientCodes.contains(code ?? "")
     return Failure(Refusal(status: status, problem: problem).text + (isTransient ? "" : wait), code: code)
   }
 
-  /// A coordinator's errors are problem documents, so an error without one comes from a proxy.
+  /// Describes an error response that is not an RFC 9457 problem document. A coordinator always sends such a document,
+  /// so the response comes from a proxy.
   private static func explain(_ status: Int, ofProxy url: CoordinatorURL) -> String {
     switch status {
     case 401 where url.basicAuth != nil: "the proxy at \(url) rejects the user name or password (401)"

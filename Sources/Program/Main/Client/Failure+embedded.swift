@@ -1,12 +1,13 @@
-/// Failures in the terms of an embedded run, whose user has started no coordinator and cannot pass its flags.
+/// Error messages for an embedded run, in which the coordinator runs inside the command's process. The user did not
+/// start that coordinator and cannot pass flags to it, so these messages do not mention it.
 extension Failure {
-  /// The code for a job's state that cannot be written.
+  /// The error code for a failure to write the job's state to disk.
   static let diskFull = "disk_full"
   static let fullDiskCause = "the disk that holds the job's state is full: free more than 16 MiB"
   static let fullDisk = Failure("\(fullDiskCause), then repeat the command", code: diskFull)
   static let stalled = Failure("the job has stalled; check this machine's memory and disk", status: .unreachable)
 
-  /// A refusal of the embedded coordinator.
+  /// Rewords this error from the embedded coordinator for the user of an embedded run.
   var forEmbeddedRun: Failure {
     switch code {
     case "no_space": .fullDisk

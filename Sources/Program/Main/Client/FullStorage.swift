@@ -1,9 +1,12 @@
 import JSON
 
-/// A batch's `storage_full`: the coordinator has reached the size limit of `--keep`, and dispatches nothing.
+/// The `storage_full` field of a batch's status. It is present when the coordinator's data has reached the size limit
+/// set by `--keep`, at which point the coordinator stops dispatching tasks.
 struct FullStorage {
   private let limit: Int
+  /// The bytes used by running batches and by pools (stored collections of task inputs).
   private let running: Int
+  /// The bytes used by finished segments (the batches that make up a queue) that cannot be deleted yet.
   private let queues: Int?
   private let largest: (id: String, bytes: Int)?
 
@@ -13,7 +16,7 @@ struct FullStorage {
     largest = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
   }
 
-  /// The cause, and then the fix.
+  /// The message for the user: first the cause, then the fix.
   var sentences: [String] {
     let cause = "The storage limit is reached, so no task starts: --keep allows \(Quantity.bytes(limit))"
     guard running > limit else {

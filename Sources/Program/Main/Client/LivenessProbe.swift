@@ -3,8 +3,8 @@ import HTTP
 import Loop
 import Net
 
-/// Asks for `/healthz` while a request is under way. A frozen coordinator closes no connection, and only this tells it
-/// from one that needs long for the request.
+/// Polls a coordinator's `/healthz` while another request to that coordinator is in flight. A frozen coordinator keeps
+/// its connections open, so only a health check can distinguish it from a coordinator that is just slow.
 ///
 /// Guarded by: the loop's thread, on which commands run.
 final class LivenessProbe: @unchecked Sendable {
@@ -18,11 +18,11 @@ final class LivenessProbe: @unchecked Sendable {
   private var transfer: HTTPTransfer?
   private(set) var failure: HTTPClientError?
 
-  /// Does nothing if there is no other coordinator to turn to.
+  /// Starts polling, unless there is no other coordinator to fail over to.
   init(_ url: CoordinatorURL, _ client: ClusterClient, onFailure: @escaping () -> Void) {
     (http, request, self.onFailure) = (client.http, HTTPClientRequest("\(url)/healthz"), onFailure)
     (request.caBundle, request.timeout, request.followsRedirects) = (client.access.authorities, Self.timeout, false)
-    // Otherwise the proxy itself responds, with 401.
+    // Without these credentials, a reverse proxy would respond with 401 and never contact the coordinator.
     if let basicAuth = url.basicAuth { request.headers["Authorization"] = basicAuth }
     if client.group.listed != [url] { schedule() }
   }
@@ -42,7 +42,8 @@ final class LivenessProbe: @unchecked Sendable {
   private func didEnd(_ result: Result<HTTPClientTiming, HTTPClientError>) {
     transfer = nil
     guard let onFailure else { return }
-    // One that refuses connections may still be finishing its responses, and closes them by itself.
+    // A refused connection is not a failure. The coordinator may still be finishing its responses, and will close those
+    // connections itself.
     guard case .failure(let error) = result, error.code == .timeout || error.code == .connect && !error.isRefused
     else { return schedule() }
     failure = error

@@ -1,27 +1,29 @@
 import JSON
 
-/// Members of which `GET /nodes` says the same, so that a large cluster needs one line for them.
+/// A group of cluster members for which `GET /nodes` reports the same problem or the same missing features. Grouping
+/// lets a large cluster be reported with one line per group.
 struct NodeGroup {
   private static let namesShown = 3
 
   private(set) var members: [String]
+  /// The problem, or the list of missing features, that the members have in common.
   let text: String
   /// Whether the members' `problem` is only a warning.
   let isWarning: Bool
 
-  /// `a, b, c and 30 more`.
+  /// The members' names, abbreviated as in `a, b, c and 30 more`.
   var names: String {
     let first = members.prefix(Self.namesShown).joined(separator: ", ")
     return members.count > Self.namesShown ? "\(first) and \(members.count - Self.namesShown) more" : first
   }
 
-  /// By their `problem`, errors first.
+  /// Groups the members by their `problem` field. Errors come before warnings.
   static func withProblems(in response: JSONValue, named isWanted: (String) -> Bool = { _ in true }) -> [NodeGroup] {
     let all = groups(in: response) { $0["name"]?.string.map(isWanted) == true ? $0["problem"]?.string : nil }
     return all.filter { !$0.isWarning } + all.filter(\.isWarning)
   }
 
-  /// By the features of the coordinator's release that they lack.
+  /// Groups outdated members by which features of the coordinator's release they lack.
   static func outdated(in response: JSONValue) -> [NodeGroup] {
     groups(in: response) { $0["missing_features"]?.elements?.compactMap(\.string).joined(separator: "; ") }
   }

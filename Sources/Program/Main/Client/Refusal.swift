@@ -1,11 +1,12 @@
 import HTTP
 import JSON
 
-/// A request that the coordinator refused: RFC 9457's problem as lines for people.
+/// Formats a coordinator's error response (an RFC 9457 problem document) as text for the user.
 struct Refusal {
   let text: String
 
-  /// The coordinator speaks to programs: what a person types instead.
+  /// The coordinator's messages refer to HTTP endpoints. Each pair maps such a reference to its command-line
+  /// equivalent.
   private static let commands = [
     ("GET /batches/{id}/errors", "`ignareo errors ID`"), ("GET /batches", "`ignareo batches`"),
     ("GET /pools", "`ignareo pools`"), ("GET /nodes", "`ignareo nodes`"),
@@ -16,20 +17,21 @@ struct Refusal {
     ("?status=unknown", "--status unknown"),
   ]
 
-  /// The title and the detail, then a line for each of the bad tasks that the problem lists.
+  /// Builds the text from the problem's title and detail, followed by one line for each invalid task that the problem
+  /// lists.
   init(status: Int, problem: JSONValue) {
     let title = problem["title"]?.string ?? "the coordinator returned \(status)"
     var text = Table.printable(title)
     if let detail = problem["detail"]?.string, detail != title { text += ": \(Table.printable(detail))" }
     let faults = problem["errors"]?.elements ?? []
-    // The detail tells the first one, and where it is the only one there is nothing to add.
+    // `detail` already describes the first error, so a single error is not listed again.
     for line in faults.count > 1 ? faults.compactMap(Self.line) : [] { text += "\n  \(line)" }
     self.text = Self.commands.reduce(text) { text, words in
       text.split(separator: words.0, omittingEmptySubsequences: false).joined(separator: words.1)
     }
   }
 
-  /// `line 3, /timeout_s: why`; nil for what says no place.
+  /// Formats one entry of `errors` as `line 3, /timeout_s: reason`. Returns nil if the entry has no location.
   private static func line(_ entry: JSONValue) -> String? {
     let line = entry["line"]?.int.map { "line \($0)" }
     let pointer = entry["pointer"]?.string.flatMap { $0.isEmpty ? nil : $0 }

@@ -1,7 +1,9 @@
-/// Keeps a request that may have taken effect from reaching a coordinator that does not know its idempotency key.
+/// Prevents a request from running twice. After a response is lost, the request may have taken effect, so it may be
+/// resent only to a coordinator that knows its idempotency key: the same coordinator, or one that shares its journal.
 struct ResendGuard {
-  /// Where a response was first lost.
+  /// The first coordinator whose response was lost.
   private(set) var origin: CoordinatorURL?
+  /// The journal ID of `origin`.
   private var journal: String?
 
   /// - Parameter journal: the coordinator's `journal_id`; nil if it reports none.

@@ -3,28 +3,32 @@ import JSON
 import Loop
 import Net
 
-/// Reads a batch's results from one on, and resumes at its cursor when the connection is cut or silent, also at another
-/// coordinator: `seq` rises by one, so that nothing is missed and nothing comes twice.
+/// Streams a batch's results from a given position. If the connection drops or times out, the reader resumes from its
+/// cursor, possibly at another coordinator. Results have consecutive sequence numbers (`seq`), so none is missed or
+/// delivered twice.
 ///
 /// Guarded by: the loop's thread, on which commands run.
 final class ResultReader: @unchecked Sendable {
   private let client: ClusterClient
   private let id: String
-  /// The last `seq` that was handed out; in input order, the last index plus 1.
+  /// The cursor: the `seq` of the last delivered result or, if `isInOrder` is true, that result's task index plus 1.
   private(set) var after: Int
-  /// How the results that are wanted must have ended; empty for any.
+  /// Only results with one of these statuses are read. Empty means all results.
   private let statuses: [String]
+  /// Whether results are read in input order instead of completion order.
   private let isInOrder: Bool
   private let validates: Bool
   private let line: (ArraySlice<UInt8>) -> Void
   private let pause: () -> Void
-  /// Doubles while streams time out empty: a released coordinator sends no heartbeats, and may search for long.
+  /// The stream's idle timeout. It doubles each time a stream times out without any data, because older coordinators
+  /// send no heartbeats and may take a long time to find a matching result.
   private var silenceLimit = ClusterClient.silenceLimit
 
   /// - Parameters:
-  ///   - validates: false if `line` only copies the bytes, which the coordinator has validated.
-  ///   - line: takes each result, one line without its line break.
-  ///   - pause: called when all that has come was handed out: the moment to flush.
+  ///   - validates: whether to validate each result as JSON. Pass false if `line` only copies the bytes, which the
+  ///     coordinator has already validated.
+  ///   - line: called with each result, as one line without the line break.
+  ///   - pause: called after all data received so far has been delivered, so that the caller can flush its output.
   init(
     _ client: ClusterClient, _ id: String, after: Int, statuses: [String] = [], isInOrder: Bool = false,
     validates: Bool = true,
@@ -35,9 +39,10 @@ final class ResultReader: @unchecked Sendable {
     (self.isInOrder, self.validates, self.line, self.pause) = (isInOrder, validates, line, pause)
   }
 
-  /// - Parameter follow: stay until the batch has ended.
+  /// - Parameter follow: whether to keep reading until the batch has ended.
   func read(follow: Bool) async throws(Failure) {
-    // Runs only while results exist and cannot be read, because a running batch may have none for any time.
+    // The retry deadline applies only while results exist but cannot be read. It is reset otherwise, because a running
+    // batch may produce no results for any length of time.
     var patience: Patience?
     var hadEnded = false
     while true {
@@ -50,7 +55,8 @@ final class ResultReader: @unchecked Sendable {
       if failure == nil, !follow || hadEnded && after == start { return }
       if after > start || failure?.code == ClusterClient.silent { patience = nil }
       if follow, failure == nil || after == start {
-        // A response also ends when its coordinator does: only the batch knows whether this was all.
+        // A response also ends when the coordinator shuts down, so check the batch's status to see whether more results
+        // remain.
         guard let batch = BatchStatus(try await client.poll("/batches/\(id)")) else { return }
         hadEnded = batch.hasEnded
         if !hadEnded { patience = nil }
@@ -64,6 +70,7 @@ final class ResultReader: @unchecked Sendable {
     }
   }
 
+  /// Extracts the task index from a result line.
   static func index(of line: ArraySlice<UInt8>) -> Int? {
     var layout = FixedLayoutReader(line)
     if line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), layout.nonNegativeInteger() != nil,
@@ -98,7 +105,7 @@ final class ResultReader: @unchecked Sendable {
       try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: silenceLimit) { [self] chunk in
         (isEmpty, silenceLimit) = (false, ClusterClient.silenceLimit)
         try? lines.feed(chunk) { line, _ in
-          // A line without a number is no result: a heartbeat, or a summary at the end.
+          // A line without a sequence number is a heartbeat or the final summary, not a result.
           guard let seq = seq(of: line), seq > after else { return }
           after = seq
           self.line(line)
@@ -110,7 +117,8 @@ final class ResultReader: @unchecked Sendable {
       if isEmpty, error.code == ClusterClient.silent { silenceLimit = min(silenceLimit * 2, .seconds(3_600)) }
       throw error
     }
-    // A proxy that ends a response by closing the connection hides that it was cut off.
+    // If a proxy ends responses by closing the connection, a truncated response looks complete except for its partial
+    // last line.
     guard lines.bufferedBytes == 0 else { throw Failure("the result stream ended in mid-line", status: .unreachable) }
   }
 }

@@ -1,6 +1,7 @@
 import Flags
 import JSON
 
+/// `ignareo add` and `ignareo close`, which work on an open batch (one that accepts more tasks until it is closed).
 extension Command {
   static let add = Command(
     "add", "ID FILE|-", "adds tasks to an open batch, atomically",

@@ -3,6 +3,7 @@ import Flags
 import Glibc
 import Loop
 
+/// `ignareo backup`, which saves a running coordinator's data as a tar archive.
 extension Command {
   static let backup = Command(
     "backup", "FILE|-", "saves a running coordinator's batches and pools as one consistent file",
@@ -29,9 +30,12 @@ extension Command {
   }
 }
 
+/// Downloads, verifies and saves a backup.
 enum BackupCommand {
-  /// Another snapshot has other bytes, so one that breaks off starts over.
+  /// The maximum number of download attempts. An interrupted download restarts from the beginning, because each request
+  /// gets a different snapshot.
   private static let attempts = 3
+  /// The `Failure.code` of a download that was cut off or is corrupt.
   private static let brokeOff = "backup_broke_off"
 
   static func save(to path: String, _ client: ClusterClient) async throws(Failure) -> BackupContents {

@@ -2,6 +2,7 @@ import Flags
 import JSON
 import Messages
 
+/// `ignareo batch`, which shows the status of one batch.
 extension Command {
   static let batch = Command(
     "batch", "ID", "shows a batch's progress, nodes and task durations",
@@ -28,6 +29,7 @@ extension Command {
   }
 }
 
+/// Formats a batch's status as a table of labels and values.
 enum BatchCommand {
   static func text(_ batch: BatchStatus) -> String {
     var table = Table([.left(""), .left("")])
@@ -58,7 +60,7 @@ enum BatchCommand {
 }
 
 extension BatchStatus {
-  /// What the tasks came to, as far as there are any of a kind.
+  /// The task counts to display, with their labels. Counts of zero are omitted, except for `ok`.
   var counts: [(String, Int)] {
     let states = [
       ("ok", ok), ("error", error), ("cancelled", cancelled), ("unknown", unknown), ("running", running),
@@ -76,7 +78,7 @@ extension BatchStatus.Percentiles {
   }
 }
 
-/// The operand ID, fit for a path.
+/// A batch ID from the command line, validated to be safe in a URL path.
 struct BatchID: CustomStringConvertible, Sendable {
   let description: String
 
@@ -85,6 +87,7 @@ struct BatchID: CustomStringConvertible, Sendable {
   }
 
   init(_ text: String) throws(UsageError) {
+    // Only ASCII digits, letters and hyphens are allowed.
     guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x7a).contains($0 | 0x20) || $0 == 0x2d }) else {
       throw UsageError(
         origin: "ID", reason: "'\(Table.printable(text))' is not a batch id; `ignareo batches` lists them")

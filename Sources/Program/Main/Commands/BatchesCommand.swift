@@ -4,6 +4,7 @@ import HTTP
 import JSON
 import Loop
 
+/// `ignareo batches`, which lists batches.
 extension Command {
   static let batches = Command(
     "batches", "", "lists recent and running batches, newest first",
@@ -22,7 +23,8 @@ extension Command {
         return .well
       }
       var (pages, next) = ([answer], answer["next"]?.string)
-      // Of those further back all that run: one that runs for days is what people look for.
+      // Beyond the first page, fetch only running batches, because users often look for a batch that has been running
+      // for days.
       while let place = next, pages.count < 20 {
         let older = try await client.ask("/batches?state=running&limit=1000&after=\(place)")
         pages.append(older)
@@ -38,9 +40,10 @@ extension Command {
 }
 
 enum BatchesCommand {
-  /// - Parameters:
-  ///   - answers: `{"batches":[…]}` each.
-  ///   - width: the columns that there are.
+  /// Formats pages of `GET /batches` responses as one table. If the table is too wide, `.cut` columns are truncated and
+  /// `.goes` columns are dropped, highest number first.
+  ///
+  /// - Parameter width: the available width, in terminal columns.
   static func table(_ answers: [JSONValue], width: Int = .max) -> String {
     let batches = answers.flatMap { $0["batches"]?.elements ?? [] }.compactMap(BatchStatus.init)
     let hasOwners = batches.contains { $0.owner != nil }
@@ -64,7 +67,7 @@ enum BatchesCommand {
 }
 
 extension JSONValue {
-  /// The value in one line of its own.
+  /// The value serialized as one line of JSON, including the trailing newline.
   var line: String {
     var writer = JSONWriter()
     writer.value(self)

@@ -1,6 +1,7 @@
 import Flags
 import JSON
 
+/// `ignareo cancel`, which cancels a batch.
 extension Command {
   static let cancel = Command(
     "cancel", "ID", "cancels a batch's queued and running tasks; existing results are kept",

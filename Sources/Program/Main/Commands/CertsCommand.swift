@@ -1,6 +1,7 @@
 import Flags
 import Role
 
+/// `ignareo certs`, which manages the CA and the certificates of a cluster's members (its nodes and coordinators).
 extension Command {
   static let certs = Command(
     "certs", "init DIR | issue NAME... | rotate", "manages the cluster's CA, certificates and keys (mTLS)",

@@ -4,6 +4,7 @@ import JSON
 import Messages
 import Net
 
+/// `ignareo change`, which changes the settings of a running batch.
 extension Command {
   static let change = Command(
     "change", "ID", "changes a running batch's priority, limits or secrets",
@@ -35,7 +36,7 @@ extension Command {
 enum ChangeCommand {
   static let priorityFlag = Flag("priority", .value("N"), "-100 to 100; every 10 points double the batch's share")
 
-  /// An empty object if the flags change nothing.
+  /// Builds the body of `PATCH /batches/{id}` from the flags. The body is an empty object if the flags change nothing.
   static func body(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     let priority = try flags.text("priority").map { text throws(UsageError) in
       guard let number = Int(text), -100...100 ~= number else {
@@ -55,13 +56,20 @@ enum ChangeCommand {
 }
 
 extension ClusterClient {
-  /// - Parameter change: what `PATCH /batches/{id}` takes.
-  /// - Returns: the batch as it stands.
+  /// Changes the settings of a batch.
+  ///
+  /// - Parameter change: the body of `PATCH /batches/{id}`.
+  /// - Returns: the batch's updated status.
   func change(_ batch: some CustomStringConvertible, _ change: JSONValue) async throws(Failure) -> JSONValue {
     try await ask(request("/batches/\(batch)", method: "PATCH", json: change))
   }
 
-  /// - Parameter secrets: replace those of the same names first.
+  /// Pauses or resumes a batch.
+  ///
+  /// - Parameters:
+  ///   - secrets: new values for the batch's secrets of the same names, applied before the batch resumes.
+  ///   - resends: whether a batch restored from a backup sends its unfinished non-repeatable tasks, which may already
+  ///     have run.
   func setPaused(
     _ isPaused: Bool, _ batch: some CustomStringConvertible, secrets: Secrets = Secrets(), resends: Bool = false
   )

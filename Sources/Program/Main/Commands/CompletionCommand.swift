@@ -1,5 +1,6 @@
 import Flags
 
+/// `ignareo completion`, which prints a shell completion script.
 extension Command {
   static let completion = Command(
     "completion", "bash|zsh|fish", "prints a shell script that completes commands, flags and ids",

@@ -1,5 +1,6 @@
 import Coordinator
 
+/// `ignareo coordinator`, which runs a coordinator in this process until it is stopped.
 extension Command {
   static let coordinator = Command(
     "coordinator", "", "starts a coordinator, which accepts batches, schedules tasks and stores results",

@@ -2,6 +2,7 @@ import Flags
 import Job
 import Messages
 
+/// `ignareo crawl`, which translates its flags into those of `ignareo run` and runs the resulting job.
 extension Command {
   static let crawl = Command(
     "crawl", "URL...|FILE", "crawls sites, with one result for each URL; repeat the command to resume it",
@@ -35,6 +36,7 @@ extension Command {
     let flags = try CrawlFlags.forRun(given, from: start)
     var plan = try RunPlan(flags, isCrawl: true, writesResults: !LinkCheckFlags.replaceResults(given))
     if start.isFile { plan.listSites() }
+    // `newestFeature` is the most recently introduced feature that the job uses. The coordinator must support it.
     if given.has("check-links") { plan.newestFeature = ("--check-links", MessageVersion.linkChecks) }
     if start.isFile || given.has("max-pages-per-site") {
       plan.newestFeature = (start.isFile ? "a FILE of sites" : "--max-pages-per-site", MessageVersion.sites)

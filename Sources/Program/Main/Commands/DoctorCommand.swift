@@ -2,6 +2,7 @@ import Flags
 import JSON
 import Loop
 
+/// `ignareo doctor`, which checks the health of this machine and of the cluster.
 extension Command {
   static let doctor = Command(
     "doctor", "", "checks this machine and its connection to the cluster, and suggests fixes",
@@ -23,6 +24,7 @@ extension Command {
   }
 }
 
+/// Formats the results of the health checks as text or JSON.
 enum DoctorCommand {
   static func text(_ diagnoses: [Diagnosis]) -> String {
     var table = Table([.left(""), .left(""), .left("")])

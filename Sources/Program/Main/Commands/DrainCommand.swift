@@ -4,6 +4,7 @@ import HTTP
 import JSON
 import Loop
 
+/// `ignareo drain`, which shuts down a node gracefully.
 extension Command {
   static let drain = Command(
     "drain", "NODE", "drains a node: it finishes its running tasks, leaves the cluster and exits",
@@ -28,8 +29,9 @@ extension Command {
   }
 }
 
+/// Starts the drain of a node and, for `--wait`, polls the node's state until the drain ends.
 enum DrainCommand {
-  /// A node that restarts at once is listed as `left` for a second.
+  /// The interval is short because a node that restarts immediately is listed as `left` for only a second.
   private static let pollInterval = Duration.milliseconds(250)
 
   static func ask(_ name: String, _ client: ClusterClient) async throws(Failure) -> JSONValue {
@@ -73,13 +75,15 @@ enum DrainCommand {
     .object {
       $0.member("name", name)
       $0.member("status", "\(end)")
-      // The coordinator settles the tasks of a crashed node later.
+      // Report lost tasks only after a clean exit, because the coordinator determines the outcome of a crashed node's
+      // tasks later.
       guard end == .left else { return }
       $0.member("lost_tasks", ifPresent: progress.lostBatchTasks)
       $0.member("lost_direct_tasks", progress.lostDirectTasks)
     }
   }
 
+  /// Throws if the node did not leave the cluster cleanly, or if tasks were lost.
   private static func check(_ end: DrainProgress.End, of node: String, _ progress: DrainProgress) throws(Failure) {
     guard end == .left else {
       throw Failure(

@@ -3,6 +3,7 @@ import Flags
 import JSON
 import Messages
 
+/// `ignareo errors`, which shows a batch's failures grouped by cause.
 extension Command {
   static let errors = Command(
     "errors", "ID", "shows a batch's failures and warnings so far, grouped by cause",
@@ -21,7 +22,7 @@ extension Command {
         Terminal.write(answer.line)
         return .well
       }
-      // The failures stand even if the nodes cannot be listed.
+      // The node list only adds detail, so the failures are shown even if this request fails.
       let nodes = try? await client.poll("/nodes?role=node")
       Terminal.write(ErrorsCommand.text(answer, nodes: nodes, width: Terminal.outputColumns))
       return .well
@@ -32,10 +33,13 @@ extension Command {
 enum ErrorsCommand {
   private static let mostAdvice = 5
 
+  /// Formats the response of `GET /batches/{id}/errors`.
+  ///
   /// - Parameters:
   ///   - nodes: the body of `GET /nodes`.
-  ///   - showsExamples: false if they are indexes in different batches.
-  ///   - width: the terminal's columns.
+  ///   - showsExamples: whether to show the indexes of example tasks. Pass false if the tasks belong to different
+  ///     batches.
+  ///   - width: the available width, in terminal columns.
   static func text(_ response: JSONValue, nodes: JSONValue? = nil, showsExamples: Bool = true, width: Int = .max)
     -> String
   {
@@ -63,7 +67,7 @@ enum ErrorsCommand {
     return sections.joined(separator: "\n")
   }
 
-  /// A table, or paragraphs if a table would truncate messages.
+  /// Formats the causes as a table, or as paragraphs if a table would truncate the messages.
   private static func list(_ causes: [FailureCause], _ showsExamples: Bool, width: Int) -> String {
     func examples(_ cause: FailureCause) -> String { cause.examples.map(String.init).joined(separator: " ") }
     var table = Table(

@@ -3,6 +3,8 @@ import Glibc
 import Ignareo
 import Loop
 
+/// `ignareo gate`, which runs a rate limiter as a child process of another program. That program asks for a permit
+/// (permission to send one request) before each request, and reports the outcome afterward.
 extension Command {
   static let gate = Command(
     "gate", "", "enforces rate limits for the calling program, as Python's ignareo.Session does",

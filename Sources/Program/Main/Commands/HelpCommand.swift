@@ -1,5 +1,6 @@
 import Flags
 
+/// `ignareo help`, which shows the overview, a command's help page or a task type's help page.
 extension Command {
   static let help = Command(
     "help", "[COMMAND]", "shows this overview, or the help of one command",
@@ -22,7 +23,9 @@ extension Command {
 enum HelpCommand {
   static var overview: String { overview(width: .max) }
 
-  /// - Parameter width: the columns that there are.
+  /// Renders the overview of all commands.
+  ///
+  /// - Parameter width: the available width, in terminal columns.
   static func overview(width: Int) -> String {
     let width = min(width, HelpTable.maxHelpWidth)
     let widestName = Command.all.map { $0.name.count }.max() ?? 0

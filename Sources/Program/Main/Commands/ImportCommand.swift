@@ -3,6 +3,7 @@ import Flags
 import Gossip
 import JSON
 
+/// `ignareo import`, which copies a file-based journal into PostgreSQL.
 extension Command {
   static let importJournal = Command(
     "import", "DIR", "copies a coordinator's data directory into PostgreSQL",

@@ -1,5 +1,6 @@
 import Gossip
 
+/// `ignareo keygen`, which generates a key for encrypting gossip (the cluster's membership protocol).
 extension Command {
   static let keygen = Command(
     "keygen", "", "generates a gossip key: 32 bytes in base64",

@@ -4,6 +4,7 @@ import HTTP
 import JSON
 import Net
 
+/// `ignareo keys`, which lists and rotates the keys that encrypt gossip (the cluster's membership protocol).
 extension Command {
   static let keys = Command(
     "keys", "list | install KEY | use KEY | remove KEY", "lists and rotates a running cluster's gossip keys",
@@ -56,7 +57,10 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
 }
 
 enum KeysCommand {
-  /// The order for a member that answered `GET /keys` so, encrypted with a key that it holds.
+  /// Builds the body of `POST /keys`: the key change, encrypted with a key that both the user and the cluster have.
+  ///
+  /// `held` contains the user's keys, which were read from `file`. `answer` comes from `GET /keys`; it lists the
+  /// cluster's keys and includes a single-use challenge that prevents replay.
   static func body(
     _ change: KeyChange, isForced: Bool, _ held: Keyring, _ file: String, _ answer: JSONValue
   ) throws(Failure) -> [UInt8] {
@@ -71,7 +75,8 @@ enum KeysCommand {
     return order.sealed(with: key)
   }
 
-  /// - Parameter answer: `{"ok":…,"keys":[…],"members":[…]}`.
+  /// Formats a `/keys` response (`{"ok":…,"keys":[…],"members":[…]}`) as a table of keys and a table of cluster
+  /// members.
   static func table(_ answer: JSONValue) -> String {
     var keys = Table([.left("KEY"), .right("MEMBERS"), .right("PRIMARY ON")])
     answer["keys"]?.forEachElement { key in
@@ -89,7 +94,8 @@ enum KeysCommand {
     return keys.text() + "\n" + members.text()
   }
 
-  /// What the person should know besides the table: who is left behind, or that there was nothing to do.
+  /// Returns a note to print after the tables if some members did not apply the change, or if there was no key to
+  /// remove.
   static func remark(_ change: KeyChange, _ before: JSONValue, _ after: JSONValue) -> String? {
     let failed = (after["members"]?.elements ?? []).filter { $0["outcome"]?.string == "failed" }
       .compactMap { $0["name"]?.string }

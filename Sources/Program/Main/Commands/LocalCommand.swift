@@ -6,6 +6,7 @@ import JSON
 import Loop
 import Net
 
+/// `ignareo local`, which runs a private coordinator and node in one process on behalf of a parent program.
 extension Command {
   static let local = Command(
     "local", "", "starts a private cluster for the calling program, as Python's Cluster.local() does",
@@ -24,10 +25,11 @@ extension Command {
     let journal = try ScratchDirectory.create()
     defer { Directory.removeTree(journal) }
     return try runOnLoop { [configuration] loop in
-      // The client shows what tasks print, and raises their errors.
+      // Log only errors, because the client already shows the tasks' output and raises their errors.
       let cluster = try await EmbeddedCluster(
         configuration, journal: journal, access: .loopback(tokens), logLevel: .error)
-      // Often, because the node has far more slots once a program with an event loop runs there.
+      // The node reports to the coordinator often, because its capacity rises sharply once an asynchronous worker
+      // program starts on it.
       cluster.connect(reportingEvery: .milliseconds(200))
       let ready = JSONValue.object {
         $0.member("event", "ready")

@@ -1,6 +1,7 @@
 import Flags
 import Ignareo
 
+/// `ignareo node`, which runs a node in this process until it is stopped.
 extension Command {
   static let node = Command(
     "node", "", "starts a node, which joins the cluster through gossip and runs tasks",
@@ -26,7 +27,7 @@ extension Command {
 }
 
 enum NodeCommand {
-  /// What the log says of a node that was told to join nobody.
+  /// Returns a hint to log if the node was started without `--join`; otherwise nil.
   static func remark(_ flags: ScannedFlags) -> String? {
     guard flags.values("join").isEmpty else { return nil }
     return "without --join this node is a cluster of its own until another member joins it: start a coordinator "

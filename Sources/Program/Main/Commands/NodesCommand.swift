@@ -5,6 +5,7 @@ import HTTP
 import JSON
 import Loop
 
+/// `ignareo nodes`, which lists the cluster's members (nodes and coordinators).
 extension Command {
   static let nodes = Command(
     "nodes", "", "lists the cluster's members with their state and load",
@@ -41,7 +42,7 @@ extension Command {
   }
 }
 
-/// A column of `ignareo nodes` that appears once a member reports its figure.
+/// A resource usage column of `ignareo nodes`. The column is shown only if at least one member reports a value for it.
 private enum ResourceColumn: CaseIterable {
   case cpu, memory, disk
 
@@ -63,14 +64,19 @@ private enum ResourceColumn: CaseIterable {
   }
 }
 
+/// Builds the query and formats the output of `ignareo nodes`. If the table is too wide, `.cut` columns are truncated
+/// and `.goes` columns are dropped, highest number first.
 enum NodesCommand {
-  /// A longer table is hard to sum up by eye.
+  /// A table with more rows than this gets a summary line.
   private static let shortTable = 10
+  /// How many dead or departed members an abridged table shows.
   private static let goneShown = 5
   private static let problemsShown = 10
+  /// The maximum width, in characters, of the list of members that suspect a member of having failed.
   private static let accusersWidth = 16
 
-  /// The member's side checks the values: it may know more than this program.
+  /// Builds the query string from the filter flags. Validation is left to the server, which may be newer and accept
+  /// more values.
   static func query(_ flags: ScannedFlags) -> String {
     let items = ["state", "role", "tag"].flatMap { name in
       flags.values(name).map { Query.Item(name: name, value: $0) }
@@ -78,9 +84,9 @@ enum NodesCommand {
     return items.isEmpty ? "" : "?" + Query(items: items).encoded
   }
 
-  /// - Parameters:
-  ///   - answer: `{"cluster":{…},"nodes":[…]}` as the contract says.
-  ///   - width: the columns that there are.
+  /// Formats a `GET /nodes` response (`{"cluster":{…},"nodes":[…]}`) as a table.
+  ///
+  /// - Parameter width: the available width, in terminal columns.
   static func table(_ answer: JSONValue, width: Int = .max, omitting: Set<String> = []) -> String {
     let nodes = (answer["nodes"]?.elements ?? []).filter { !omitting.contains($0["name"]?.string ?? "") }
     let hasFailures = nodes.contains { ($0["failed"]?.int ?? 0) > 0 }
@@ -112,14 +118,15 @@ enum NodesCommand {
     return table.text(width: width)
   }
 
-  /// The names of all but the latest members that are dead or have left. A fleet of spot machines has hundreds.
+  /// Returns the names of the dead or departed members to omit, which are all but the most recent few. A fleet of spot
+  /// instances has hundreds of such members.
   static func longGone(_ response: JSONValue) -> Set<String> {
     let gone = (response["nodes"]?.elements ?? []).filter { ["dead", "left"].contains($0["state"]?.string) }
     let oldestFirst = gone.sorted { $0["since"]?.string ?? "" < $1["since"]?.string ?? "" }
     return Set(oldestFirst.dropLast(goneShown).compactMap { $0["name"]?.string })
   }
 
-  /// Nil for a short table.
+  /// Returns a line with the cluster's totals, or nil if the table is short and complete.
   static func summary(_ response: JSONValue, omitted: Int) -> String? {
     guard omitted > 0 || response["nodes"]?.elements?.count ?? 0 > shortTable else { return nil }
     func count(_ name: String) -> Int { response["cluster"]?[name]?.int ?? 0 }
@@ -129,7 +136,8 @@ enum NodesCommand {
       + (omitted == 0 ? "" : "; --state dead,left shows the \(Quantity.count(omitted)) not listed")
   }
 
-  /// A line for each problem of members, for each older release, and for the members that are open.
+  /// Returns warning lines: one for unauthenticated (`open`) members, one per distinct problem, and one per group of
+  /// outdated members.
   static func problems(_ answer: JSONValue) -> [String] {
     let nodes = answer["nodes"]?.elements ?? []
     let open = nodes.filter { $0["open"]?.bool == true && $0["state"]?.string == "alive" }.count
@@ -149,10 +157,11 @@ enum NodesCommand {
     return doors + lines.map { Table.printable("ignareo nodes: \($0)") }
   }
 
-  /// Milliseconds to a tenth.
+  /// Formats milliseconds with one decimal place.
   private static func brief(_ milliseconds: Double) -> String { "\((milliseconds * 10).rounded() / 10)" }
 
-  /// `alive, slow`: what holds besides the state, and who suspects a suspect.
+  /// Formats the STATE cell, such as `alive, slow`: the member's state, any further conditions, and the members that
+  /// suspect it of having failed.
   private static func state(_ node: JSONValue, isBrief: Bool) -> String {
     var words = [node["state"]?.string ?? "-"]
     if node["standby"]?.bool == true { words.append("standby") }
@@ -167,7 +176,8 @@ enum NodesCommand {
     let suspecting = node["suspected_by"]
     let accusers = suspecting?.string.map { [$0] } ?? suspecting?.elements?.compactMap(\.string) ?? []
     let names = accusers.joined(separator: " ")
-    // One dead node's accusers would otherwise push the load of all nodes off a terminal.
+    // Show a count instead of a long list of names. One long cell would widen the column and push the load columns off
+    // the terminal.
     let isCounted = isBrief && names.count > accusersWidth
     if !accusers.isEmpty { words.append("by \(isCounted ? Quantity.counted(accusers.count, "member") : names)") }
     return words.joined(separator: ", ")

@@ -2,6 +2,9 @@ import Flags
 import JSON
 import Messages
 
+/// `ignareo pause` and `ignareo resume`.
+///
+/// A batch is "in doubt" if it comes from restored or outdated data, so its unfinished tasks may already have run.
 extension Command {
   static let pause = pausing(
     "pause", "pauses a batch until `ignareo resume`; tasks already dispatched continue", true)
@@ -33,7 +36,7 @@ enum PauseCommand {
     "resend", .boolean, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
     readsEnvironment: false)
 
-  /// The body of a `PATCH`.
+  /// Builds the body of a `PATCH` request that pauses or resumes a batch or queue.
   static func body(isPaused: Bool, secrets: Secrets = Secrets(), resends: Bool = false) -> JSONValue {
     .object {
       $0.member("paused", isPaused)
@@ -42,7 +45,7 @@ enum PauseCommand {
     }
   }
 
-  /// For a batch or queue in doubt that was resumed without `--resend`.
+  /// Returns the notice to print when a batch or queue that was in doubt is resumed without `--resend`.
   static func abandonedNote(of kind: String, retrying batch: String) -> String {
     "The \(kind) was in doubt, so its unfinished non-repeatable tasks are not sent, and end as unknown. "
       + "`ignareo retry \(batch) --status unknown` sends them, perhaps a second time."

@@ -1,6 +1,8 @@
 import Flags
 import JSON
 
+/// `ignareo pools` and `ignareo pool`. A pool is a named collection of items (JSON values) on the coordinator. A batch
+/// creates tasks by filling a template with items that it takes from pools.
 extension Command {
   static let pools = Command(
     "pools", "", "lists the pools, which hold items for task templates",
@@ -43,7 +45,7 @@ extension Command {
   }
 }
 
-/// What the person asked of `pool`.
+/// The parsed arguments of `ignareo pool`.
 struct PoolPlan: Sendable {
   enum Work: Sendable {
     case show, close, drop
@@ -77,7 +79,7 @@ struct PoolPlan: Sendable {
     }
   }
 
-  /// Makes sure that the name of a pool or queue is safe in a path. The coordinator checks the rest.
+  /// Checks that the name of a pool or queue is safe in a URL path. The coordinator does the remaining validation.
   static func check(_ name: String, of kind: String) throws(UsageError) {
     guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
       throw UsageError(
@@ -91,7 +93,9 @@ struct PoolPlan: Sendable {
     return number
   }
 
-  /// - Returns: the pool; nil for one that is gone.
+  /// Performs the requested action.
+  ///
+  /// - Returns: the pool's status, or nil if there is none to show, as after `drop`.
   func run(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
     switch work {
     case .show: return try await client.ask("/pools/\(name)")
@@ -105,7 +109,7 @@ struct PoolPlan: Sendable {
 }
 
 enum PoolCommand {
-  /// - Parameter answer: `{"pools":[…]}`.
+  /// Formats a `GET /pools` response (`{"pools":[…]}`) as a table.
   static func table(_ answer: JSONValue) -> String {
     var table = Table([
       .left("NAME"), .left("STATE"), .right("ITEMS"), .right("FREE"), .right("LEASED"), .right("USED"),

@@ -1,6 +1,8 @@
 import Flags
 import JSON
 
+/// `ignareo queues` and `ignareo queue`. A queue accepts tasks and produces results indefinitely. The coordinator
+/// stores it as a chain of batches.
 enum QueueCommand {
   static let list = Command(
     "queues", "", "lists the queues, which take tasks and give results without end",

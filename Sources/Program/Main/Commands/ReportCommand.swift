@@ -1,6 +1,7 @@
 import Flags
 import Job
 
+/// `ignareo report`, which saves a batch's HTML report.
 extension Command {
   static let report = Command(
     "report", "ID", "writes a batch's report as a self-contained HTML file",
@@ -25,7 +26,7 @@ extension Command {
 }
 
 enum ReportCommand {
-  /// A file that is there stays as it is where the coordinator gives no report.
+  /// Downloads the report and writes it to `output`. If the download fails, an existing file is left unchanged.
   static func save(_ id: BatchID, to output: OutputFile, _ client: ClusterClient) async throws(Failure) {
     let page = try await client.send(client.request("/batches/\(id)/report")).body
     output.begin()

@@ -4,6 +4,7 @@ import Glibc
 import Job
 import Loop
 
+/// `ignareo restore`, which extracts a backup into a new data directory.
 extension Command {
   static let restore = Command(
     "restore", "FILE|-", "restores a backup into a new coordinator data directory",
@@ -35,13 +36,14 @@ extension Command {
 }
 
 enum RestoreCommand {
+  /// Extracts and verifies the backup. On failure or cancellation, deletes everything that was extracted.
   static func extract(_ input: InputFile, into path: String, on loop: EventLoop) async throws -> BackupContents {
     let directory = try RestoredDirectory(path)
     var contents = BackupContents()
     do {
       while case let piece = try await input.next(on: loop), !piece.isEmpty {
         for event in try contents.read(piece) { try directory.apply(event) }
-        // Reading a file never suspends, and the loop has to see a signal.
+        // Reading a file never suspends, so yield to the event loop to let it handle signals.
         try await loop.sleep(for: .zero)
       }
       try contents.finish()

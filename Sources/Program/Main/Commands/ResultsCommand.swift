@@ -6,6 +6,7 @@ import JSON
 import Job
 import Loop
 
+/// `ignareo results`, which prints a batch's results from a coordinator or directly from its data directory.
 extension Command {
   static let results = Command(
     "results", "ID", "prints a batch's results in completion order",
@@ -26,7 +27,8 @@ extension Command {
       Flag("items", .boolean, "one row for each item of a batch with --each", readsEnvironment: false),
       Flag("in-order", .boolean, "in input order instead of completion order"),
     ] + FailConditions.flags + [
-      // A coordinator's IGNAREO_DATA does not say that none is to be asked.
+      // Ignore `IGNAREO_DATA`. That variable configures a coordinator, and does not mean that the user wants to read
+      // offline.
       Flag(
         "data", .value("DIR"), "read results offline from a coordinator's data directory",
         readsEnvironment: false)
@@ -41,17 +43,21 @@ extension Command {
   }
 }
 
-/// What the person asked of `results`.
+/// The parsed arguments of `ignareo results`, and the code that runs the command.
 struct ResultsPlan {
   let id: BatchID
+  /// Only results with a sequence number above this value are printed.
   let after: Int
   let follow: Bool
+  /// The data directory to read (`--data`), or nil to read from a coordinator.
   let folder: String?
   let statuses: [String]
   let isInOrder: Bool
+  /// The output file and format.
   let choice: OutputChoice
+  /// The `--fail-if` conditions, which determine the exit code.
   let conditions: FailConditions
-  /// Data that are asked for in a form are never a table.
+  /// Whether the results may be shown as a table on a terminal. False if the user asked for a specific format or file.
   let mayBeTable: Bool
 
   init(_ flags: ScannedFlags) throws(UsageError) {
@@ -88,7 +94,8 @@ struct ResultsPlan {
   }
 
   func run(_ client: ClusterClient, _ output: OutputFile) async throws(Failure) -> ExitCode {
-    // A coordinator that is not there from the start is no connection that was cut: that ends the command at once.
+    // Fail immediately if the coordinator is unreachable from the start. `ResultReader` would treat that as a dropped
+    // connection and keep retrying.
     _ = try await client.ask("/batches/\(id)")
     output.begin()
     let writer = writer(output)
@@ -122,7 +129,7 @@ struct ResultsPlan {
     return try await conditions.judge(ended, at: client)
   }
 
-  /// Prints what a coordinator's folder holds of the batch.
+  /// Prints the batch's results directly from a coordinator's data directory.
   func print(from folder: String, to output: OutputFile) throws -> ExitCode {
     guard let uuid = UUIDv7(id.description) else {
       throw UsageError(origin: "ID", reason: "'\(id)' is not a batch id; `ls \(folder)/batches` lists them")

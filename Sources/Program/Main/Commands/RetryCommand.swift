@@ -7,6 +7,7 @@ import Loop
 import Messages
 import Net
 
+/// `ignareo retry`, which runs a batch's failed tasks again as a new batch.
 extension Command {
   static let retry = Command(
     "retry", "ID", "retries a batch's failed tasks as a new batch, and follows it",
@@ -38,13 +39,15 @@ extension Command {
   }
 }
 
-/// What the person asked of `retry`.
+/// The parsed arguments of `ignareo retry`, and the code that runs the command.
 struct RetryPlan: Sendable {
   private let id: BatchID
   private let query: String
   private let filter: RetryFilter
   private let secrets: Secrets
+  /// Whether to include tasks that were already retried (`--again`).
   private let isAgain: Bool
+  /// Whether to ask the user for confirmation before retrying tasks that may have taken effect.
   private let asks: Bool
   private let detach: Bool
   private let wantsJSON: Bool
@@ -67,6 +70,7 @@ struct RetryPlan: Sendable {
   func run(_ client: ClusterClient, _ output: OutputFile?) async throws(Failure) -> ExitCode {
     try await confirm(client)
     let answer: JSONValue
+    // Set if an earlier batch has already retried these tasks.
     var earlier: JSONValue?
     do throws(Failure) {
       var request = client.request("/batches/\(id)/retry?new=\(!isAgain)\(query)", method: "POST")
@@ -113,9 +117,10 @@ struct RetryPlan: Sendable {
     return try await conditions.judge(ended, at: client)
   }
 
+  /// Warns if some of the tasks may already have taken effect and, in a terminal, asks the user whether to continue.
   private func confirm(_ client: ClusterClient) async throws(Failure) {
     var request = client.request("/batches/\(id)/retryable?new=\(!isAgain)\(query)")
-    // It reads every result.
+    // Disable the timeout, because the coordinator has to read every result of the batch.
     request.timeout = nil
     do throws(Failure) {
       guard let warning = Self.warning(try await client.ask(request), errorsCommand: "errors \(id)") else { return }
@@ -127,7 +132,8 @@ struct RetryPlan: Sendable {
     if asks, !Self.isConfirmed("retry anyway?") { throw Failure("nothing was sent") }
   }
 
-  /// Nil if the preview has no task that may have taken effect.
+  /// Returns a warning if `preview` (a count of the tasks to retry) includes tasks that may have taken effect;
+  /// otherwise nil.
   static func warning(_ preview: JSONValue, errorsCommand: String) -> String? {
     guard let unsafe = preview["may_have_executed"]?.int, unsafe > 0 else { return nil }
     return "\(Quantity.count(unsafe)) of \(Quantity.counted(preview["tasks"]?.int ?? unsafe, "task")) may have taken "
@@ -136,17 +142,17 @@ struct RetryPlan: Sendable {
 
   static func isConfirmed(_ question: String) -> Bool {
     Terminal.draw("\(question) [y/N] ")
-    // The command has nothing else to do meanwhile, so it may block its loop.
+    // Blocking the event loop is acceptable here, because the command has nothing else to do.
     return ["y", "yes"].contains(readLine()?.lowercased())
   }
 
-  /// The latest batch that ran some of these tasks again; nil for none.
+  /// Returns the latest batch that has already retried some of these tasks, or nil if there is none.
   private func ranAgain(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
     for _ in 0..<Self.looks {
       let old = try await client.ask("/batches/\(id)")
       if let batch = await ranAgain(old, client) { return batch }
       if old["retried_as"] == nil { return nil }
-      // Somebody else asked a moment ago, and his batch is not there yet.
+      // Another client may have just requested a retry whose batch does not exist yet, so wait and poll again.
       do { try await client.loop.sleep(for: .milliseconds(200)) } catch {
         throw Failure("interrupted", status: .interrupted)
       }
@@ -154,11 +160,14 @@ struct RetryPlan: Sendable {
     return nil
   }
 
+  /// How many times to poll for a retry batch that is still being created.
   private static let looks = 25
 
+  /// Returns the latest of the retry batches listed in `old` (the original batch's status) whose filters overlap with
+  /// this command's filters.
   private func ranAgain(_ old: JSONValue, _ client: ClusterClient) async -> JSONValue? {
     for retry in (old["retried_as"]?.elements ?? []).reversed().compactMap(\.string) {
-      // It may have been deleted since.
+      // The retry batch may have been deleted.
       guard let batch = try? await client.ask("/batches/\(retry)") else { continue }
       func words(_ name: String) -> [String] { batch[name]?.elements?.compactMap(\.string) ?? [] }
       func isOther(_ wanted: Set<String>, _ theirs: [String]) -> Bool {

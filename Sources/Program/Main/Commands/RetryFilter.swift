@@ -3,13 +3,14 @@ import HTTP
 import JSON
 import Messages
 
-/// Which failed tasks of a batch or a queue a command takes.
+/// The parsed flags `--status`, `--code` and `--host`, which select the failed tasks of a batch or queue that a command
+/// acts on.
 struct RetryFilter: Sendable {
-  /// How the tasks that are wanted have ended, with which codes, and at which hosts; none for any.
+  /// The result statuses, error codes and hosts to match. An empty set matches everything.
   let statuses: Set<String>
   let codes: Set<String>
   let hosts: Set<String>
-  /// Each is `name=value`.
+  /// The filter as URL query parameters, each of the form `name=value`.
   let parameters: [String]
 
   init(_ flags: ScannedFlags, statuses allowed: [String]) throws(UsageError) {

@@ -5,6 +5,7 @@ import Job
 import Loop
 import Messages
 
+/// `ignareo run`, which runs a job: a set of tasks whose progress is saved, so that repeating the command resumes it.
 extension Command {
   static let runJob = Command(
     "run", "FILE|-|URL...", "runs a job to completion, with no cluster needed; repeat the command to resume it",
@@ -40,11 +41,13 @@ extension Command {
 }
 
 extension RunPlan {
+  /// Reads and checks the input, logs in if `--login` is given, and runs the job. The job runs on a cluster if `node`
+  /// is nil, and otherwise on a node and a coordinator inside this process.
   func perform(_ flags: ScannedFlags) throws -> ExitCode {
     let input = try submit.source.input()
     let hasOutput = writesResults && !submit.source.isDryRun && !job.showsResponses
     let output = hasOutput ? try OutputFile(submit.output.path ?? "-", besides: input) : nil
-    // Under nohup, SIGHUP stays ignored.
+    // Handle SIGHUP only if it is not already ignored, as it is under `nohup`.
     var hangup = sigaction()
     sigaction(SIGHUP, nil, &hangup)
     let signals = [SIGINT, SIGTERM] + (hangup.__sigaction_handler.sa_handler == nil ? [SIGHUP] : [])
@@ -56,10 +59,13 @@ extension RunPlan {
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
         if let (name, version) = newestFeature { try await preflight.checkSupport(of: name, since: version) }
+        // Until the login has run, use placeholder values for its secrets so that the tasks can be checked.
         if let login { plan.submit.secrets = try login.standIns() }
         let reader = try await JobReader(input, job, plan.submit, cache, preflight, on: client.loop)
         var warnings = preflight.warnings
         if let login, !submit.source.isDryRun {
+          // Pagination, crawls and the cache may count a 404 as a success, so they need a reference page that reveals
+          // an expired login.
           let needsWitness = reader.tasks.hasPages || cache != nil
           let cookies =
             cache?.isOffline == true

@@ -3,8 +3,11 @@ import Flags
 import JSON
 import Simulation
 
+/// Reads scenario files for `ignareo simulate`. A scenario describes a simulated cluster run. Its file may end with a
+/// record: the lines that the run is expected to produce.
 extension SimulateCommand {
-  /// What precedes a line `----` in a file, and the record that follows it, if one does.
+  /// Reads a scenario file. The text before a `----` line is the scenario, and the lines after it, if any, are the
+  /// expected record.
   static func read(
     _ path: String, _ flags: ScannedFlags
   ) throws(UsageError) -> (scenario: Scenario, record: [String]?) {
@@ -38,14 +41,16 @@ extension SimulateCommand {
   }
 }
 
-/// The record that a scenario's file expects of its run.
+/// The record that a scenario file expects its run to produce.
 struct ExpectedRecord {
   let lines: [String]
   let path: String
-  /// Nil where the run is the file's own; else why the record is none of it.
+  /// The reason why the record does not apply to this run, such as a different seed. Nil if the run uses the file's own
+  /// settings.
   let isOther: String?
 
-  /// The first line that differs, in words for people; nil where none does, or the run is another one.
+  /// Describes the first line that differs from `record`. Returns nil if all lines match or if the comparison is
+  /// skipped.
   func difference(from record: [String]) -> String? {
     guard isOther == nil else { return nil }
     for place in 0..<max(lines.count, record.count) {
@@ -60,7 +65,7 @@ struct ExpectedRecord {
   private static func shown(_ line: String?) -> String { line.map(Table.printable) ?? "end of record" }
 }
 
-/// For programs: one line of JSON.
+/// A simulation report that can be printed as one line of JSON.
 protocol PrintableReport: SimulationReport {
   func write(into writer: inout JSONWriter)
 }
@@ -112,7 +117,7 @@ extension FailoverReport: PrintableReport {
 }
 
 extension Report: PrintableReport {
-  /// The names are those that `Benchmarks/suite/gossip_scale.py` reads.
+  /// `Benchmarks/suite/gossip_scale.py` depends on these field names.
   func write(into writer: inout JSONWriter) {
     writer.member("scenario", scenario.name)
     writer.member("seed", seed)

@@ -4,6 +4,8 @@ import Glibc
 import JSON
 import Simulation
 
+/// The scaling benchmark of `ignareo simulate`, which measures the coordinator's CPU time per task with a given number
+/// of simulated nodes.
 extension SimulateCommand {
   static func showScaling(_ flags: ScannedFlags) throws -> ExitCode {
     try refuse(["members", "lifeguard"], of: "membership", flags)
@@ -11,6 +13,8 @@ extension SimulateCommand {
       throw flags.error(name, "\(DispatchScaling.scenario) is a benchmark: its runs are not reproducible")
     }
     let nodes = try flags.integer("nodes", in: DispatchScaling.sizes) ?? 5
+    // `--beside` is the assumed extra cost per task, in microseconds, of work that is not simulated: sockets, HTTP and
+    // JSON.
     let given = flags.text("beside") ?? "0"
     guard let beside = Double(given), (0...1_000).contains(beside) else {
       throw flags.error("beside", "'\(given)' is not a number from 0 to 1000, such as 1.8")
@@ -20,6 +24,7 @@ extension SimulateCommand {
     return .well
   }
 
+  /// Returns the CPU time that the current thread has used.
   private static func threadTime() -> Duration {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
@@ -27,11 +32,12 @@ extension SimulateCommand {
   }
 }
 
+/// Formats the measurements of the scaling benchmark as JSON or text.
 extension ScalingFigures {
   private var ratePerSecond: Double { Double(tasks) / measured.inSeconds }
   private func microsecondsPerTask(_ time: Duration) -> Double { time.inSeconds * 1e6 / Double(max(1, tasks)) }
 
-  /// The names are those that `Benchmarks/suite/scaling.py` reads.
+  /// The measurements as one line of JSON. `Benchmarks/suite/scaling.py` depends on these field names.
   fileprivate var jsonLine: [UInt8] {
     var writer = JSONWriter()
     writer.object {
