@@ -66,10 +66,16 @@ extension Command {
   }
 }
 
+/// Implements `ignareo simulate`, which runs a deterministic simulation from a seed and prints its report.
+///
+/// A scenario is the script of events and failures to simulate. A checker verifies an invariant during the run. A
+/// membership scenario file can also contain a record: the lines that a run with the file's own settings must
+/// reproduce.
 enum SimulateCommand {
-  /// Goes on behind a run that fails. In one process, for to start one takes longer than a small run.
+  /// Performs all `--runs` runs, and continues after a run that fails. The runs share one process, because starting a
+  /// process takes longer than a small run.
   ///
-  /// - Parameter passes: makes the run of that number, from 0.
+  /// - Parameter passes: performs the run with the given zero-based number, and returns whether it passed.
   static func eachRun(_ flags: ScannedFlags, _ passes: (UInt64) throws -> Bool) throws -> ExitCode {
     let runs = try flags.integer("runs", in: 1...10_000_000) ?? 1
     if runs > 1, flags.has("trace") {
@@ -78,7 +84,9 @@ enum SimulateCommand {
     return try (0..<UInt64(runs)).count(where: passes) == runs ? .well : .failed
   }
 
-  /// - Returns: whether all checkers passed, and the run is as its record says.
+  /// Runs one membership simulation and prints its report.
+  ///
+  /// - Returns: whether all checkers passed and the run matches the scenario file's record, if that is compared.
   static func showMembership(_ flags: ScannedFlags, run: UInt64) throws -> Bool {
     let (report, expected) = try membership(flags, run: run)
     let passed = try show(report, flags)
@@ -88,6 +96,8 @@ enum SimulateCommand {
     return false
   }
 
+  /// Prints the report, and writes the `--trace` file if one was requested.
+  ///
   /// - Returns: whether all checkers passed.
   static func show(_ report: some PrintableReport, _ flags: ScannedFlags) throws -> Bool {
     if let path = flags.text("trace") { try write(report, to: path) }
@@ -95,6 +105,7 @@ enum SimulateCommand {
     return report.passed
   }
 
+  /// Runs one membership simulation. `run` is added to the seed. `expected` is the scenario file's record, if any.
   static func membership(_ flags: ScannedFlags, run: UInt64 = 0) throws -> (report: Report, expected: ExpectedRecord?) {
     try refuse(["nodes", "beside"], of: "batch", flags)
     let given = try seed(flags)
@@ -147,6 +158,7 @@ enum SimulateCommand {
     return FailoverSimulation.run(seed: try (seed(flags) ?? anySeed) &+ run, nodes: nodes)
   }
 
+  /// Throws if any of the flags `names` is set, because they apply only to the simulation `machine`.
   static func refuse(_ names: [String], of machine: String, _ flags: ScannedFlags) throws(UsageError) {
     for name in names where flags.has(name) { throw flags.error(name, "applies only to `simulate \(machine)`") }
   }

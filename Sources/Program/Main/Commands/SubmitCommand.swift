@@ -5,6 +5,8 @@ import Job
 import Loop
 
 extension Command {
+  /// `ignareo submit`: validates the flags and opens the input and output. `Submit` then uploads the tasks and follows
+  /// the batch.
   static let submit = Command(
     "submit", "FILE|-|URL...", "submits a batch of tasks and follows it until it finishes",
     examples: [

@@ -2,9 +2,9 @@ import Flags
 import Ignareo
 import JSON
 
-/// All that there is to say of one task type, for people: its arguments in prose, from their schema.
+/// The help page of one task type. It describes the type's arguments in prose, based on their JSON Schema.
 struct TaskTypePage {
-  /// `{"name","summary","arguments":a JSON Schema}`.
+  /// The task type as JSON, with the members `name`, `summary` and `arguments` (a JSON Schema).
   let type: JSONValue
 
   init(builtIn name: String) throws(UsageError) {
@@ -22,7 +22,7 @@ struct TaskTypePage {
     }
   }
 
-  /// - Parameter answer: of `GET /task-types`.
+  /// Finds the task type `name` in `answer`, the body returned by `GET /task-types`.
   init(_ name: String, in answer: JSONValue) throws(Failure) {
     let types = answer["task_types"]?.elements ?? []
     guard let type = types.first(where: { $0["name"]?.string == name }) else {
@@ -60,7 +60,7 @@ struct TaskTypePage {
     argument["examples"]?.elements?.first.map { "\"\(key.string)\":\(Table.printable($0.text))" } ?? ""
   }
 
-  /// The arguments that must be there, each with its example.
+  /// Returns a JSON object with the example value of each required argument.
   private func sample(_ schema: JSONValue?, _ required: Set<String>) -> String {
     let members = (schema?["properties"]?.members ?? []).filter { required.contains($0.key.string) }
     return "{" + members.map { example($0.key, $0.value) }.joined(separator: ",") + "}"

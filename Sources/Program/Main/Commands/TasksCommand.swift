@@ -25,8 +25,10 @@ extension Command {
   }
 }
 
+/// Formats the list of task types that `ignareo tasks` prints.
 enum TasksCommand {
-  /// The table where it fits, else a paragraph for each type: some have more arguments than a line holds.
+  /// Returns a table if it fits into `width` columns. Some types have too many arguments for one line, so the fallback
+  /// is a paragraph for each type.
   static func text(_ answer: JSONValue, width: Int) -> String {
     let table = table(answer)
     guard table.split(separator: "\n").contains(where: { TextWidth.of(String($0)) > width }) else { return table }
@@ -39,7 +41,8 @@ enum TasksCommand {
     return types.text(width: width)
   }
 
-  /// - Parameter answer: `{"task_types":[{"name","summary","arguments":a JSON Schema}]}`.
+  /// Formats `answer`, the body returned by `GET /task-types`: `{"task_types":[{"name","summary","arguments"}]}`, where
+  /// `arguments` is a JSON Schema.
   static func table(_ answer: JSONValue) -> String {
     var table = Table([.left("TASK"), .left("WHAT IT DOES"), .left("ARGUMENTS")])
     answer["task_types"]?.forEachElement { type in
@@ -48,7 +51,7 @@ enum TasksCommand {
     return table.rows.isEmpty ? "no task types: no node has joined yet\n" : table.text()
   }
 
-  /// The schema's properties; those that may be left out in brackets.
+  /// Lists the schema's property names, with the optional ones in brackets.
   private static func arguments(_ schema: JSONValue?) -> String {
     guard let properties = schema?["properties"]?.members, !properties.isEmpty else { return "any" }
     let required = Set(schema?["required"]?.elements?.compactMap(\.string) ?? [])

@@ -3,6 +3,8 @@ import Net
 import Role
 
 extension Command {
+  /// `ignareo token`: creates, lists and revokes API tokens. It edits the files in the cluster's CA directory, and does
+  /// not contact the cluster.
   static let token = Command(
     "token", "new | list | remove NAME", "manages the API tokens of a secured cluster",
     examples: [

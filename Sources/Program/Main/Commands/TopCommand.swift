@@ -23,7 +23,8 @@ extension Command {
     }
     Signals.block([SIGINT, SIGTERM])
     return try ClusterClient.runUntilSignal(flags) { client in
-      // Before the screen is taken: a coordinator that is not there is said like everywhere.
+      // Fetch the first frame before taking over the screen, so that an unreachable coordinator is reported as in any
+      // other command.
       let first = try await TopCommand.frame(client)
       await TopScreen(client, first).run()
       return .well
@@ -31,8 +32,10 @@ extension Command {
   }
 }
 
+/// Helpers for `ignareo top`. A frame is one JSON event of the coordinator's `/events` stream, which reports the state
+/// of the cluster once per second.
 enum TopCommand {
-  /// The first frame, which has everything.
+  /// Fetches the stream's first frame, which is a complete snapshot.
   static func frame(_ client: ClusterClient) async throws(Failure) -> JSONValue {
     var first: JSONValue?
     try await client.followCluster { frame in
@@ -51,7 +54,7 @@ enum TopCommand {
 }
 
 extension ClusterClient {
-  /// Hands out what the coordinator tells of the whole cluster each second, until `take` wants no more.
+  /// Reads the server-sent events of `/events` and passes each frame to `take`, until `take` returns false.
   func followCluster(_ take: @escaping (JSONValue) -> Bool) async throws(Failure) {
     var lines = LineSplitter()
     try await follow(

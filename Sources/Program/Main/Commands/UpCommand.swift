@@ -5,6 +5,8 @@ import Loop
 import Role
 
 extension Command {
+  /// `ignareo up`: starts a local cluster of child processes. Its members (one coordinator and the nodes) share the
+  /// memory budget equally.
   static let up = Command(
     "up", "", "starts a coordinator and nodes on this machine, each in its own process",
     examples: ["ignareo up", "ignareo up --nodes 8 --data ignareo-data"],

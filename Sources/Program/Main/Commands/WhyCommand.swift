@@ -24,7 +24,7 @@ extension Command {
         let storage = BatchStatus(isQueuedTask ? try await client.ask("/batches/\(id)") : answer)?.fullStorage
         var text = index == nil ? WhyCommand.batch(answer) : WhyCommand.task(answer, showsReason: storage == nil)
         if index == nil, let last = answer["last_in_line"]?.int {
-          // It may have ended meanwhile: then there is nothing to tell of it.
+          // The task may have finished since the first request, in which case it has no queue position to report.
           let task = try await client.ask("/batches/\(id)/tasks/\(last)")
           if answer["silent_lease"] == nil, let line = WhyCommand.limit(task) {
             text.append("Task \(last), one of the last: \(line).")
@@ -32,13 +32,14 @@ extension Command {
         }
         if index == nil, let batch = BatchStatus(answer), !batch.hasEnded, batch.failing != nil || batch.error > 0 {
           let errors = try await client.ask("/batches/\(id)/errors")
-          // Failures are more often the cause than the queue that they produce, so they follow the counts.
+          // Failures are more often the root cause than the backlog that they produce, so list them directly after the
+          // counts.
           text.insert(contentsOf: WhyCommand.failures(errors), at: 1)
           if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
         }
-        // No other fix has an effect while the store is full.
+        // Report a full journal first, because no other fix has an effect until there is space.
         text.insert(contentsOf: storage?.sentences ?? [], at: 0)
-        // The explanation of the batch stands even if the nodes cannot be listed.
+        // The explanation is still useful if the nodes cannot be listed, so ignore that error.
         if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
         let lines = text.map { HelpTable.wrappingLongLines(Table.printable($0), to: Terminal.outputColumns) + "\n" }
         Terminal.write(lines.joined() + WhyCommand.diagnostics(answer))
@@ -48,9 +49,14 @@ extension Command {
   }
 }
 
-/// Sentences, one a line.
+/// Builds the text of `ignareo why` from the coordinator's JSON responses. Each returned string is printed on its own
+/// line.
+///
+/// A task's key (usually its host) groups the tasks that share a rate or concurrency limit. A lease grants a node the
+/// use of that limit for a bounded time.
 enum WhyCommand {
-  /// Each call looks at some of the tasks.
+  /// Finds the index of the task whose user-defined ID is `task`. Each request searches only part of the batch, so this
+  /// pages through it.
   fileprivate static func index(
     of task: String, in id: BatchID, _ client: ClusterClient
   ) async throws(Failure) -> Int {
@@ -63,6 +69,7 @@ enum WhyCommand {
     throw Failure("no task of batch \(id) has the id '\(Table.printable(task))'")
   }
 
+  /// Explains what a batch is waiting for, given the response to `GET /batches/{id}`.
   static func batch(_ answer: JSONValue) -> [String] {
     guard let batch = BatchStatus(answer) else { return ["the coordinator's response is not a batch"] }
     guard !batch.hasEnded else {
@@ -100,8 +107,8 @@ enum WhyCommand {
     return lines
   }
 
-  /// An unreachable node is the likelier cause than a missing task type or tag, so it comes first. `problems` has
-  /// the details.
+  /// Explains that no reachable node can run the tasks. The sentence names the unreachable nodes first, because they
+  /// are a likelier cause than a missing task type or tag. `problems(_:of:)` adds details about those nodes.
   private static func unreachable(_ nodes: [JSONValue], _ batch: JSONValue) -> String {
     let types = batch["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ")
     let need = types.map { "the task type \($0): `ignareo tasks` lists theirs" } ?? "the tags that `where` asks for"
@@ -109,6 +116,7 @@ enum WhyCommand {
     return "The coordinator cannot reach \(names), and no reachable node has \(need)."
   }
 
+  /// Explains that tasks are waiting because the node that holds their limit's lease has stopped responding.
   private static func silentHolder(_ lease: JSONValue) -> [String] {
     let (node, key) = (lease["node"]?.string ?? "?", lease["key"]?.string ?? "a host")
     let (silence, left) = (lease["silent_s"]?.double ?? 0, lease["expires_in_s"]?.double ?? 0)
@@ -120,6 +128,8 @@ enum WhyCommand {
     ]
   }
 
+  /// Describes up to three groups of nodes that have a problem.
+  ///
   /// - Parameters:
   ///   - response: the body of `GET /nodes`.
   ///   - names: the nodes of interest; nil for all.
@@ -128,7 +138,7 @@ enum WhyCommand {
     return groups.prefix(3).map { "\($0.members.count == 1 ? "Node" : "Nodes") \($0.names): \($0.text)." }
   }
 
-  /// The most frequent cause of retries, and of final errors.
+  /// Describes the most frequent cause of retries and the most frequent cause of final errors.
   static func failures(_ errors: JSONValue) -> [String] {
     [("failing", "Attempts are failing and being retried"), ("groups", "Tasks have failed")].compactMap {
       member, lead in
@@ -136,6 +146,7 @@ enum WhyCommand {
     }
   }
 
+  /// Describes the state and the attempts of one task.
   static func task(_ answer: JSONValue, showsReason: Bool = true) -> [String] {
     var lines = ["Task \(answer["index"]?.int ?? 0) is \(answer["state"]?.string ?? "?")."]
     if let lease = answer["silent_lease"] {
@@ -159,7 +170,8 @@ enum WhyCommand {
     return lines
   }
 
-  /// A worker's traceback and output, which must not be folded; empty for other tasks.
+  /// Returns the traceback and last output of the worker process that ran the task; empty if there are none. The caller
+  /// must not wrap these lines.
   static func diagnostics(_ task: JSONValue) -> String {
     let error = task["result"]?["error"] ?? task["attempts"]?.elements?.compactMap { $0["error"] }.last
     let blocks = [("", error?["traceback"]), ("Last output:\n", task["result"]?["worker"]?["output"])]
@@ -169,7 +181,8 @@ enum WhyCommand {
     }.joined()
   }
 
-  /// `shop.example: 5/s allowed, 1,204 ahead, about 4 min 01 s`; nil for a task that waits at no limit.
+  /// Describes the task's position in the queue of its limit, such as `shop.example: 5/s allowed, 1,204 ahead, about 4
+  /// min 01 s`. Returns nil if the task is not waiting for a limit.
   static func limit(_ task: JSONValue) -> String? {
     guard let limit = task["limit"], let ahead = limit["ahead"]?.int else { return nil }
     let time = limit["eta_s"]?.double.map { ", about \(Quantity.span(seconds: $0))" } ?? ""
@@ -177,7 +190,7 @@ enum WhyCommand {
       "\(limit["key"]?.string ?? "its key"): \(LimitText.words(limit)) allowed, \(Quantity.count(ahead)) ahead\(time)"
   }
 
-  /// What a reason of the API means, and the way out.
+  /// Explains a `waiting_for` value of the API, and how to resolve it.
   private static func sentence(_ reason: String, _ answer: JSONValue) -> String {
     let until = answer["until"]?.string.map { ", until \($0)" } ?? ""
     let types = answer["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ") ?? ""

@@ -1,6 +1,6 @@
 import Flags
 
-/// A script for bash 4.4 or later that needs no other package.
+/// Generates the completion script for bash 4.4 or later. The script does not need the bash-completion package.
 enum BashCompletion {
   static func script(_ commands: [Command]) -> String {
     let cases = commands.map { command in
@@ -11,7 +11,8 @@ enum BashCompletion {
     return head(commands.map(\.name).joined(separator: " ")) + cases + tail
   }
 
-  /// `@files`, `@table:batches`, `text,json`; `@` for what nobody can guess.
+  /// Encodes a completion as one word for the script, such as `@files`, `@table:batches` or `text,json`. A bare `@`
+  /// means that there are no suggestions.
   private static func word(_ completion: Completion) -> String {
     switch completion {
     case .nothing: "@"

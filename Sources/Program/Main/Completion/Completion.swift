@@ -1,13 +1,14 @@
 import Flags
 import Job
 
-/// What a shell can offer for a word, read from the help page's own name for it: `FILE|-`, `text|json`, `ID`.
+/// The suggestions that a shell can offer for an operand or a flag's value. They are derived from its placeholder in
+/// the help page, such as `FILE|-`, `text|json` or `ID`.
 enum Completion: Equatable {
   case nothing
   case files
   case folders
   case words([String])
-  /// The first column of a command's table: the cluster is asked.
+  /// The first column of the table that the named command prints. Running that command queries the cluster.
   case column(of: String)
 
   init(_ operand: String) {
@@ -20,6 +21,7 @@ enum Completion: Equatable {
     case "FIELD": self = .words(ResultField.known)
     case "COMMAND": self = .words(Command.all.map(\.name))
     default:
+      // Lowercase ASCII words (a to z) are literal choices, not placeholders.
       let areWords = parts.allSatisfy { $0.utf8.allSatisfy { (0x61...0x7a).contains($0) } }
       self = areWords && !parts.isEmpty ? .words(parts) : .nothing
     }
@@ -27,12 +29,13 @@ enum Completion: Equatable {
 }
 
 extension Completion {
-  /// Takes the names out of a table. Others chose them: one that is not plain could run as a command in the shell.
+  /// A shell filter that prints the first column of a table. The names come from other users, so the filter drops any
+  /// name with special characters, which the shell could execute as a command.
   static let firstColumn = "awk 'NR > 1 && $1 ~ /^[A-Za-z0-9._:-]+$/ { print $1 }'"
 }
 
 extension Flag {
-  /// nil for a toggle.
+  /// The suggestions for the flag's value; nil for a Boolean flag, which takes none.
   var completion: Completion? {
     switch valueKind {
     case .boolean: nil
@@ -42,14 +45,14 @@ extension Flag {
 }
 
 extension Command {
-  /// What may stand at each place behind the command's name: of `NAME [add FILE|- | close | drop]` a name, then one of
-  /// three words, then a file.
+  /// The suggestions for each operand position after the command's name. For example, the usage
+  /// `NAME [add FILE|- | close | drop]` yields a name, then one of three words, then a file.
   var places: [Completion] {
     let text = operands.filter { !"[]".contains($0) }
     let ways = text.split(separator: " | ").map { $0.split(separator: " ").map(String.init) }
     guard let first = ways.first else { return [] }
     guard ways.count > 1 else { return first.map(completion) }
-    // The first way begins with what is common to all.
+    // The first alternative begins with the uppercase operands that all alternatives share.
     let common = Array(first.prefix { $0 == $0.uppercased() })
     let branches = [Array(first.dropFirst(common.count))] + ways.dropFirst()
     let rest = branches.compactMap { $0.count > 1 ? $0[1] : nil }
@@ -61,7 +64,7 @@ extension Command {
   }
 }
 
-/// The shells that are served.
+/// The shells for which `ignareo completion` can generate a script.
 enum CompletionShell: String, CaseIterable {
   case bash, zsh, fish
 

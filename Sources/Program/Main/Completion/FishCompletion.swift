@@ -1,6 +1,6 @@
 import Flags
 
-/// A script for fish.
+/// Generates the completion script for the fish shell.
 enum FishCompletion {
   static func script(_ commands: [Command]) -> String {
     let lines = commands.flatMap { command in
@@ -29,10 +29,11 @@ enum FishCompletion {
 
   private static func value(_ flag: Flag) -> String {
     guard let completion = flag.completion else { return "" }
-    // -x: with -r alone fish offers files beside the words.
+    // Use `-x` unless files are wanted, because with `-r` alone fish also suggests file names.
     return (completion == .files ? " -r" : " -x") + (offer(completion).map { " " + $0 } ?? "")
   }
 
+  /// Returns the options of fish's `complete` that produce these suggestions; nil if there are none.
   private static func offer(_ completion: Completion) -> String? {
     switch completion {
     case .nothing: nil

@@ -1,6 +1,7 @@
 import Flags
 
-/// A script for zsh, to be read after `compinit` or kept as `_ignareo` in a folder of `fpath`.
+/// Generates the completion script for zsh. Source it after `compinit`, or save it as `_ignareo` in a directory of
+/// `fpath`.
 enum ZshCompletion {
   static func script(_ commands: [Command]) -> String {
     let names = commands.map { "    \(quoted("\($0.name):\($0.summary)"))\n" }.joined()
@@ -38,7 +39,7 @@ enum ZshCompletion {
       """
   }
 
-  /// `--output=[write the results there]:FILE:_files`.
+  /// Returns the flag's specification for zsh's `_arguments`, such as `--output=[write the results there]:FILE:_files`.
   private static func specification(_ flag: Flag) -> String {
     let summary = escaped(flag.summary, "[]:\\")
     guard let completion = flag.completion else { return "--\(flag.name)[\(summary)]" }

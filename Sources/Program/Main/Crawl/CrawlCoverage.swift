@@ -3,26 +3,31 @@ import Flags
 import JSON
 import Job
 
-/// Reads all results of a crawl, to tell the user what it has not covered.
+/// Reads all results of a crawl, and warns the user about pages that the crawl did not cover.
+///
+/// A setup result (`CrawlSetup`) comes from a task that fetched no page, such as a read of robots.txt or a sitemap. A
+/// trap is a URL pattern that generates endless pages, such as a calendar.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class CrawlCoverage: ResultObserver, @unchecked Sendable {
+  /// The members of a result's value that only this command reads, each with the bytes of its JSON key for a fast
+  /// search.
   private static let reports = [LinkReport.field, LinkEvidence.field, OmittedLinks.field].map {
     (name: $0, sign: Array("\"\($0)\":".utf8))
   }
 
   private var skipped: SkippedList?
-  /// The user has asked for no more than the start URLs.
+  /// Whether the flags limit the crawl to its start URLs, so that finding a single page is expected.
   private let isBounded: Bool
   private var follow: FollowWatch
-  /// Results that are not redirects, up to two.
+  /// The number of results that are not redirects, capped at two.
   private var pageCount = 0
   private var hasFailure = false
   private var hasBegun = false
   /// Nil unless the sites come from a file.
   private var sites: SiteWatch?
   private var replay: ReplayWatch?
-  /// The user's counts omit these results.
+  /// The number of setup results, which the counts shown to the user omit.
   private(set) var setups = CrawlSetup.Counts()
 
   init(_ flags: ScannedFlags, hasSeparateSites: Bool) throws(UsageError) {
@@ -60,7 +65,7 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     hasFailure = hasFailure || result["status"]?.isString("ok") != true
   }
 
-  /// A result without the members that only the command reads.
+  /// Returns the result without the `reports` members, which are not meant for the user's output.
   func shown(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     Self.reports.reduce(line) { line, report in
       guard line.firstMatch(of: report.sign) != nil, let result = try? JSONValue.parse(line),
@@ -70,11 +75,11 @@ final class CrawlCoverage: ResultObserver, @unchecked Sendable {
     }
   }
 
-  /// Writes the file of `--skipped`.
+  /// Writes the `--skipped` file, and returns the notices to show to the user.
   ///
   /// - Parameters:
-  ///   - isComplete: whether every task has its result.
-  ///   - counts: the skipped URLs of the last batch.
+  /// - isComplete: whether every task has a result.
+  ///   - counts: the number of URLs that the last batch skipped, by reason.
   func end(isComplete: Bool, skipped counts: [(reason: String, count: Int)]) throws(Failure) -> [Notice] {
     guard hasBegun else { return [] }
     var notices: [Notice] = []

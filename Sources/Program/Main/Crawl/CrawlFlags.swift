@@ -5,7 +5,8 @@ import JSON
 import Job
 import Tables
 
-/// The flags of `crawl`, which amount to those of a `run` with one task, or with one for each row of a file.
+/// Defines the flags of `ignareo crawl`, and translates them into the flags of an equivalent `ignareo run`. That run
+/// starts with one task, or with one task for each row of a file of sites.
 enum CrawlFlags {
   private static let own = [
     Flag(
@@ -35,18 +36,20 @@ enum CrawlFlags {
     Flag("keep-columns", .boolean, "with a FILE: put the cells of each page's row first", readsEnvironment: false),
   ]
 
-  /// The flags of `run` that concern templates, or requests other than a page's.
+  /// The flags of `run` that `crawl` does not inherit, because they concern templates or requests other than page
+  /// fetches.
   private static let withheld = Set(
     CurlFlags.bodyNames + [
       "template", "task", "arg", "url", "method", "keep-columns", "open", "results-to", "rows", "next", "next-while",
       "max-pages",
       "next-total", "curl", "read-store", "sha256", "ok-if", "repeatable",
     ])
-  /// In place of a row's URL, with which the other arguments are checked.
+  /// A placeholder for a row's URL, used to validate the other arguments.
   private static let exampleURL = "http://site.example/"
 
   static let flags = own + LinkCheckFlags.flags + RunPlan.flags.filter { !withheld.contains($0.name) }
 
+  /// Validates the flags of `crawl`, and returns the equivalent flags of `run`.
   static func forRun(_ flags: ScannedFlags, from start: CrawlStart) throws(UsageError) -> ScannedFlags {
     let arguments = try self.arguments(flags, start)
     var run = flags
@@ -56,12 +59,12 @@ enum CrawlFlags {
       try check(arguments, url: urls[0], flags)
       run.operands = [urls[0]]
       run.set("template", [task(arguments, url: "{{url}}").text])
-      // They may be in the environment for `run`.
+      // Clear the file flags, which may be set in environment variables meant for `run`.
       for name in CrawlStart.fileFlags { run.set(name, []) }
     case .file:
       try check(arguments.setting("url", to: nil), url: exampleURL, flags)
       run.set("template", [task(arguments, url: nil).text])
-      // Sites that deny access say nothing about the other sites.
+      // Never stop early by default, because some sites denying access does not mean that the others will.
       if !run.has("stop-after") { run.set("stop-after", ["0"]) }
       if !run.has("outage-timeout"), run.text("limit")?.contains("auto") != false {
         run.set("outage-timeout", ["\(CrawlLimits.longestWaitForSite.components.seconds)"])
@@ -77,7 +80,7 @@ enum CrawlFlags {
     return run
   }
 
-  /// What the user must know before a crawl with credentials starts; nil for any other.
+  /// Returns the warning to show before a crawl with credentials starts; nil if the crawl has none.
   static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
     let layers = [plan.submit.source.order.template?.task, plan.submit.request.overrides]
     guard layers.contains(where: { $0?["args"].map(CrawlCredentials.are) == true }) else { return nil }
@@ -91,7 +94,8 @@ enum CrawlFlags {
     return sites + actions
   }
 
-  /// The `http` arguments of a first task, without a URL unless `--arg` names its column.
+  /// Builds the `http` arguments of the crawl's initial tasks. They include a URL only if `--arg` names the column that
+  /// holds it.
   private static func arguments(_ flags: ScannedFlags, _ start: CrawlStart) throws(UsageError) -> JSONValue {
     let (urls, credentials): ([String], [String]?) =
       if case .urls(let urls, let credentials) = start { (urls, credentials) } else { ([], nil) }
@@ -125,7 +129,9 @@ enum CrawlFlags {
     }
   }
 
-  /// - Parameter url: nil for the rows of a file.
+  /// Builds the template of the crawl's initial tasks.
+  ///
+  /// - Parameter url: nil if the URLs come from the rows of a file.
   private static func task(_ arguments: JSONValue, url: String?, extract: JSONValue? = nil) -> JSONValue {
     .object { task in
       task.member("task", "http")
@@ -142,7 +148,7 @@ enum CrawlFlags {
     }
   }
 
-  /// Reports a mistake under its flag, before anything is sent.
+  /// Validates a sample task before anything is sent, and attributes any error to the flag that caused it.
   private static func check(_ arguments: JSONValue, url: String, _ flags: ScannedFlags) throws(UsageError) {
     if let save = try SavePattern(flags, isEmbedded: !flags.has("coordinator")), !save.isDirectory {
       throw flags.error("save", "needs a directory in a crawl, such as site/")
@@ -162,7 +168,8 @@ enum CrawlFlags {
       : flags.error("arg", String(fault.trimmingPrefix("/args/")))
   }
 
-  /// Of a table. They are named, because the first results may all lack some.
+  /// Returns the default columns of table output. They are listed explicitly, because columns inferred from the first
+  /// results could miss some fields.
   private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue, hasSites: Bool) -> [String] {
     let extracted = flags.values("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
     let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }

@@ -2,20 +2,22 @@ import Flags
 import HTTP
 import Loop
 
-/// The operands of `crawl`.
+/// The starting point of `ignareo crawl`, parsed from its operands: start URLs, or a file of sites.
 enum CrawlStart {
-  /// They share one scope. A user and password are moved from the URLs to `credentials`, as `auth.basic` takes them.
+  /// Start URLs, which share one scope (the set of URLs that the crawl may follow). Any user and password are moved
+  /// from the URLs to `credentials`, in the form of the task argument `auth.basic`.
   case urls([String], credentials: [String]?)
-  /// Each row is a site of its own.
+  /// The path of a file in which each row is a separate site.
   case file(String)
 
-  /// The flags of `run` that say how to read a file.
+  /// The flags of `run` that control how an input file is read.
   static let fileFlags =
     SourcePlan.fileFlags.map(\.name).filter { $0 != "dry-run" } + ["skip-invalid", "keep-columns", "url"]
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     guard let first = flags.operands.first else { throw UsageError(origin: "URL", reason: "is missing") }
-    // `docs.example` may be a mistyped URL, or the directory of an earlier `--save`.
+    // Only an existing non-directory counts as a file, because an operand like `docs.example` may be a URL without its
+    // scheme, or a directory that an earlier `--save` created.
     if !first.contains("://"), first == "-" || (try? FileStatus(at: first).isDirectory) == false {
       try Self.checkForFile(flags)
       self = .file(first)

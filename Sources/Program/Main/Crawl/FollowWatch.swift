@@ -3,19 +3,21 @@ import Fetch
 import Flags
 import JSON
 
-/// Notices that `--follow` has ended a crawl early: a selector has found no link, or a rule has forbidden one.
+/// Detects that a crawl with `--follow` may have ended early, because a CSS selector matched no link or because the
+/// crawl skipped matched links.
 struct FollowWatch {
   private let selectors: [String]
-  /// The reasons for skipping that the user may not expect, with their fixes.
+  /// The skip reasons that may surprise the user, each with advice on how to avoid it.
   private var fixes: [(reason: SkipReason, fix: String)] = [
     (.scope, "--within widens the scope"), (.nofollow, "for your own site, use --ignore-robots"),
     (.robots, "for your own site, use --ignore-robots"),
   ]
-  /// A batch counts its skipped URLs without their source.
+  /// Where the skipped links came from, for the warning. With `--sitemap` it names both possible sources, because a
+  /// batch does not count skipped URLs by source.
   private let source: String
-  /// Indexes of `selectors`.
+  /// The indexes into `selectors` of the selectors that have not matched a link yet.
   private var unmatched: [Int]
-  /// The pages on which the selectors were tried, while one had no link.
+  /// The number of pages searched while at least one selector was still unmatched.
   private(set) var searchedPages = 0
 
   init(_ flags: ScannedFlags) {
@@ -35,7 +37,7 @@ struct FollowWatch {
     unmatched.removeAll { matches[$0].bool == true }
   }
 
-  /// - Parameter listing: tells how to see the skipped URLs.
+  /// - Parameter listing: advice on how to list the skipped URLs.
   func warnings(isComplete: Bool, skipped counts: [(reason: String, count: Int)], listing: String) -> [Notice] {
     var notices: [Notice] = []
     if isComplete, isWatching {
@@ -44,7 +46,8 @@ struct FollowWatch {
       let text = "\(flags) matched no link on \(Quantity.counted(searchedPages, "page")); \(advice)"
       notices.append(.warning(code: "no_link", text))
     }
-    // The user has asked for these links, and each may be the only way to the rest of a list.
+    // Warn about skipped links, because the user asked to follow them, and each may be the only path to the later pages
+    // of a list.
     let causes = fixes.compactMap { reason, fix in
       counts.first { $0.reason == reason.rawValue }.map { "\($0.reason): \($0.count), \(fix)" }
     }

@@ -4,24 +4,29 @@ import JSON
 import Job
 import Pattern
 
-/// `--check-links`: spools the links of all pages, and has them judged after the last result.
+/// Implements `--check-links`. It spools the links of each page as results arrive, and classifies them after the last
+/// result, when the outcome of every link target is known.
+///
+/// A result's evidence (`LinkEvidence`) is the data that its task collected for the link check. `LinkJudge` combines
+/// the evidence of all tasks to find dead and unchecked links.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class LinkAudit: ResultObserver, @unchecked Sendable {
   private let report: ReportFile?
+  /// The initial state of `judge`, to which `begin()` resets it.
   private let emptyJudge: LinkJudge
   private var judge: LinkJudge
-  /// A line `[PAGE,EVIDENCE]` for each page with links.
+  /// One JSON line `[PAGE,EVIDENCE]` for each page that has links.
   private var spool = LineFile()
-  /// The spool is incomplete.
+  /// The first error in writing to `spool`. If it is set, the spool is incomplete.
   private var failure: JobError?
   /// The pages and sitemaps that were searched for links.
   private var pageCount = 0
   private var hasBegun = false
-  /// The results are those of an earlier crawl without `--check-links`.
+  /// Whether the results come from a crawl that was started without `--check-links`.
   private var lacksEvidence = false
 
-  /// Nil without `--check-links`.
+  /// Returns nil unless `--check-links` is set.
   init?(_ flags: ScannedFlags) throws(UsageError) {
     guard flags.has("check-links") else { return nil }
     report = try ReportFile("report", in: flags, columns: ["page", "link", "verdict", "reason"])
@@ -45,7 +50,8 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     let evidence = value?[LinkEvidence.field]
     if value?["crawl"]?.isString("robots") == true, evidence == nil { lacksEvidence = true }
     judge.add(result, LinkEvidence(json: evidence ?? .null, reading: .target))
-    // After a cookie test, the page is not the one that the task began with.
+    // Prefer the final URL to the task's ID (the requested URL). They differ if the site redirected the request to test
+    // for cookie support.
     guard let evidence, evidence["base"] != nil, let page = value?["url"] ?? result["id"] else { return }
     pageCount += 1
     guard evidence["links"] != nil else { return }
@@ -57,7 +63,7 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
 
   func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8> { result }
 
-  /// Writes the file of `--report`.
+  /// Classifies all spooled links, and writes the `--report` file if one was requested.
   ///
   /// - Parameter isComplete: whether every task has its result.
   /// - Returns: nil if there were no results to read.
@@ -77,6 +83,8 @@ final class LinkAudit: ResultObserver, @unchecked Sendable {
     return summary
   }
 
+  /// Classifies the links of each spooled page, adds the findings to `summary`, and passes each to `addRow` as a report
+  /// row.
   private func join(into summary: inout LinkSummary, addRow: ([JSONValue]) -> Void) throws(Failure) {
     let reader = LineFile.Reader(spool)
     while let line = try Failure.wrapping(reader.nextLine) {

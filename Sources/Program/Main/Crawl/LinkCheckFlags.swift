@@ -13,7 +13,7 @@ enum LinkCheckFlags {
       readsEnvironment: false),
   ]
 
-  /// With any of these, the user wants the results too.
+  /// The flags that imply that the user wants the crawl's results in addition to the link report.
   private static let resultFlags = ["output", "columns", "csv", "semicolons", "extract", "each", "events"]
 
   static func check(_ flags: ScannedFlags) throws(UsageError) {
@@ -29,7 +29,8 @@ enum LinkCheckFlags {
     try ReportFile.check("report", in: flags)
   }
 
-  /// Whether the findings are the only output. A line for each URL would bury them.
+  /// Whether the link report replaces the crawl's results as the only output. By default it does, because a result line
+  /// for each URL would bury the dead links.
   static func replaceResults(_ flags: ScannedFlags) -> Bool {
     flags.has("check-links") && !resultFlags.contains(where: flags.has) && !ExtractFlag.wantsMarkdown(flags)
   }

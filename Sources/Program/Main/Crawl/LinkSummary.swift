@@ -1,22 +1,23 @@
 import Crawl
 import JSON
 
-/// Counts the findings of `--check-links`, and keeps as many as a terminal or a CI log can take, grouped by page.
+/// Counts the findings of `--check-links` (dead links, and links that could not be checked). It also keeps a list of
+/// them, grouped by page and short enough for a terminal or a CI log.
 struct LinkSummary {
   private static let shownDead = 500
   private static let shownUnchecked = 20
-  /// A dead link in a footer must not crowd out the others.
+  /// The maximum number of times that one link is listed, so that a dead link in a footer cannot crowd out the others.
   private static let pagesPerLink = 10
   private static let linkCharacters = 500
 
-  /// A link counts once for each page that has it.
+  /// The number of dead links. A link counts once for each page that contains it.
   private var dead = 0
   private var unchecked = 0
   private let pages: Int
   private let hasReport: Bool
   private var lines: [String] = []
   private var shownByVerdict: [LinkProblem.Verdict: Int] = [:]
-  /// By `cause`.
+  /// How often each link has been listed, keyed by the result of `cause(of:_:)`.
   private var shownByLink: [Substring: Int] = [:]
   private var examples: [LinkProblem.Verdict: String] = [:]
 
@@ -25,7 +26,7 @@ struct LinkSummary {
     self.hasReport = hasReport
   }
 
-  /// A check that has read no page is no evidence that the links work.
+  /// Whether the check failed. A check that read no page also fails, because it does not show that the links work.
   var hasFailed: Bool { dead > 0 || pages == 0 }
 
   mutating func add(_ findings: [LinkJudge.Finding], on page: String) {
@@ -45,12 +46,12 @@ struct LinkSummary {
     if !group.isEmpty { lines += ([page] + group).map(Table.printable) }
   }
 
-  /// The same for all links into one missing page, whatever their fragments are.
+  /// Returns a grouping key that is equal for all links to the same missing page, regardless of their URL fragments.
   private static func cause(of finding: LinkJudge.Finding, _ link: Substring) -> Substring {
     link.prefix { $0 != "#" } + " " + finding.problem.reason.prefix(linkCharacters)
   }
 
-  /// Without a final line break.
+  /// The summary for the terminal, without a trailing newline.
   var text: String {
     guard pages > 0 else { return "no link was checked, because no page could be read" }
     let hidden = dead + unchecked - shownByVerdict.values.reduce(0, +)
@@ -61,7 +62,7 @@ struct LinkSummary {
     return (lines + rest + [total]).joined(separator: "\n")
   }
 
-  /// The member `links` of the summary.
+  /// The value of `links` in the command's JSON summary.
   var json: JSONValue {
     .object {
       $0.member("pages", pages)
@@ -70,7 +71,7 @@ struct LinkSummary {
     }
   }
 
-  /// Nil if no link has this verdict.
+  /// Returns a warning with the count and an example of the links that have this verdict; nil if there are none.
   func warning(about verdict: LinkProblem.Verdict) -> Notice? {
     guard let example = examples[verdict] else { return nil }
     let count = Quantity.counted(verdict == .dead ? dead : unchecked, "\(verdict.rawValue) link")

@@ -3,16 +3,20 @@ import Flags
 import JSON
 import Messages
 
-/// Notices that an offline crawl has ended below its bound, because the cache lacks some of its links.
+/// Detects that an `--offline` crawl, which replays cached responses, ended below its page limit because some linked
+/// pages are not in the cache.
+///
+/// An `OnceKey` is a 64-bit hash; here it identifies a site.
 struct ReplayWatch {
   private let maxPages: Int?
   private let maxPagesPerSite: Int?
   private var pageCount = 0
-  /// By `CrawlURL.siteKey`.
+  /// The number of pages of each site, keyed by `CrawlURL.siteKey`.
   private var sitePageCounts: [OnceKey: Int] = [:]
+  /// The sites with links that were omitted because their targets are not in the cache.
   private var sitesWithOmissions: Set<OnceKey> = []
 
-  /// Nil unless the crawl is offline and has a bound.
+  /// Returns nil unless the crawl is offline and has a page limit.
   init?(_ flags: ScannedFlags) throws(UsageError) {
     maxPages = try flags.integer("max-pages", in: 1...CrawlLimits.largestBound)
     maxPagesPerSite = try flags.integer("max-pages-per-site", in: 1...CrawlLimits.largestBound)
@@ -25,7 +29,7 @@ struct ReplayWatch {
     sitesWithOmissions = []
   }
 
-  /// - Parameter isPage: false for a `CrawlSetup`.
+  /// - Parameter isPage: false if the task fetched no page, such as a read of robots.txt (see `CrawlSetup`).
   mutating func observe(_ result: JSONValue, isPage: Bool) {
     if let omitted = result["value"]?[OmittedLinks.field] {
       sitesWithOmissions.formUnion(OmittedLinks(json: omitted).sites)
@@ -36,9 +40,10 @@ struct ReplayWatch {
     sitePageCounts[url.siteKey, default: 0] += 1
   }
 
-  /// Call it for a complete crawl.
+  /// Returns a warning if missing cache entries cut the crawl short. Call this only after the crawl has completed.
   ///
-  /// - Parameter counts: the skipped URLs. Below `--max-pages`, only omitted links have that reason.
+  /// - Parameter counts: the number of skipped URLs by reason. If the crawl stayed below `--max-pages`, URLs with the
+  ///   reason `SkipReason.maxPages` can only be links that were missing from the cache.
   func warning(skipped counts: [(reason: String, count: Int)]) -> Notice? {
     guard pageCount < maxPages ?? .max else { return nil }
     let reasons = Set(counts.filter { $0.count > 0 }.map(\.reason))

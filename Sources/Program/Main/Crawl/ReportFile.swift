@@ -3,12 +3,13 @@ import JSON
 import Job
 import Loop
 
-/// A table that a crawl writes at its end, next to its results.
+/// A CSV or JSON table, such as the `--skipped` or `--report` file, that a crawl writes when it ends, in addition to
+/// its results.
 struct ReportFile {
   private let output: OutputFile
   private var choice = OutputChoice()
 
-  /// Reports a mistake in the flag before any file is opened.
+  /// Validates the flag's path before any file is opened.
   static func check(_ flag: String, in flags: ScannedFlags) throws(UsageError) {
     guard let path = flags.text(flag) else { return }
     if let refusal = ResultFormat.refusal(ofFileName: path) {
@@ -18,7 +19,7 @@ struct ReportFile {
     guard !flags.has("detach") else { throw flags.error(flag, "is written when the crawl ends; omit --detach") }
   }
 
-  /// Nil without the flag.
+  /// Opens the file that `flag` names. Returns nil if the flag is not set.
   init?(_ flag: String, in flags: ScannedFlags, columns: [String]) throws(UsageError) {
     guard let path = flags.text(flag) else { return nil }
     output = try OutputFile(path, flag: flag)
@@ -34,7 +35,7 @@ struct ReportFile {
 
   /// Replaces the file's content with the rows that `body` adds.
   ///
-  /// - Returns: their number.
+  /// - Returns: the number of rows written.
   @discardableResult
   func write(_ body: (_ add: ([JSONValue]) -> Void) throws(Failure) -> Void) throws(Failure) -> Int {
     let writer = ResultWriter(choice, output, emit: Terminal.show)

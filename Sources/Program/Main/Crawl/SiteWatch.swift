@@ -2,14 +2,21 @@ import Crawl
 import JSON
 import Messages
 
-/// Counts the rows of a file that have no result, and the sites of which the crawl has found only one page.
+/// For a crawl whose sites come from a file, counts the rows that got no result and the sites on which only one page
+/// was found.
+///
+/// An `OnceKey` is a 64-bit hash of a URL or a site. `key(.second)` hashes a URL after normalizing it by revision 2 of
+/// the crawler's deduplication rules.
 struct SiteWatch {
-  /// The keys of the start URLs that were offered to the batch, and those of all URLs with a result.
+  /// The keys of the start URLs of the file's rows.
   private var starts: Set<OnceKey> = []
+  /// The keys of all URLs that have a result.
   private var requested: Set<OnceKey> = []
-  /// By `CrawlURL.siteKey`, whether the site has a single result besides redirects, and that is ok.
+  /// For each site (by `CrawlURL.siteKey`), whether it has exactly one result that is not a redirect, and that result
+  /// succeeded.
   private var hasOnePage: [OnceKey: Bool] = [:]
 
+  /// Records the start URL from the result of a seed task, which is the initial task of a row.
   mutating func observe(seed result: JSONValue) {
     if let url = CrawlURL(siteOf: result["meta"]) { starts.insert(url.key(.second)) }
   }
@@ -21,7 +28,7 @@ struct SiteWatch {
     hasOnePage[site] = hasOnePage[site] == nil && result["status"]?.isString("ok") == true
   }
 
-  /// Nil if each row's start URL has a result.
+  /// A warning about start URLs without a result; nil if there are none.
   var missingRows: Notice? {
     let count = starts.count { !requested.contains($0) }
     guard count > 0 else { return nil }
@@ -29,7 +36,7 @@ struct SiteWatch {
     return .warning(code: "rows_left_out", "no result for \(Quantity.counted(count, "start URL")): \(cause)")
   }
 
-  /// Nil if there is no such site.
+  /// Returns a warning about the sites on which only one page was found; nil if there are none.
   ///
   /// - Parameter listing: the advice for seeing the skipped URLs.
   func sitesWithOnePage(listing: String) -> Notice? {

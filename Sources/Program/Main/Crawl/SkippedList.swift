@@ -4,30 +4,35 @@ import JSON
 import Job
 import Messages
 
-/// `--skipped`: each URL that a crawl has found and that has no result, with the reason and a page that refers to it.
+/// Implements `--skipped`: lists each URL that a crawl found but did not fetch, with the reason and a referring page.
 ///
-/// A node cannot know whether another page leads to a URL that it skips, or whether the batch takes one that it offers.
-/// So each result reports its URLs, and the list is what remains of them after the last result.
+/// A task skips some of the links that it finds, and offers the others to the batch as new tasks. Its node cannot know
+/// whether another page leads to a skipped URL, or whether the batch accepts an offered one. So each result reports all
+/// its URLs in groups (offered, or by skip reason), and the list consists of the reported URLs that still have no
+/// result at the end. URLs are compared by `OnceKey`, a 64-bit hash.
 struct SkippedList {
-  /// Beyond so many, URLs are not remembered, and are listed each time that they are found.
+  /// The maximum size of `reported`. Further URLs are not deduplicated, so they are listed each time that they are
+  /// found.
   private static let rememberedLimit = 16_000_000
 
-  /// The crawl began without `--skipped`, and its tasks keep the options of the first.
+  /// Whether the crawl was started without `--skipped`. Its results then report no URLs, because later tasks inherit
+  /// the options of the first task.
   private(set) var lacksReports = false
   private let file: ReportFile
   private let hasSiteQuota: Bool
-  /// The spool is incomplete.
+  /// The first error in writing to `spool`. If it is set, the spool is incomplete.
   private var failure: JobError?
-  /// A line `[URL,GROUP,REFERRER]` for each URL in `reported`.
+  /// One JSON line `[URL,GROUP,REFERRER]` for each reported URL.
   private var spool = LineFile()
   private var reported: Set<OnceKey> = []
-  /// The URLs with a result, as they were requested and as the duplicate rules see them. `max_pages` bounds both.
+  /// The URLs that have a result, exactly as requested. The crawl's `max_pages` bounds this set and `requestedKeys`.
   private var requested: Set<OnceKey> = []
+  /// The same URLs, normalized by the crawl's deduplication rules.
   private var requestedKeys: Set<OnceKey> = []
-  /// The URLs that the batch has taken, but whose tasks have skipped them.
+  /// The URLs that the batch accepted, but whose tasks then sent no request.
   private var unsent: Set<OnceKey> = []
 
-  /// Nil without the flag.
+  /// Returns nil unless `--skipped` is set.
   init?(_ flags: ScannedFlags) throws(UsageError) {
     guard let file = try ReportFile("skipped", in: flags, columns: ["url", "reason", "referrer"]) else { return nil }
     self.file = file
@@ -47,7 +52,7 @@ struct SkippedList {
     let (value, role) = (result["value"], result["value"]?["crawl"]?.string)
     guard role != "skipped" else {
       unsent.insert(OnceKey(url.utf8))
-      // Without a reason, the filters had changed when its task began.
+      // A missing reason means that the URL filters changed before the task started.
       return append(id, value?["reason"]?.string ?? SkipReason.excluded.rawValue, result["meta"]?["referrer"])
     }
     if role == nil {
@@ -61,10 +66,12 @@ struct SkippedList {
     }
   }
 
+  /// Writes the list to the `--skipped` file.
+  ///
   /// - Parameters:
-  ///   - isComplete: if not, a URL that was offered may still get its result.
-  ///   - hasReachedLimit: the batch has skipped URLs for `max_pages`.
-  /// - Returns: how many URLs it has listed.
+  ///   - isComplete: whether the crawl has finished. If not, an offered URL may still get a result.
+  ///   - hasReachedLimit: whether the batch skipped URLs because of `max_pages`.
+  /// - Returns: the number of URLs listed.
   func write(isComplete: Bool, hasReachedLimit: Bool) throws(Failure) -> Int {
     let limit = hasSiteQuota && !hasReachedLimit ? SiteQuota.skipReason : SkipReason.maxPages.rawValue
     if let failure { throw Failure(failure) }
@@ -79,9 +86,10 @@ struct SkippedList {
     }
   }
 
-  /// Nil if the URL is not listed.
+  /// Returns the reason to list for a URL, or nil if the URL must not be listed.
   ///
-  /// - Parameter limit: the reason why the batch has not taken a new URL.
+  /// - Parameter limit: the reason to list for an offered URL that the batch did not accept and that is not a
+  ///   duplicate.
   private func reason(of url: String, in group: String, ifOffered limit: String?) -> String? {
     guard !requested.contains(OnceKey(url.utf8)) else { return nil }
     guard group == LinkReport.offered || group == LinkReport.included else { return group }

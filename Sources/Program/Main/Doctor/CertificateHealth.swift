@@ -6,7 +6,7 @@ import JSON
 enum CertificateHealth {
   private static let namesShown = 5
 
-  /// One for the members' certificates and one for their CA; none without TLS.
+  /// Returns one `ignareo doctor` finding for the members' certificates and one for their CA; none without TLS.
   ///
   /// - Parameter members: the rows of `GET /nodes`.
   static func diagnoses(_ members: [JSONValue], now: Timestamp) -> [Diagnosis] {
@@ -17,7 +17,7 @@ enum CertificateHealth {
     }
   }
 
-  /// - Parameter expiries: of one kind with their members' names, the earliest first.
+  /// - Parameter expiries: pairs of a member's name and a certificate's expiry, all of one kind, the earliest first.
   private static func diagnosis(_ expiries: [(String, CertificateExpiry)], now: Timestamp) -> Diagnosis? {
     guard let (name, first) = expiries.first else { return nil }
     let (subject, date) = (first.kind == .ca ? "CA certificate" : "certificate", first.time.rfc3339.prefix(10))

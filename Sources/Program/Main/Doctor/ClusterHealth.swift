@@ -4,12 +4,14 @@ import JSON
 import Loop
 import Net
 
-/// What the coordinator says, and whether it can be asked.
+/// The cluster checks of `ignareo doctor`: whether the coordinators are reachable and ready, and which problems they
+/// report about the nodes.
 enum ClusterHealth {
-  /// Members hold each other's times against their own.
+  /// The maximum tolerated clock skew in seconds. Skew matters because members compare each other's timestamps with
+  /// their own clocks.
   private static let clocksApart = 5
 
-  /// Of each listed coordinator, then of the cluster.
+  /// Checks each configured coordinator, then the cluster as a whole.
   static func diagnoses(_ client: ClusterClient) async -> [Diagnosis] {
     var found: [Diagnosis] = []
     var date: String?
@@ -21,13 +23,15 @@ enum ClusterHealth {
     }
     guard responds else { return found }
     let clock = [clock(date, now: Int(WallClock.now.milliseconds / 1_000))].compactMap { $0 }
-    // A diagnosis does not wait for a takeover.
+    // Use a zero timeout, so that the check does not wait for a standby to take over.
     let group = CoordinatorGroup(client.group.listed, patience: .zero)
     let impatient = ClusterClient(loop: client.loop, http: client.http, group: group, access: client.access)
     return found + clock + (await nodes(impatient))
   }
 
-  /// - Returns: also its response to `/readyz`, if it is a coordinator.
+  /// Checks one coordinator.
+  ///
+  /// - Returns: the diagnosis, and the server's response to `/readyz` if the server is a reachable coordinator.
   private static func check(
     _ url: CoordinatorURL, _ client: ClusterClient
   ) async -> (Diagnosis, CoordinatorCall.Response?) {
@@ -38,7 +42,7 @@ enum ClusterHealth {
     }
     do throws(HTTPClientError) {
       let readiness = try await get("/readyz")
-      // A node is ready, too, and knows no batches.
+      // A node also responds to `/readyz`, so identify a coordinator by `/batches`, which a node does not serve.
       let batches = try await get("/batches?limit=1")
       if batches.status == 404 {
         return (.ill("coordinator", "\(url) is not a coordinator, perhaps a node", "pass --coordinator URL"), nil)
@@ -89,19 +93,20 @@ enum ClusterHealth {
     return [count] + problems.prefix(10) + releases(answer) + certificates + (await otherProblems(client, answer))
   }
 
-  /// A coordinator up to 0.6.0 has no such list.
+  /// Fetches and converts `GET /problems`. Coordinators up to release 0.6.0 lack that endpoint, so `not_found` is
+  /// ignored.
   private static func otherProblems(_ client: ClusterClient, _ nodes: JSONValue) async -> [Diagnosis] {
     do throws(Failure) { return otherProblems(try await client.poll("/problems"), nodes: nodes) } catch {
       return error.code == "not_found" ? [] : [.advice("problem", "the list of problems was not read", error.text)]
     }
   }
 
-  /// The entries that no other check covers. None fails the command: scripts depend on its exit status, and a cluster
-  /// that scales from zero has tasks without a node.
+  /// Converts the problems that no other check covers. They are only advice and never fail the command, because scripts
+  /// depend on its exit status, and tasks without a node are normal in a cluster that scales from zero.
   ///
   /// - Parameters:
   ///   - response: the body of `GET /problems`.
-  ///   - nodes: that of `GET /nodes`.
+  ///   - nodes: the body of `GET /nodes`.
   static func otherProblems(_ response: JSONValue, nodes: JSONValue) -> [Diagnosis] {
     let reported = Set((nodes["nodes"]?.elements ?? []).filter { $0["problem"] != nil }.map { $0["name"]?.string })
     let others = (response["problems"]?.elements ?? []).compactMap { problem -> Diagnosis? in
@@ -125,8 +130,8 @@ enum ClusterHealth {
     }
   }
 
-  /// How the first node is started; nil where one is alive.
-  /// - Parameter answer: of `GET /nodes`.
+  /// Returns the command line that starts the cluster's first node, or nil if a node is already alive. `answer` is the
+  /// body of `GET /nodes`.
   static func firstNode(_ answer: JSONValue, isLocked: Bool) -> String? {
     guard answer["cluster"]?["alive"]?.int ?? 0 == 0 else { return nil }
     let coordinator = answer["nodes"]?.elements?.first { node in

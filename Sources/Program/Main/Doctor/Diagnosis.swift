@@ -1,4 +1,4 @@
-/// What `doctor` found out about one thing, and the way out where something is wrong.
+/// The outcome of one check of `ignareo doctor`, with a suggested fix if something is wrong.
 struct Diagnosis: Equatable {
   let subject: String
   let isWell: Bool
@@ -9,7 +9,7 @@ struct Diagnosis: Equatable {
     Diagnosis(subject: subject, isWell: true, text: text)
   }
 
-  /// It works, and could be better.
+  /// A check that passed, but with a recommendation.
   static func advice(_ subject: String, _ text: String, _ wayOut: String) -> Diagnosis {
     Diagnosis(subject: subject, isWell: true, text: text, wayOut: wayOut)
   }

@@ -4,9 +4,10 @@ import HTTP
 import Loop
 import Role
 
-/// What this machine gives a member. Each rule takes what the kernel says, so that a test can say it, too.
+/// The local checks of `ignareo doctor`: whether this machine has the resources to run a coordinator or node. The
+/// checks take the kernel's values as parameters, so that tests can supply their own.
 enum LocalHealth {
-  /// Those of the members that listen where nobody said otherwise.
+  /// The default gossip and HTTP ports of coordinators and nodes.
   static let ports = [MemberRole.coordinator, .node].map { ClusterOptions(role: $0) }
     .flatMap { [$0.membership.gossip.port, $0.http.port] }.map(Int.init).sorted()
 
@@ -29,9 +30,11 @@ enum LocalHealth {
     return .ill("memory", text, "run fewer tasks at once: ignareo node --capacity 1000 --memory 200MiB")
   }
 
+  /// Checks whether outgoing connections could occupy one of the default `ports`.
+  ///
   /// - Parameters:
-  ///   - range: from which Linux takes ports for outgoing connections, such as `32768 60999`.
-  ///   - reserved: those that it leaves alone, such as `7946-7947,55555`.
+  ///   - range: the range of ephemeral ports that Linux uses for outgoing connections, such as `32768 60999`.
+  ///   - reserved: the ports that Linux excludes from that range, such as `7946-7947,55555`.
   static func outgoing(_ range: String, _ reserved: String) -> Diagnosis {
     let bounds = range.split { $0.isWhitespace }.compactMap { Int($0) }
     let left = reserved.split { $0 == "," || $0.isWhitespace }.compactMap { part -> ClosedRange<Int>? in
@@ -50,7 +53,7 @@ enum LocalHealth {
   }
 
   private static func disk(_ folder: String) -> Diagnosis {
-    // One that is not there yet will lie beside what is.
+    // If the data directory does not exist yet, check the file system of the working directory instead.
     guard let space = DiskSpace(at: folder) ?? DiskSpace(at: ".") else {
       return .ill(
         "disk", "\(folder) cannot be read: \(String(cString: strerror(errno)))", "specify a directory with --data DIR")

@@ -1,41 +1,47 @@
 import JSON
 
-/// Decides from successive responses of `GET /nodes/{name}` how a drain has ended.
+/// Determines from successive responses to `GET /nodes/{name}` how a drain (the graceful shutdown of a node) ended.
+///
+/// A task is lost if the node left without reporting its outcome. A node's count of lost tasks is settled once it can
+/// no longer rise.
 struct DrainProgress {
   enum End: Equatable {
     case left
     case died
-    /// Another process has the node's name, and the first one was not seen to leave.
+    /// A new process has the node's name, and the original process was never observed leaving.
     case restarted
   }
 
-  /// A node that responds to its coordinator refutes a false death sooner.
+  /// How long a node must stay `dead` before the drain counts as failed. A live node that responds to its coordinator
+  /// refutes a false report of its death within this time.
   private static let deathPatience = Duration.seconds(3)
-  /// For the news of the drain to reach the member that is asked.
+  /// How long the queried member may take to learn that the drain has started.
   private static let startPatience = Duration.seconds(30)
-  /// Longer than a coordinator waits for the last results of a node that has left.
+  /// How long to wait for the count of lost tasks to settle. It exceeds the time that a coordinator waits for the last
+  /// results of a node that has left.
   private static let settlePatience = Duration.seconds(70)
 
   private let lostBefore: Int
   private var wasDraining = false
   private var leftAt: Duration?
   private var deadSince: Duration?
-  /// Since the drain began. Nil if the member that is asked has no final count.
+  /// The number of batch tasks lost since the drain began; nil if the queried member has no settled count.
   private(set) var lostBatchTasks: Int?
+  /// The number of unfinished tasks that were submitted directly to the node, not through a coordinator.
   private(set) var lostDirectTasks = 0
 
-  /// - Parameter node: its row before the drain.
+  /// - Parameter node: the node's status before the drain.
   init(before node: JSONValue) { lostBefore = node["lost_tasks"]?.int ?? 0 }
 
   /// - Parameter elapsed: the time since the drain was requested.
   /// - Returns: nil while the drain continues.
   mutating func update(_ node: JSONValue, elapsed: Duration) -> End? {
     let (state, isSettled) = (node["state"]?.string, node["unsettled"]?.bool != true)
-    // A new coordinator counts from zero.
+    // A count below the initial one comes from a new coordinator, which counts from zero.
     lostBatchTasks = isSettled ? node["lost_tasks"]?.int.map { $0 >= lostBefore ? $0 - lostBefore : $0 } : nil
     lostDirectTasks = node["lost_direct_tasks"]?.int ?? lostDirectTasks
     if state == "left" { leftAt = leftAt ?? elapsed }
-    // The node may be back before its last shard is settled.
+    // Once the node has left, ignore its state, because it may rejoin before the count of lost tasks settles.
     if let leftAt { return isSettled || elapsed - leftAt > Self.settlePatience ? .left : nil }
     deadSince = state == "dead" ? deadSince ?? elapsed : nil
     if let deadSince { return elapsed - deadSince > Self.deathPatience ? .died : nil }

@@ -3,9 +3,12 @@ import Job
 import Loop
 import Net
 
-/// A batch that a command follows to its end, and whose results it may read meanwhile.
+/// Follows a batch until it ends, showing its progress and optionally streaming its results.
+///
+/// An embedded run executes the batch inside this process instead of on a cluster.
 struct FollowedBatch: Sendable {
-  /// A shorter job writes its output, and warns then, soon enough.
+  /// The delay before results are sampled to check the requested fields. A job that ends sooner needs no early check,
+  /// because the same warnings appear when it writes its output.
   private static let sampleDelay = Duration.seconds(2)
 
   private let client: ClusterClient
@@ -21,8 +24,8 @@ struct FollowedBatch: Sendable {
 
   /// Follows a batch at the terminal.
   ///
-  /// - Parameter output: nil if nobody wants the results.
-  /// - Returns: the batch as it ended, as bytes and as values.
+  /// - Parameter output: nil if the results are not needed.
+  /// - Returns: the batch's final status, both as JSON and parsed.
   static func end(_ client: ClusterClient, _ id: String, _ choice: OutputChoice, _ output: OutputFile?)
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
@@ -36,13 +39,15 @@ struct FollowedBatch: Sendable {
 
   func stop(because reason: String) { progress.stop(because: reason) }
 
-  /// Without reading its results.
+  /// Waits for the batch to end, without delivering its results.
   ///
-  /// - Parameter choice: how they will be written; its fields are checked against the first results.
+  /// - Parameter choice: the output options that will be used later. If set, the fields that they name are checked
+  ///   against the first results, to warn early about typos.
   func end(checking choice: OutputChoice? = nil) async throws(Failure) -> (JSONValue, BatchStatus) {
     let sampling = choice.map { choice in client.loop.spawn { try await checkFields(of: choice) } }
     defer { sampling?.cancel() }
-    // A stream after any possible result stays empty and ends with the batch, which saves waiting for the next poll.
+    // A result stream that starts past the last possible result stays empty and closes when the batch ends. That
+    // signals the end sooner than the next poll would.
     let waiting = client.loop.spawn {
       let path = "/batches/\(id)/results?follow=true&after=\(Int32.max)"
       try? await client.follow(path, silence: nil) { _ in true }
@@ -52,8 +57,10 @@ struct FollowedBatch: Sendable {
     return try await progress.follow(expectsWake: true)
   }
 
-  /// - Parameter settle: if set, it is called when the batch is stopped or the command interrupted, and the results
-  ///   that exist after it are still read.
+  /// Waits for the batch to end, and streams its results into `sink`.
+  ///
+  /// - Parameter settle: if set, it is called when the batch is stopped or the command is interrupted. The results that
+  ///   exist when it returns are still read.
   func end(into sink: any ResultSink, isInOrder: Bool, settle: (@Sendable () async -> Void)? = nil)
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
@@ -67,7 +74,7 @@ struct FollowedBatch: Sendable {
     let end: (JSONValue, BatchStatus)
     do throws(Failure) { end = try await progress.follow(expectsWake: true) } catch {
       guard let settle, Task.isCancelled || error.code == ProgressFollower.stopped else { throw error }
-      // In a task of its own, which an interrupt has not cancelled.
+      // Use a new task, because an interrupt has cancelled the current one.
       await client.loop.spawn {
         await settle()
         reading.cancel()
@@ -80,12 +87,13 @@ struct FollowedBatch: Sendable {
     return end
   }
 
+  /// Samples the first successful results, and warns about columns and CSS selectors that match none of them.
   private func checkFields(of choice: OutputChoice) async throws {
     var columns = FieldWatch(choice.split == nil ? choice.columns ?? [] : [])
     var selectors = SelectorWatch(choice)
     guard columns.isWatching || selectors.isWatching else { return }
     try await client.loop.sleep(for: Self.sampleDelay)
-    // Some results, such as a crawl's redirects, count for neither.
+    // Read up to twice the needed sample, because both checks ignore some results, such as a crawl's redirects.
     var (lines, budget) = (LineSplitter(), FieldWatch.enough * 2)
     try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
       try? lines.feed(chunk) { line, _ in
@@ -97,7 +105,8 @@ struct FollowedBatch: Sendable {
     }
   }
 
-  /// A job stores the response to a write as text, and derives `value.json` only when it writes its output.
+  /// Adds `value.json` to a result that lacks it. A job stores the response to a write request, such as a POST, as
+  /// text, and parses it only when writing the output.
   private static func withParsedBody(_ result: JSONValue) -> JSONValue {
     guard let value = result["value"], value["json"] == nil,
       let json = value["body"]?.string.flatMap({ try? JSONValue.parse($0) })

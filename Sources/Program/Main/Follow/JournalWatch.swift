@@ -1,23 +1,28 @@
 import Clockwork
 
-/// Decides what a command does while the results of its batch cannot be stored, as on a full disk.
+/// Decides whether a command keeps waiting or fails while the journal cannot store its batch's results, such as on a
+/// full disk.
 struct JournalWatch {
   enum Policy {
-    /// The batch outlives the command, and resumes by itself.
+    /// The batch runs on a cluster, where it outlives the command and resumes automatically. The command only reports
+    /// the error.
     case cluster
-    /// Ending would lose responses that are only in memory and must not be requested again.
+    /// Wait up to `patience`, because exiting would lose responses that exist only in memory and must not be requested
+    /// again.
     case wait
+    /// Fail immediately.
     case end
   }
 
   static let patience = Duration.seconds(3_600)
 
   private let policy: Policy
+  /// When the current journal error was first seen; nil if there is none.
   private var since: Instant?
 
   init(_ policy: Policy) { self.policy = policy }
 
-  /// - Returns: a line for the user when the trouble begins or ends.
+  /// - Returns: a message for the user when a journal error appears or clears.
   mutating func check(_ batch: BatchStatus, at now: Instant) throws(Failure) -> String? {
     guard let error = batch.journalError else {
       return since.take().map { _ in "results can be stored again; continuing" }

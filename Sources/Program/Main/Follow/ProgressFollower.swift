@@ -5,19 +5,23 @@ import Job
 import Loop
 import Messages
 
-/// Asks how far a batch is until it has ended, and reports its progress and what holds it up.
+/// Polls a batch's status until the batch ends, and reports its progress and anything that blocks it.
+///
+/// An embedded run executes the batch inside this process instead of on a cluster.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ProgressFollower: @unchecked Sendable {
-  /// A small batch is over at once, a large one is asked about a few times a second.
+  /// The poll interval grows from `firstPause` to `longestPause`, so the end of a small batch is seen at once, and a
+  /// large batch is polled a few times per second.
   private static let firstPause = Duration.milliseconds(20)
   private static let longestPause = Duration.milliseconds(250)
-  /// Where nothing is drawn and `wake()` announces the end, polls only feed the log.
+  /// The maximum poll interval if no progress bar is drawn and `wake()` signals the batch's end. Polls then serve only
+  /// the progress log.
   private static let quietPause = Duration.seconds(1)
-  /// A node that has just been started may have the type that a batch waits for.
+  /// How long to wait before reporting a missing task type, because a node that is just starting may provide it.
   private static let typesMayCome = Duration.seconds(2)
 
-  /// The code of the `Failure` for a batch that the coordinator has paused, or that the command is to pause.
+  /// The `Failure` code for a batch that the coordinator has paused, or that the command should pause.
   static let stopped = "batch_stopped"
 
   private let client: ClusterClient
@@ -28,10 +32,11 @@ final class ProgressFollower: @unchecked Sendable {
   private var hasCheckedTimeouts = false
   private var hasReportedOutput = false
   private var log = ProgressLog(from: MonotonicClock.now)
-  /// When it was first seen that no node has a type of the batch's tasks.
+  /// When a poll first showed that no node provides a task type that the batch needs.
   private var missingSince: Instant?
   private var hasToldMissing = false
   private var hasReportedUnreachable = false
+  /// The last reported reason why tasks cannot run, kept to avoid repeating it.
   private var toldDetail: String?
   private var reportedWarnings: Set<String> = []
   private var sleeper: Task<Void, any Error>?
@@ -45,20 +50,20 @@ final class ProgressFollower: @unchecked Sendable {
     journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .end)
   }
 
-  /// The batch has probably ended: polls at once.
+  /// Triggers an immediate poll. Call this when the batch has probably ended.
   func wake() {
     isWoken = true
     sleeper?.cancel()
   }
 
-  /// Ends `follow` as if the coordinator had paused the batch, unless that has ended.
+  /// Makes `follow` throw as if the coordinator had paused the batch, unless the batch has already ended.
   func stop(because reason: String) {
     stopReason = reason
     wake()
   }
 
-  /// - Parameter expectsWake: the caller calls `wake()` at the batch's end.
-  /// - Returns: the batch as it ended, as bytes and as values.
+  /// - Parameter expectsWake: whether the caller will call `wake()` when the batch ends.
+  /// - Returns: the batch's final status, both as JSON and parsed.
   func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
     let notify = exchange(&client.group.notify, with: view.alert)
     defer {
@@ -77,7 +82,7 @@ final class ProgressFollower: @unchecked Sendable {
         view.show(.warning(code: warning.code, Table.printable(warning.example)))
       }
       if let stopReason { throw Failure(stopReason, code: Self.stopped) }
-      // A job without a cluster has no node to speak of.
+      // Remove the node's name from the message, because the node of an embedded run is an implementation detail.
       if let reason = batch.stopReason?.replacing(" (on node \(EmbeddedNode.name))", with: "") {
         throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped)
       }
@@ -96,14 +101,16 @@ final class ProgressFollower: @unchecked Sendable {
     return [batch.leadingError?.code, batch.failing?.code, downHost].compactMap(\.self)
   }
 
-  /// A cluster keeps the results, but an embedded run would discard every further response.
+  /// Handles a failure to write the output. An embedded run stops, because it would discard every further response. A
+  /// batch on a cluster continues, because the cluster keeps the results.
   private func checkOutput() throws(Failure) {
     guard let failure = view.failure, !exchange(&hasReportedOutput, with: true) else { return }
     if client.isEmbedded { throw Failure(failure.description, code: Self.stopped) }
     view.alert("\(failure); the batch continues, and keeps its results")
   }
 
-  /// Reports tasks that no node can run: a name may be misspelt, or a node yet to come.
+  /// Reports tasks that no node can run, for example because a name is misspelled or the required node has not joined
+  /// yet.
   private func checkUnservable(_ batch: BatchStatus) async throws(Failure) {
     if client.isEmbedded {
       guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
@@ -141,11 +148,12 @@ final class ProgressFollower: @unchecked Sendable {
   }
 }
 
-/// When a log is told how far a batch is, where there is no terminal: seldom enough that a day's batch fills no page.
+/// Decides when to log a progress line if there is no terminal. The interval grows, so that a long batch does not flood
+/// the log.
 struct ProgressLog {
   static let longestGap = Duration.seconds(600)
   private static let mostTopics = 20
-  /// The summary says everything about a shorter batch.
+  /// Nothing is logged during this initial period, because the final summary is enough for a shorter batch.
   private static let quietStart = Duration.seconds(2)
 
   private let start: Instant
@@ -155,9 +163,10 @@ struct ProgressLog {
 
   init(from start: Instant) { (self.start, due) = (start, start + gap) }
 
-  /// After ten seconds, then each time that twice as long has passed.
+  /// Returns whether to log a line now. The first line is due after ten seconds, and the interval then doubles up to
+  /// `longestGap`.
   ///
-  /// - Parameter topics: causes of failures, and hosts that are down. A new one does not wait for the next line.
+  /// - Parameter topics: the current error codes and the hosts that are down. A new topic makes a line due immediately.
   mutating func isDue(at now: Instant, topics: [String] = []) -> Bool {
     let known = logged.count
     if now - start >= Self.quietStart, known < Self.mostTopics { logged.formUnion(topics) }

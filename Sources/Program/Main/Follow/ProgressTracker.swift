@@ -1,15 +1,16 @@
 import Clockwork
 import Ignareo
 
-/// Turns successive statuses of a batch into progress lines.
+/// Turns successive statuses of a batch into progress bars, with the download rate and the reason for any wait.
 struct ProgressTracker {
-  /// Waiting for a response is normal, until nothing has arrived for this long.
+  /// Waiting for a response is normal, so it is shown only after no progress was made for this long.
   private static let stallTime = Duration.seconds(3)
   private static let rateWindow = Duration.seconds(5)
 
+  /// Whether the batch runs inside this process instead of on a cluster.
   private let isEmbedded: Bool
   private var lastAdvance: (done: Int, bytes: Int, at: Instant)?
-  /// One for each second of the window, the oldest first.
+  /// The total bytes received, sampled once per second within `rateWindow`, the oldest first.
   private var samples: [(bytes: Int, at: Instant)] = []
 
   init(isEmbedded: Bool) { self.isEmbedded = isEmbedded }
@@ -26,6 +27,7 @@ struct ProgressTracker {
     let rate = rate(reaching: downloads.received, at: now)
     bar.download = ProgressBar.Download(bytes: downloads.received, bytesPerSecond: rate)
     if bar.ratePerSecond == 0 { bar.ratePerSecond = nil }
+    // The total size is known only if every unfinished task is a download of known length.
     guard !batch.isGrowing, downloads.sized > 0, downloads.sized == batch.total - batch.done else { return bar }
     bar.download?.total = downloads.received + downloads.remaining
     bar.secondsLeft = rate.flatMap { $0 > 0 ? Double(downloads.remaining) / Double($0) : nil }
@@ -39,6 +41,7 @@ struct ProgressTracker {
     return Int(Double(bytes - oldest.bytes) / (now - oldest.at).inSeconds)
   }
 
+  /// Describes what the batch is waiting for; nil if there is nothing worth showing.
   private func wait(of batch: BatchStatus, stalledFor stall: Duration, at time: Timestamp) -> String? {
     if let error = batch.journalError { return error.isDiskFull ? "free disk space" : "the journal" }
     guard let reason = batch.awaited?.reason ?? (batch.running == 0 ? batch.waitingFor : nil) else { return nil }
@@ -54,14 +57,14 @@ struct ProgressTracker {
     case "dns": "\(host) (DNS lookup)"
     case "connection": "\(host) (connecting)"
     case "delay": "the start time\(left)"
-    // The other reasons concern nodes. An embedded run has them briefly while it starts.
+    // The other reasons concern nodes. Hide them in an in-process run, where they occur briefly during startup.
     default: isEmbedded ? nil : reason
     }
   }
 }
 
 extension ProgressBar {
-  /// What a single status shows.
+  /// Creates a bar from a single status, without download statistics or a wait reason.
   init(_ batch: BatchStatus) {
     let failed = batch.error + batch.unknown
     self.init(

@@ -1,17 +1,21 @@
 import JSON
 import Messages
 
-/// What makes a batch a failure, `error>1%`, judged by the batch's own figures at its end.
+/// One `--fail-if` condition, such as `error>1%`. It is evaluated against the batch's final statistics.
 struct FailCondition: Equatable {
-  /// What is compared, by the name that a person writes.
+  /// The metric to compare. The raw value is its name on the command line.
   enum Measure: String, CaseIterable {
+    /// Task counts. `unknown` tasks have no known outcome, and `failed` is the sum of `error`, `cancelled` and
+    /// `unknown`. `hedged` counts second copies of running tasks.
     case ok, error, cancelled, unknown, failed, retried, hedged
+    /// Percentiles and the maximum of the task durations.
     case p50, p90, p99, max
+    /// The throughput, the delay relative to the requested rate or start times, and the number of warnings.
     case rate, late, warnings
   }
 
   enum Comparison: String, CaseIterable {
-    // The longer ones first: `>=` begins like `>`.
+    // Two-character operators come first, because parsing matches by prefix and `>` is a prefix of `>=`.
     case atLeast = ">="
     case atMost = "<="
     case notEqual = "!="
@@ -39,11 +43,11 @@ struct FailCondition: Equatable {
   let text: String
   let measure: Measure
   let comparison: Comparison
-  /// In the unit.
+  /// The threshold, measured in `unit`.
   let limit: Double
   let unit: Unit
 
-  /// - Throws: `Misspelling` with the right spelling.
+  /// - Throws: `Misspelling`, with a message that shows the correct syntax.
   init(_ text: String) throws(Misspelling) {
     let signs = text.filter { $0 != " " }
     self.text = signs
@@ -60,14 +64,14 @@ struct FailCondition: Equatable {
     (limit, unit) = try Self.limit(rest.dropFirst(comparison.rawValue.count), of: measure, comparison)
   }
 
-  /// Why a text is no condition, and how it is written.
+  /// A syntax error in a condition. `text` explains the error and the correct syntax.
   struct Misspelling: Error, Equatable {
     let text: String
     init(_ text: String) { self.text = text }
   }
 
-  /// A condition that a batch without any trouble meets: most likely it says when all is well, as thresholds do
-  /// elsewhere.
+  /// Whether even a flawless batch meets this condition, as with `error<1%`. The user then probably wrote a success
+  /// criterion, as the thresholds of other tools expect, instead of a failure criterion.
   var isMetByTheBest: Bool {
     switch measure {
     case .ok, .rate: false
@@ -77,7 +81,7 @@ struct FailCondition: Equatable {
   }
 }
 
-// MARK: Reading
+// MARK: Parsing
 
 extension FailCondition {
   private static func withoutComparison(_ text: String) -> Misspelling {
@@ -90,7 +94,7 @@ extension FailCondition {
 
   private static func unknown(_ name: String) -> Misspelling {
     let all = Measure.allCases.map(\.rawValue)
-    // The coordinator keeps four percentiles.
+    // The coordinator records only p50, p90, p99 and the maximum.
     if name.hasPrefix("p"), name.dropFirst().first?.isNumber == true || name.hasPrefix("p(") {
       return Misspelling("'\(name)' is not measured; use p50, p90, p99 or max")
     }
@@ -126,17 +130,18 @@ extension FailCondition {
   }
 }
 
-// MARK: Judging
+// MARK: Evaluation
 
 extension FailCondition {
   struct Verdict: Equatable {
     let hasFailed: Bool
-    /// The value as it was measured, so exact that nobody wonders about the verdict.
+    /// The measured value, formatted with enough precision to show why the condition did or did not hold.
     let measured: String
   }
 
   func verdict(on batch: BatchStatus) -> Verdict {
-    // Refused connections fail faster than any server responds.
+    // If every task failed, durations are misleading, because a refused connection fails faster than any server
+    // responds.
     if unit == .milliseconds, measure != .late, batch.ok == 0, batch.error > 0 {
       return Verdict(hasFailed: true, measured: "not measured: every task failed")
     }
@@ -144,7 +149,7 @@ extension FailCondition {
       if measure == .late {
         return Verdict(hasFailed: true, measured: "not measured: needs run or submit, with a rate or a start time")
       }
-      // Who sets a limit wants it kept, not left unmeasured.
+      // A threshold that could not be measured counts as violated, so that it never passes silently.
       return Verdict(hasFailed: true, measured: "not measured: no task has run")
     }
     return Verdict(hasFailed: comparison.holds(value, limit), measured: words(value, batch))

@@ -1,7 +1,8 @@
 import Flags
 import Messages
 
-/// All of a command line's `--fail-if`. They alone decide between exit status 0 and 1, unless all are about warnings.
+/// All `--fail-if` conditions of a command line. If there are any, they alone decide between exit status 0 and 1. If
+/// all of them are about warnings, the batch's own outcome counts as well.
 struct FailConditions: Equatable {
   let all: [FailCondition]
 
@@ -11,7 +12,7 @@ struct FailConditions: Equatable {
       "exit with 1 only when this holds at the end: 'error>1%', 'p99>500ms', 'rate<100/s'")
   ]
 
-  /// What `--fail-if` compares, for a help page.
+  /// The description of `--fail-if` for help pages.
   static let details = """
     --fail-if CONDITION compares ok, error, cancelled, unknown, failed (the last three together), retried, hedged or \
     warnings with a count or a share of the tasks (1%); p50, p90, p99 or max, the tasks' durations, with a time \
@@ -31,15 +32,16 @@ struct FailConditions: Equatable {
     self.all = all
   }
 
-  /// What is odd about the conditions, to be told before anything is sent.
+  /// Warnings about conditions that appear to be inverted, to be shown before anything is sent.
   var doubts: [String] {
     all.filter(\.isMetByTheBest).map {
       "--fail-if '\($0.text)' fails a healthy batch; a condition describes failure, as in 'error>1%'"
     }
   }
 
-  /// Tells how the ended batch stands to each condition.
-  /// - Returns: how the program ends: as the conditions say, or by the batch's own outcome where there are none.
+  /// Evaluates each condition against the finished batch, and prints the verdicts.
+  ///
+  /// - Returns: the exit status that follows from the conditions, or from the batch's own outcome if there are none.
   func judge(_ batch: BatchStatus, _ say: (String) -> Void = Terminal.say) -> ExitCode {
     guard !all.isEmpty else { return batch.exitCode }
     let verdicts = all.map { $0.verdict(on: batch) }
@@ -50,11 +52,11 @@ struct FailConditions: Equatable {
     }
     table.text().split(separator: "\n").forEach { say(String($0)) }
     if verdicts.contains(where: \.hasFailed) { return .failed }
-    // Being strict about warnings must not make errors pass.
+    // A condition on warnings alone must not let a batch with errors pass.
     return all.allSatisfy { $0.measure == .warnings } ? batch.exitCode : .well
   }
 
-  /// Like `judge(_:_:)`, for a caller that has not read the batch's summary.
+  /// Like `judge(_:_:)`, but first fetches the batch's warning counts if a condition needs them.
   func judge(_ batch: BatchStatus, at client: ClusterClient) async throws(Failure) -> ExitCode {
     var batch = batch
     if all.contains(where: { $0.measure == .warnings }) {

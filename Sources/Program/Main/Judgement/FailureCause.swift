@@ -1,8 +1,8 @@
 import JSON
 
-/// An error group of the API, in words.
+/// Formats one error group from `GET /batches/{id}/errors`. A group aggregates the failures that have the same cause.
 struct FailureCause {
-  /// The coordinator stops counting a group's hosts here.
+  /// The coordinator counts at most this many distinct hosts per group.
   private static let mostHosts = 1_000
 
   private let group: JSONValue
@@ -11,12 +11,13 @@ struct FailureCause {
 
   var count: Int { group["count"]?.int ?? 0 }
   var message: String { group["message"]?.string ?? "" }
+  /// The indexes of some tasks in the group.
   var examples: [Int] { group["examples"]?.elements?.compactMap(\.int) ?? [] }
-  /// `http_status 404`
+  /// The error code and any HTTP status, such as `http_status 404`.
   var code: String { (group["code"]?.string ?? "") + (group["http_status"]?.int.map { " \($0)" } ?? "") }
   var isOverload: Bool { group["http_status"]?.int.map { $0 == 429 || $0 >= 500 } ?? false }
 
-  /// `shop.example`, or `300 hosts (shop.example, …)`
+  /// The affected hosts, such as `shop.example` or `300 hosts (shop.example, …)`.
   var hosts: String? {
     guard let count = group["hosts"]?.int else { return group["host"]?.string }
     let top = group["top_hosts"]?.elements?.first?.string.map { " (\($0), …)" } ?? ""
@@ -24,18 +25,20 @@ struct FailureCause {
   }
 
   var nodes: [String] { group["nodes"]?.elements?.compactMap(\.string) ?? [] }
-  /// The one node with these failures, if it is a likelier cause than the hosts.
+  /// The only node that had these failures, if that node is a likelier cause than the hosts.
   var suspectNode: String? { group["suspect_node"]?.string }
 
-  /// `31 × timeout at shop.example`, or `31 × timeout at 9 hosts (shop.example, …), all on node c`
+  /// A one-line summary, such as `31 × timeout at shop.example` or `31 × timeout at 9 hosts (shop.example, …), all on
+  /// node c`.
   var text: String {
     let node = suspectNode.map { ", all on node \($0)" } ?? ""
     return "\(Quantity.count(count)) × \(code)\(hosts.map { " at \($0)" } ?? "")\(node)"
   }
 
-  /// What to do about a `suspectNode`. A retry after a status could evade a ban, so it is not advised.
+  /// Returns advice about the `suspectNode`; nil if there is none. After an HTTP error status it does not suggest a
+  /// retry, because retrying from another node could circumvent the site's ban.
   ///
-  /// - Parameter batch: nil if the tasks are still being retried.
+  /// - Parameter batch: the batch ID for the suggested `ignareo retry`; nil if the tasks are still being retried.
   func nodeAdvice(retrying batch: String?) -> String? {
     guard let node = suspectNode else { return nil }
     let finding =

@@ -1,18 +1,20 @@
 import JSON
 
-/// How far a batch fell behind the rate or the start times that it was given.
+/// Measures how far a batch lagged behind its requested rate or start times.
 ///
-/// Durations leave out waits in Ignareo's own queues, so a load test sees a stalled server only here once all its
-/// connections are taken (coordinated omission).
+/// Task durations exclude the time spent in Ignareo's own queues. So once all connections are busy, a stalled server
+/// shows up in a load test only as lateness (coordinated omission).
 struct Lateness {
-  /// A rate is missed if the batch took longer than planned by both of these.
+  /// The rate counts as missed only if the lag exceeds both this many milliseconds and this fraction of the time
+  /// between the first and last start.
   private static let tolerance = (milliseconds: 250.0, share: 0.05)
 
-  /// Nil if the batch had neither a rate nor start times.
+  /// The largest lag; nil if the batch had neither a rate nor start times.
   private(set) var milliseconds: Double?
+  /// Messages for the user about the lag.
   private(set) var notes: [String] = []
 
-  /// - Parameter limit: in the API's form.
+  /// - Parameter limit: the batch's rate and concurrency limit as API JSON, such as `{"rate_per_s":5}`.
   init(_ starts: StartSpan?, summary: JSONValue, limit: JSONValue?) {
     if let worst = summary["late"]?["max_ms"]?.double {
       milliseconds = worst
@@ -28,7 +30,8 @@ struct Lateness {
     let intervals = Double(max(0, starts.attempts - 1))
     let behind = max(0, span - 1_000 * intervals / rate)
     milliseconds = max(milliseconds ?? 0, behind)
-    // Together with another bound, a rate is a ceiling and not a target.
+    // If the limit has another setting, such as a concurrency, the rate is a ceiling and not a target, so it cannot be
+    // missed.
     guard limit?.members?.count == 1, behind > max(Self.tolerance.milliseconds, span * Self.tolerance.share) else {
       return
     }

@@ -6,10 +6,10 @@ struct OverloadAdvice {
   private static let smallestPercentage = 2
 
   let text: String
-  /// One of the tasks; it shows whether they have a limit.
+  /// The index of one affected task, which is fetched to find out whether the tasks have their own limit.
   private let example: Int
 
-  /// Nil if such responses are rare, or if a limit was set while the batch ran.
+  /// Returns nil if 429 and 5xx responses are rare, or if a limit was set while the batch ran.
   ///
   /// - Parameter errors: the response to `GET /batches/{id}/errors`.
   init?(_ batch: BatchStatus, errors: JSONValue) {
@@ -24,7 +24,7 @@ struct OverloadAdvice {
       + "Use `--limit auto` to adapt to its capacity."
   }
 
-  /// A request that fails only omits the advice.
+  /// Returns the advice, or nil if it does not apply or the example task cannot be fetched.
   static func text(for batch: BatchStatus, errors: JSONValue?, _ client: ClusterClient) async -> String? {
     guard let errors, let advice = OverloadAdvice(batch, errors: errors),
       let task = try? await client.ask("/batches/\(batch.id)/tasks/\(advice.example)")["task"]

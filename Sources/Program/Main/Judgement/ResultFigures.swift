@@ -2,14 +2,16 @@ import Batch
 import JSON
 import Job
 
-/// The durations and retries of a job's results, whichever run or batch they come from.
+/// Computes duration percentiles and the retry count for `--fail-if` from a job's results. A resumed job can span
+/// several runs and batches, so the statistics of one batch are not enough.
 final class ResultFigures: ResultObserver {
   @exclusivity(unchecked) private var microseconds = Histogram()
   private var retried = 0
 
+  /// Whether the metric can be determined from results alone.
   static func covers(_ measure: FailCondition.Measure) -> Bool { ![.rate, .late, .hedged].contains(measure) }
 
-  /// Nil if no condition needs them, which saves a pass over each result.
+  /// Returns nil if no condition needs these statistics, which avoids scanning each result.
   init?(for conditions: FailConditions) {
     guard conditions.all.contains(where: { $0.unit == .milliseconds || $0.measure == .retried }) else { return nil }
   }

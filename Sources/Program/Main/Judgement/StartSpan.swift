@@ -2,22 +2,24 @@ import Clockwork
 import JSON
 import Loop
 
-/// How many attempts a batch has started, and how long that took.
+/// The number of attempts that a batch started and the time over which it started them, used to compute the achieved
+/// rate.
 struct StartSpan {
   private(set) var attempts = 0
-  /// From the first start to the last.
+  /// The time from the first start to the last.
   private(set) var milliseconds = 0.0
 
-  /// Of the whole batch; nil if no task has started.
+  /// Measures the whole batch. Returns nil if no task has started.
   init?(_ batch: BatchStatus, summary: JSONValue) {
     guard let span = summary["start_span_ms"]?.double else { return nil }
     attempts = batch.ok + batch.error + batch.unknown + batch.retried
     milliseconds = span
   }
 
-  /// Of the part of a finished batch that ran since it was resumed.
+  /// Measures only the part of a finished batch that ran after it was resumed.
   init(_ batch: BatchStatus, since resumption: Resumption, _ client: ClusterClient) async throws(Failure) {
-    // Measured back from the batch's end, because the coordinator's clock may differ from this one.
+    // Locate the resumption relative to the batch's end, because the coordinator's clock may differ from the local
+    // clock.
     guard let end = batch.finishedAt.flatMap({ Timestamp(rfc3339: $0) }) else { return }
     let elapsed = MonotonicClock.now - resumption.time
     var attempts = 0
@@ -37,9 +39,9 @@ struct StartSpan {
   }
 }
 
-/// When a command continued a batch that had stood still.
+/// The point at which a command resumed a paused or interrupted batch.
 struct Resumption {
   let time: Instant
-  /// How many results the batch had then.
+  /// The number of results that the batch had at that time.
   let results: Int
 }

@@ -1,11 +1,12 @@
 import JSON
 
-/// Suggests `--timeout` when attempts run out of time, unless one node is the likelier cause.
+/// Suggests raising `--timeout` when attempts time out. If a single node is the likelier cause, it gives advice about
+/// that node instead.
 enum TimeoutAdvice {
   /// - Parameter errors: the response to `GET /batches/{id}/errors`.
   static func text(errors: JSONValue?) -> String? {
     let causes = FailureCause.all(in: errors?["groups"]) + FailureCause.all(in: errors?["failing"])
-    // More time helps neither against a deadline nor against a host that accepts no connection.
+    // A longer attempt timeout does not help if the task's overall deadline expired or the host accepted no connection.
     let cause = causes.first {
       $0.code == "timeout" && $0.message.contains("timeout_s") && !$0.message.contains("no connection was made")
     }

@@ -3,12 +3,13 @@ import Gossip
 import JSON
 import Role
 
-/// Keeps the gossip keys in the CA directory equal to the cluster's, because `certs issue` hands them out.
+/// Updates the gossip encryption keys in the CA directory after `ignareo keys` has changed them in the cluster. They
+/// must match, because `ignareo certs issue` copies them to new members.
 enum IssuedKeys {
   /// - Parameters:
-  ///   - directory: of `--secure`.
-  ///   - known: keys that the command was given. A response has only fingerprints.
-  ///   - report: the response to a change that all members have applied.
+  ///   - directory: the value of `--secure`.
+  ///   - known: the keys that were passed to the command. They are needed because `report` contains only fingerprints.
+  ///   - report: the response to a key change that all members have applied.
   /// - Returns: a message for the user.
   static func update(in directory: String?, known: [GossipKey], _ report: JSONValue) -> String {
     guard let directory, let ca = try? CADirectory(finding: directory) else {
@@ -23,7 +24,8 @@ enum IssuedKeys {
     return "updated \(file) and its copies in the members' subdirectories"
   }
 
-  /// Nil unless the key that most members encrypt with is known.
+  /// Builds the cluster's keyring from the `known` keys. Returns nil if they lack the primary key, which most members
+  /// encrypt with.
   private static func keyring(of report: JSONValue, from known: [GossipKey]) -> Keyring? {
     func users(_ row: JSONValue) -> Int { row["primary_on"]?.int ?? 0 }
     let rows = (report["keys"]?.elements ?? []).sorted { users($0) > users($1) }

@@ -2,7 +2,8 @@ import Flags
 import Gossip
 import Loop
 
-/// The KEY of `keys install|use|remove`: a fingerprint where that will do, a file, standard input, or the key itself.
+/// Parses the KEY operand of `ignareo keys install|use|remove`, which identifies a gossip encryption key. KEY is the
+/// key itself, a file, `-` for standard input or, for `use` and `remove`, a fingerprint.
 enum KeyOperand {
   static func change(_ verb: String, _ operand: String) throws(UsageError) -> KeyChange {
     guard verb != "install" else { return .install(try key(operand)) }
@@ -11,7 +12,7 @@ enum KeyOperand {
     return verb == "use" ? .use(fingerprint) : .remove(fingerprint)
   }
 
-  /// No message repeats the operand: it may be a key with a letter too many.
+  /// Reads the key. Error messages never quote the operand, because it may be a secret key with a typo.
   private static func key(_ operand: String) throws(UsageError) -> GossipKey {
     if let key = GossipKey(base64: operand) {
       CommandLineWiper.wipe(operand)

@@ -2,11 +2,13 @@ import Flags
 import Gossip
 import Role
 
-/// What `keys` is asked to do, read before anybody is called.
+/// The parsed arguments of `ignareo keys`, which manages the gossip encryption keys. They are validated before any
+/// request is sent.
 struct KeysPlan {
   enum Work {
     case list
-    /// - held: keys that prove that the change may be made, and the file that they are from.
+    /// Installs, activates or removes a key. `held` contains current cluster keys, which authorize the change, and
+    /// `file` is the path that they were read from.
     case change(KeyChange, held: Keyring, file: String)
   }
 

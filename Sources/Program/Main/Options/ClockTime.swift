@@ -1,9 +1,10 @@
 import Clockwork
 import Glibc
 
-/// The syntax of `--at`.
+/// Parses the value of `--at`, the earliest start time of the tasks.
 enum ClockTime {
-  /// Reads an RFC 3339 time, or `HH:MM[:SS[.fff]]` for the next such time in the local time zone.
+  /// Parses an RFC 3339 time, or `HH:MM[:SS[.fff]]`, which means the next occurrence of that time in the local time
+  /// zone.
   static func parse(_ text: String, now: Timestamp) -> Timestamp? {
     if let time = Timestamp(rfc3339: text) { return time }
     var parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)

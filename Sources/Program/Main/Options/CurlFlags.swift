@@ -2,7 +2,8 @@ import Fetch
 import Flags
 import JSON
 
-/// `--curl`, and the options of curl that are also flags.
+/// Parses `--curl`, which takes a whole curl command, and the flags that mirror curl's options, such as `--data` and
+/// `--user`.
 struct CurlFlags {
   static let flags =
     [
@@ -10,10 +11,10 @@ struct CurlFlags {
         "curl", .value("COMMAND|@FILE"), "a curl command as the template, such as a browser's Copy as cURL",
         readsEnvironment: false)
     ] + options
-  /// Those that give a request a body.
+  /// The names of the flags that give a request a body.
   static let bodyNames = ["data", "data-binary", "form", "upload-file"]
 
-  // `IGNAREO_DATA` is the coordinator's directory.
+  // These flags ignore the environment. In particular, `IGNAREO_DATA` already names the coordinator's data directory.
   private static let options = [
     Flag(
       "data", .repeated("DATA"), "POST a form or JSON: 'id={{id}}', or @FILE", short: "d", readsEnvironment: false),
@@ -26,14 +27,18 @@ struct CurlFlags {
     Flag("cookie", .repeated("NAME=VALUE"), "a cookie to send", short: "b", readsEnvironment: false),
   ]
 
-  /// That of `--curl`.
+  /// The task template built from `--curl`; nil without that flag.
   let template: JSONValue?
-  /// That of the other flags.
+  /// The request settings from the other flags.
   let request: CurlRequest
+  /// The paths of the files to upload, which may contain placeholders.
   let uploads: [OptionText]
+  /// The files that every task sends as its body or as part of it.
   let constantBodies: [CurlFiles.ConstantBody]
 
-  /// - Parameter contentType: from `--header`.
+  /// - Parameters:
+  ///   - contentType: the `Content-Type` from `--header`, if any.
+  ///   - store: the name of the store (a directory that nodes may read) with the files to upload.
   init(_ flags: ScannedFlags, contentType: String?, store: String?) throws(UsageError) {
     var files = CurlFiles(store: store, contents: Self.contents)
     var command: CurlRequest?

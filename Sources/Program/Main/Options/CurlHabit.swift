@@ -1,12 +1,13 @@
 import Flags
 import Loop
 
-/// Hints for the options of curl that are no flags here, or mean something else.
+/// Adds hints to usage errors when the user passes a curl option that `ignareo` lacks or interprets differently.
 enum CurlHabit {
   private static let jsonHint =
     "prints the summary as JSON; to send a JSON body, pass -H 'Content-Type: application/json' -d BODY"
 
-  /// The error of a command that sends requests, with the fix if it is about such an option.
+  /// Returns `error` with a hint if it concerns such a curl option and `command` sends requests. Returns other errors
+  /// unchanged.
   static func explaining(_ error: UsageError, of command: Command) -> UsageError {
     func has(_ name: String) -> Bool { command.flags.contains { $0.name == name } }
     guard has("header") else { return error }
@@ -23,7 +24,8 @@ enum CurlHabit {
     return error
   }
 
-  /// `--json` takes no value, so curl's body has become an operand.
+  /// Throws if the user wrote curl's `--json BODY`. In `ignareo`, `--json` takes no value, so the body is parsed as an
+  /// operand.
   static func checkJSON(_ flags: ScannedFlags) throws(UsageError) {
     guard flags.isOnCommandLine("json"), flags.operands.contains(where: isBody) else { return }
     throw flags.error("json", jsonHint)

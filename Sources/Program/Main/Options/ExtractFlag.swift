@@ -1,11 +1,11 @@
 import Flags
 import JSON
 
-/// `--extract 'NAME=SELECTOR'`, `--each SELECTOR` and `--markdown`
+/// Converts `--extract 'NAME=SELECTOR'`, `--each SELECTOR` and `--markdown` into arguments of the `http` task.
 enum ExtractFlag {
   static func wantsMarkdown(_ flags: ScannedFlags) -> Bool { flags.has("markdown") || flags.has("markdown-from") }
 
-  /// An object with the `extract`, `each` and `markdown` of `http`, as far as the flags are given.
+  /// Returns a JSON object with the arguments `extract`, `each` and `markdown`, each only if its flag is set.
   static func arguments(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var fields: [(name: String, selector: String)] = []
     for text in flags.values("extract") {
@@ -27,7 +27,8 @@ enum ExtractFlag {
         args.object("extract") { for field in fields { $0.member(field.name, selector(field.selector)) } }
       }
     }
-    // A selector with a placeholder is checked with its row.
+    // A selector with a `{{placeholder}}` can be validated only after an input row has filled it in, so validate a
+    // dummy selector here.
     func standIn(for selector: String) -> String {
       guard flags.text("each")?.contains("::json(") == true else { return "*" }
       return selector == flags.text("each") ? "::json(/)" : "/"
@@ -38,6 +39,7 @@ enum ExtractFlag {
     return arguments { $0 }
   }
 
+  /// Validates the arguments in a sample task, and attributes any error to the flag that caused it.
   private static func check(_ arguments: JSONValue, _ flags: ScannedFlags) throws(UsageError) {
     let task = JSONValue.object { task in
       task.member("task", "http")

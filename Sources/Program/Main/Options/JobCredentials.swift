@@ -4,32 +4,38 @@ import JSON
 import Loop
 import Messages
 
-/// The credentials that a command writes out for all of its tasks. A job keeps its files and its cache when those are
-/// rotated.
+/// The literal credentials that all tasks of a job share (a job is the work of an `ignareo run` or `crawl`, which can
+/// be repeated or resumed). Identifying them lets the job keep its downloaded files and its cache when the credentials
+/// are rotated.
 ///
-/// The output file or `--resume` identifies a job. Without either, another credential may be another account's.
+/// The output file or the `--resume` directory identifies a job. Without either, a changed credential is not treated as
+/// a rotation, because it may belong to another account.
 struct JobCredentials {
+  /// A hash of the `--resume` directory or the output path; nil if the job has neither.
   let jobID: String?
-  /// As `save.job.headers` lists them.
+  /// The names of the credential headers, and of credential query parameters as `?name`, for the task argument
+  /// `save.job.headers`.
   let names: [String]
-  /// Their names and values.
+  /// The credentials' names and values, one pair per line, sorted.
   let text: String
-  /// Nil unless all tasks have this one.
+  /// The proxy that all tasks use; nil if there is none or it varies by input row.
   let proxy: String?
   private let hasSecrets: Bool
 
-  /// - Parameter overrides: the partial task that the flags make.
+  /// - Parameter overrides: the partial task built from the command's flags.
   init(_ overrides: JSONValue?, template: JSONValue?, _ flags: ScannedFlags) {
     jobID = flags.text("resume").map(Self.id(resume:)) ?? flags.text("output").flatMap(Self.id(output:))
     hasSecrets = flags.has("secret")
     let givenProxy = overrides?["args"]?["proxy"] ?? template?["args"]?["proxy"]
     proxy = givenProxy.flatMap { Secrets.withDummyValues($0).text.contains("{{") ? nil : $0.string }
-    // A credential from a cell differs between rows, and a secret counts by its name.
+    // Drop values with placeholders, because a value from an input column differs between rows, and a `--secret` is
+    // already identified by its name.
     var values = Self.credentials(in: template?["args"]).merging(Self.credentials(in: overrides?["args"])) { $1 }
       .mapValues(\.text).filter { !$0.value.contains("{{") }
-    // Its keys change with `--fresh`.
+    // The idempotency header is listed like a credential, because its values change with `--fresh`.
     let idempotencyHeader = flags.text("idempotency-header")?.lowercased()
-    // A job with other credentials has stored owners that include its parameters.
+    // Consider query parameters only if there is no other credential. Otherwise the owner IDs already stored for the
+    // job's files include the parameters' values, and must keep matching.
     if values.isEmpty, idempotencyHeader == nil, !hasSecrets {
       values = Self.sharedParameters(template?["args"], urls: flags.operands)
     }
@@ -37,7 +43,8 @@ struct JobCredentials {
     text = values.map { "\($0) \($1)" }.sorted().joined(separator: "\n")
   }
 
-  /// Sets the argument `save.job`, which released nodes refuse.
+  /// Returns `overrides` with the argument `save.job` added, if the job has an ID and credentials. Nodes of older
+  /// releases reject that argument.
   func marking(_ overrides: JSONValue?) -> JSONValue? {
     guard let arguments = overrides?["args"], let save = arguments["save"], let jobID, !names.isEmpty || hasSecrets
     else { return overrides }
@@ -48,20 +55,20 @@ struct JobCredentials {
     return overrides?.setting("args", to: arguments.setting("save", to: save.setting("job", to: job)))
   }
 
-  /// By the name of their header, in lower case.
+  /// Returns the credentials in a task's arguments, keyed by lowercase header name.
   private static func credentials(in arguments: JSONValue?) -> [String: JSONValue] {
     var values: [String: JSONValue] = [:]
     values["authorization"] = arguments?["auth"]
     arguments?["headers"]?.forEachMember { key, value in
       let name = key.string.lowercased()
-      // `X-Auth-User` names the account.
+      // A header like `X-Auth-User` identifies the account, so it is not a credential that can be rotated.
       let isAccount = ["user", "name", "email", "account", "login"].contains(where: name.hasSuffix)
       if CredentialName(key.string.utf8) != .unrelated, !isAccount { values[name] = value }
     }
     return values
   }
 
-  /// By `?name`, the credential parameters to which the command gives one value.
+  /// Returns the credential query parameters that have the same literal value throughout the command, keyed by `?name`.
   private static func sharedParameters(_ arguments: JSONValue?, urls: [String]) -> [String: String] {
     var values = (arguments?["query"]?.fields ?? [:]).mapValues { Set([$0.text]) }
     for url in urls + [arguments?["url"]?.string ?? ""] {
@@ -75,7 +82,8 @@ struct JobCredentials {
     return Dictionary(shared.map { ("?" + $0.lowercased(), $1.joined()) }, uniquingKeysWith: min)
   }
 
-  /// The directory may not exist yet.
+  /// Hashes the absolute path of the `--resume` directory. The path is not resolved, because the directory may not
+  /// exist yet.
   private static func id(resume: String) -> String {
     let current = resume.hasPrefix("/") ? nil : getcwd(nil, 0)
     defer { free(current) }

@@ -3,16 +3,20 @@ import Flags
 import JSON
 import Messages
 
-/// The syntax of `--limit`: `none`, or a comma-separated list of a rate, a concurrency and `auto`.
+/// Parses and formats the value of `--limit`: `none`, or a comma-separated list of a rate, a concurrency and `auto` (a
+/// limit that adapts to the host's capacity).
 enum LimitText {
   static let forms = "20/s, 500/min, 100/h, 2 (at once), 20/s,2, auto, auto,20/s (a ceiling) or none"
   static let outageFlag = Flag(
     "outage-timeout", .value("TIME"),
     "with an auto limit: how long tasks wait for a host that is down, such as 90 (seconds) or 2h (default 10min)")
 
+  /// The seconds per time unit.
   private static let units: [Substring: Double] = ["s": 1, "m": 60, "min": 60, "h": 3_600]
 
-  /// - Parameter limit: in the API's form; null is no limit.
+  /// Formats a limit for the user.
+  ///
+  /// - Parameter json: the limit as API JSON; null means no limit.
   static func words(_ json: JSONValue, separator: String = " and ") -> String {
     var limit = TaskLimit()
     limit.ratePerSecond = json["rate_per_s"]?.double

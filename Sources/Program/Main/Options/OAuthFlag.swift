@@ -2,14 +2,15 @@ import Fetch
 import Flags
 import JSON
 
-/// `--oauth2 NAME=VALUE`
+/// Converts the `--oauth2 NAME=VALUE` flags into OAuth 2 credentials for the `http` task.
 enum OAuthFlag {
   static let flag = Flag(
     "oauth2", .repeated("NAME=VALUE"),
     "OAuth 2: token_url, client_id, client_secret, and optionally scope, audience or any other parameter",
     readsEnvironment: false)
 
-  /// The `auth` of `http`; nil without the flag. Errors do not quote a value, which may be the secret.
+  /// Returns the task's `auth` argument, or nil without the flag. Errors never quote a value, because it may be the
+  /// client secret.
   static func argument(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     var values: [String: [String]] = [:]
     for text in flags.values("oauth2") {

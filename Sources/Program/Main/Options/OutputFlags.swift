@@ -2,7 +2,8 @@ import Clockwork
 import Flags
 import Job
 
-/// `--output`, `--columns` and the related flags of every command that writes results.
+/// Parses `--output`, `--columns` and the related flags into an `OutputChoice`: the destination, format and columns of
+/// the results. Every command that writes results uses these flags.
 extension OutputChoice {
   static let flags = [
     Flag(
@@ -16,7 +17,10 @@ extension OutputChoice {
 
   static var names: [String] { flags.map(\.name) }
 
-  /// - Parameter isJob: for `run`. The released commands write JSON Lines also to a file named `.json`.
+  /// - Parameters:
+  ///   - keepsColumns: whether the output starts with the cells of each task's input row.
+  ///   - isJob: true for `run`, which writes a JSON array to a `.json` file. For backward compatibility, other commands
+  ///     write JSON Lines even to such a file.
   init(_ flags: ScannedFlags, keepsColumns: Bool = false, isJob: Bool = false) throws(UsageError) {
     self.init()
     path = flags.text("output")
@@ -41,6 +45,8 @@ extension OutputChoice {
     isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
   }
 
+  /// Returns how `--rows`, `--each` or `--items` splits one result into several output rows; nil if none of them is
+  /// set.
   private static func split(_ flags: ScannedFlags) throws(UsageError) -> ResultSplit? {
     let isSelected = flags.isDeclared("each") && flags.has("each")
     guard isSelected || flags.isDeclared("items") && flags.has("items") else {
@@ -54,7 +60,8 @@ extension OutputChoice {
 }
 
 extension OutputFile {
-  /// Opens the file that a flag names.
+  /// Opens the output file that `flag` names, and reports a failure as a usage error. The file must differ from
+  /// `input`.
   convenience init(_ path: String, flag: String = "output", besides input: InputFile? = nil) throws(UsageError) {
     do { try self.init(path: path, input: input) } catch {
       throw UsageError(origin: "flag --\(flag)", reason: "\(error)")

@@ -3,7 +3,7 @@ import Flags
 import JSON
 import Pagination
 
-/// `--next` and its options, and what `--rows` asks of the tasks.
+/// Converts the pagination flags (`--next` and its options) and `--rows` into arguments of the `http` task.
 enum PagingFlags {
   static let flags = [
     Flag(
@@ -16,7 +16,7 @@ enum PagingFlags {
     Flag("max-pages", .value("N"), "with --next: at most N pages from each first page (default 100,000)"),
   ]
 
-  /// The `next` of `http`; nil without the flag.
+  /// Returns the task's `next` argument, which specifies how to find the next page; nil without `--next`.
   static func argument(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     guard let rule = flags.text("next") else {
       guard let option = ["next-while", "next-total", "max-pages"].first(where: flags.isOnCommandLine) else {
@@ -41,12 +41,13 @@ enum PagingFlags {
     }
   }
 
-  /// A partial task for `--rows`, so that a body that is not JSON fails its task; nil without the flag.
+  /// Returns task defaults for `--rows` that request a parsed JSON body, so that a body that is not JSON fails its
+  /// task. Returns nil without `--rows`, or with `--extract`.
   static func defaults(_ flags: ScannedFlags) -> JSONValue? {
     guard flags.has("rows"), !flags.has("extract") else { return nil }
     return .object { task in
       task.object("args") { args in
-        // A `Link` header may show that --next is missing.
+        // Without `--next`, also request the headers, because a `Link` header reveals that the user forgot that flag.
         args.member("want", ["status", "json"] + (flags.has("next") ? [] : ["headers"]))
         args.member("max_body_bytes", NextArgument.defaultBodyBytes)
       }

@@ -3,21 +3,24 @@ import Flags
 import Ignareo
 import JSON
 
-/// What the embedded node may upload: the files that the command's options name, and its `--read-store` directories.
+/// The files that the embedded node (which runs tasks inside this process when there is no cluster) may upload: those
+/// that the command's flags name, and those in its `--read-store` directories.
+///
+/// A store is a named set of files that tasks may read. A task refers to a file by store name and path.
 struct ReadableFiles: Sendable {
   static let flag = Flag(
     "read-store", .repeated("NAME[=DIR]"),
     "on a cluster, the store with the files of -T and -F; otherwise a directory that tasks may upload from",
     readsEnvironment: false)
 
-  /// The store of the files that options name.
+  /// The reserved name of the store that holds the files named by flags.
   private static let commandStore = "command"
 
   let stores: [String: ReadableStore]
-  /// With `--skip-invalid`, a missing file fails only its own task.
+  /// Whether `check(_:)` verifies each path. False with `--skip-invalid`, where a missing file fails only its own task.
   private let checksPaths: Bool
 
-  /// The store that `-T`, `-F` and `-d` refer to.
+  /// Returns the name of the store that the paths of `-T`, `-F` and `-d` refer to.
   static func store(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) -> String? {
     guard !isEmbedded else { return commandStore }
     guard flags.text(flag.name)?.contains("=") != true else {
@@ -38,14 +41,16 @@ struct ReadableFiles: Sendable {
     (self.stores, checksPaths) = (stores, !flags.has("skip-invalid"))
   }
 
-  /// Whether it is a regular file that the node may read.
+  /// Returns whether `file` is a regular file that the node may read.
   func has(_ file: StoredFile) -> Bool { (try? stores[file.store]?.check(file.path)) != nil }
 
+  /// Throws if the task uploads a file that the node cannot read.
   func check(_ task: JSONValue) throws(Failure) {
     for file in StoredFile.all(inTask: task) {
       func failure(_ cause: String) -> Failure { Failure(Table.printable("cannot upload '\(file.path)': \(cause)")) }
       guard let store = stores[file.store] else { throw failure("pass --read-store \(file.store)=DIR") }
-      // A flow may save the file first, and only the node fills in secrets.
+      // Skip paths that cannot be checked yet: a flow (a task with several requests) may create the file first, and
+      // only the node fills in `{{$secret.NAME}}`.
       guard checksPaths, FetchKind(task: task) == .http, !file.path.contains("{{$") else { continue }
       do { try store.check(file.path) } catch { throw failure(error.cause) }
     }

@@ -7,7 +7,12 @@ import JSON
 import Loop
 import Messages
 
-/// The flags that change every task, so that common jobs need no template.
+/// Parses the flags that apply to every task, such as `--header` and `--timeout`, so that common jobs need no task
+/// template.
+///
+/// A partial task is a JSON object with some of a task's fields, which is merged into each task. A flow is a task that
+/// sends a sequence of requests. The embedded node runs tasks inside this process when there is no cluster. A store is
+/// a named location that a node saves downloads to or reads uploads from.
 struct RequestFlags: Sendable {
   static let flags =
     [
@@ -58,20 +63,22 @@ struct RequestFlags: Sendable {
     ["extract", "each", "markdown", "markdown-from", "next", "ok-if", "method", "user", "oauth2", "cache"]
     + CurlFlags.bodyNames
 
-  /// A partial task; nil if no flag is given.
+  /// A partial task whose fields override those of each task; nil if no such flag is set.
   let overrides: JSONValue?
-  /// A partial task for what the template or task does not set.
+  /// A partial task whose fields apply only where the template or task sets no value.
   let defaults: JSONValue?
-  /// The task of `--curl`.
+  /// The task template built from `--curl`.
   let template: JSONValue?
   let startAt: Timestamp?
   let save: SavePattern?
   let paginates: Bool
-  /// Why these flags do not suit an input that has only flows; nil if they do.
+  /// The error message to show if the input contains only flows; nil if all given flags apply to flows.
   let flowConflict: String?
-  /// Nil on a cluster.
+  /// The files that the embedded node may upload; nil on a cluster.
   let files: ReadableFiles?
+  /// The files that every task sends as its body or as part of it.
   let constantBodies: [CurlFiles.ConstantBody]
+  /// The checks that `--ignore-check` turns from errors into warnings.
   let ignoredChecks: CheckSet
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
@@ -126,17 +133,18 @@ struct RequestFlags: Sendable {
     (overrides, self.startAt, self.save) = (task.members?.isEmpty == false ? task : nil, startAt, save)
   }
 
-  /// Creates the directory of `--save`.
+  /// Returns the stores of the embedded node, creating the `--save` directory if needed. `other` is the name and
+  /// location of an additional store.
   func embeddedStores(adding other: (key: String, value: String)?) throws -> Stores {
     var locations = other.map { [$0] } ?? []
     if let save, let location = save.location { locations.append((save.store, location)) }
     return try Stores(locations, readable: files?.stores ?? [:])
   }
 
-  /// Fails if the embedded node could not read a file that the task uploads.
+  /// Throws if the task uploads a file that the embedded node cannot read.
   func checkFiles(ofTask task: JSONValue) throws(Failure) { try files?.check(task) }
 
-  /// Says when the tasks will start, so that a time on the wrong day is noticed.
+  /// A message that states when the tasks will start, so that the user notices if `--at` fell on the wrong day.
   var startNote: String? {
     startAt.map { time in
       let left = WallClock.now.duration(to: time).inSeconds
@@ -172,7 +180,7 @@ struct RequestFlags: Sendable {
       })
   }
 
-  /// Errors do not quote a header, which may hold a key.
+  /// Parses the `--header` flags. Errors never quote a header, because it may contain an API key.
   private static func headers(_ flags: ScannedFlags) throws(UsageError) -> [(name: String, values: [String])] {
     try flags.values("header").map { text throws(UsageError) in
       guard let colon = text.firstIndex(of: ":"), case let name = String(text[..<colon]), HTTPHeaders.isValidName(name)

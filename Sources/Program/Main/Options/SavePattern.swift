@@ -2,18 +2,23 @@ import Flags
 import JSON
 import Loop
 
-/// `--save` and `--store`: the store that bodies go to, and their path in it.
+/// Parses `--save` and `--store`: the store (a named directory or S3 bucket) that response bodies are saved to, and
+/// their path in it. The path may contain `{{placeholders}}`.
+///
+/// An embedded run executes tasks inside this process instead of on a cluster.
 struct SavePattern: Sendable {
   let store: String
-  /// Where an embedded node finds the store: the pattern's literal directory. Nil on a cluster.
+  /// The store's location in an embedded run: the directory part of `--save` before any placeholder. Nil on a cluster,
+  /// whose nodes declare their stores.
   let location: String?
   private let path: String
-  /// `--rows` reads the body from the value.
+  /// Whether the result also contains the saved body, which `--rows` needs.
   private let keepsBody: Bool
   private let sha256: String?
 
   init?(_ flags: ScannedFlags, isEmbedded: Bool, keepsBody: Bool = false) throws(UsageError) {
-    // `crawl` has no `--sha256`.
+    // Declare the flags that the command may lack as absent, so that they can be queried. For example, `crawl` has no
+    // `--sha256`.
     var flags = flags
     flags.declareAbsent(RequestFlags.flags + CacheFlags.flags)
     guard var pattern = flags.text("save") else {
@@ -48,9 +53,10 @@ struct SavePattern: Sendable {
 
   var isDirectory: Bool { path.isEmpty || path.hasSuffix("/") }
 
-  /// Nil unless every task would get the same file.
+  /// The fixed path to which every task would save; nil if the path is a directory or has a placeholder.
   var singleName: String? { isDirectory || path.contains("{{") ? nil : path }
 
+  /// The `save` argument of the `http` task.
   var argument: JSONValue {
     .object {
       $0.member("store", store)

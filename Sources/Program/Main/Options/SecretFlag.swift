@@ -16,7 +16,8 @@ enum SecretFlag {
         throw flags.error("secret", "takes only a name; put the value into the environment variable of that name")
       }
       guard let value = FlagScanner.environment(name), !value.isEmpty else {
-        // A shell may have expanded $NAME, so only what looks like a variable's name is repeated.
+        // Quote the argument only if it looks like a variable name, because the user may have typed `$NAME`, which the
+        // shell expands to the secret itself.
         let isName = name.count <= 40 && name.allSatisfy { $0.isUppercase || $0.isNumber || $0 == "_" }
         throw flags.error(
           "secret",
@@ -31,9 +32,9 @@ enum SecretFlag {
     if !secrets.isEmpty { request.headers[Secrets.header] = PercentEncoding.encoded(secrets.json.text) }
   }
 
-  /// Refuses tasks that would fail, one by one, for a secret that was not passed.
+  /// Throws if the tasks use a secret that was not passed, so that they do not fail individually later.
   ///
-  /// - Returns: the names that the tasks use.
+  /// - Returns: the names of the secrets that the tasks use.
   @discardableResult
   static func check(_ tasks: ArraySlice<UInt8>, against secrets: Secrets) throws(Failure) -> Set<String> {
     guard Secrets.areUsed(in: tasks) else { return [] }

@@ -5,14 +5,19 @@ import Job
 import Loop
 import Tables
 
-/// Where tasks come from, and what is to be made of them.
+/// The parsed input options of a command: where the input comes from (a file, URL operands or flags), and how its rows
+/// become tasks.
+///
+/// A template is a task with `{{placeholders}}` that each row fills in. Rows can instead become the items of a pool, a
+/// list on the coordinator from which tasks take values.
 struct SourcePlan: Sendable {
-  /// nil where the command line holds the one task.
+  /// The input operand; nil if the flags alone define a single task.
   let file: String?
-  /// The template, or the one task.
+  /// The template, or the single task if there is no `file`.
   let task: JSONValue?
-  /// URLs from the command line, in place of a file.
+  /// URL operands, which are used instead of a file.
   private(set) var urls: [String] = []
+  /// The options for converting the input into tasks.
   private(set) var order: TaskMaker.Order
   let isDryRun: Bool
   private let decoder: CharsetStream?
@@ -37,15 +42,16 @@ struct SourcePlan: Sendable {
         "with --url, --task or --format tasks: an argument; numbers, true, false, {…} and […] are JSON"),
     ] + fileFlags
 
-  /// `IGNAREO_URL` is a likely name for the address of a cluster.
+  /// Creates the `--url` flag. It ignores the environment, because users are likely to have set `IGNAREO_URL` to the
+  /// address of a cluster.
   static func urlFlag(_ summary: String) -> Flag {
     Flag("url", .value("TEMPLATE"), summary, readsEnvironment: false, shorthandFor: "arg")
   }
 
   /// - Parameters:
   ///   - file: the operand, if there is one.
-  ///   - curl: the task of `--curl`.
-  ///   - makesItems: for a pool, whose command has only the `fileFlags`.
+  /// - curl: the task template built from `--curl`.
+  ///   - makesItems: whether rows become pool items instead of tasks. The `pool` command has only the `fileFlags`.
   init(_ flags: ScannedFlags, file: String?, curl: JSONValue? = nil, makesItems: Bool = false) throws(UsageError) {
     var order = TaskMaker.Order()
     order.format = try flags.choice("format", of: FileFormat.self) ?? .auto
@@ -63,7 +69,8 @@ struct SourcePlan: Sendable {
     if order.format == .tasks, order.template != nil {
       throw flags.error("format", "tasks cannot be used with --template, --url or --task: they are already complete")
     }
-    // Without rows, nothing else removes the escapes of literal braces.
+    // Unescape the literal braces of a `--curl` task here, because without rows there is no template expansion to do
+    // so.
     task = order.template.map {
       curl == nil ? $0.task : JSONValue(trusted: Array($0.task.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
     }
@@ -96,13 +103,13 @@ struct SourcePlan: Sendable {
 
   private static func isURL(_ operand: String) -> Bool { operand.contains("://") && !Directory.exists(operand) }
 
-  /// Gives every `http` task this argument.
+  /// Sets an argument on every `http` task, replacing any existing value.
   mutating func override(_ name: String, with value: JSONValue) {
     let arguments = (order.overrides?["args"] ?? .null).setting(name, to: value)
     order.overrides = (order.overrides ?? .null).setting("args", to: arguments)
   }
 
-  /// For `crawl FILE`.
+  /// Treats each input row as a site to crawl, for `crawl FILE`.
   mutating func listSites() { order.listsSites = true }
 
   func input() throws(UsageError) -> InputFile {
@@ -111,7 +118,8 @@ struct SourcePlan: Sendable {
     return InputFile(holding: (task?.line ?? "").utf8, name: "the command line")
   }
 
-  /// Nil for the Unicode encodings, which are detected.
+  /// Returns the decoder for `--encoding`; nil without the flag, and for Unicode encodings, which are detected
+  /// automatically.
   private static func decoder(_ flags: ScannedFlags) throws(UsageError) -> CharsetStream? {
     guard let name = flags.text("encoding") else { return nil }
     guard let charset = Charset(label: Array(name.utf8)[...]) else {
@@ -141,7 +149,8 @@ struct SourcePlan: Sendable {
     }
     let arguments = try flags.pairs("arg")
     guard let type = try type(flags, hasURL: arguments.contains { $0.key == "url" }) else {
-      // For complete tasks, the commands that have request flags take them as defaults.
+      // With `--format tasks`, commands that have the request flags (such as `--header`) accept `--arg` values as
+      // defaults.
       let areDefaults = flags.text("format") == "tasks" && flags.isDeclared("header")
       guard arguments.isEmpty || areDefaults else {
         throw flags.error("arg", "needs --task with the type of the task, such as http, or else --url")
@@ -157,7 +166,7 @@ struct SourcePlan: Sendable {
     return try template(value, flags.has("task") ? "task" : flags.has("url") ? "url" : "arg", flags)
   }
 
-  /// Nil if the flags define no task.
+  /// Returns the task type that the flags select; nil if they define no task.
   private static func type(_ flags: ScannedFlags, hasURL: Bool) throws(UsageError) -> String? {
     guard flags.has("url") else {
       return flags.text("task") ?? (hasURL && flags.text("format") != "tasks" ? "http" : nil)
@@ -174,7 +183,8 @@ struct SourcePlan: Sendable {
     do throws(TableError) { return try RowTemplate(value) } catch { throw flags.error(flag, error.text) }
   }
 
-  /// `null` and `"text"` are words that people mean.
+  /// Parses the value of an `--arg` as JSON if it is a number, Boolean, array or object. Anything else stays a literal
+  /// string, including `null` and `"text"` with its quotes.
   static func argument(_ text: String) -> JSONValue {
     guard let value = try? JSONValue.parse(text), value.kind != .null, value.kind != .string else {
       return .string(text)
@@ -182,7 +192,7 @@ struct SourcePlan: Sendable {
     return value
   }
 
-  /// A version is text, although it looks like a number.
+  /// Like `argument(_:)`, but keeps `http_version` a string even if it looks like a number.
   static func httpArgument(_ name: String, _ text: String) -> JSONValue {
     name == "http_version" ? .string(text) : argument(text)
   }

@@ -1,8 +1,8 @@
 import Loop
 
-/// Reads a template, a constant body or a scenario, which a flag names.
+/// Reads a small file that a flag names, such as a task template, a request body or a simulation scenario.
 enum TemplateFile {
-  /// The limit of a task.
+  /// The size limit, which equals the maximum size of a task.
   private static let maximumBytes = 1 << 20
 
   static func read<Problem: Error>(_ path: String, or problem: (_ cause: String, _ isTooLarge: Bool) -> Problem)

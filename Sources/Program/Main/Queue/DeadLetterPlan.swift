@@ -3,7 +3,8 @@ import HTTP
 import JSON
 import Net
 
-/// `ignareo queue NAME errors`, `retry` and `discard`.
+/// Implements `ignareo queue NAME errors`, `retry` and `discard`, which operate on a queue's dead letters: the tasks
+/// that ended as `error` or `unknown` and that the queue keeps for a later retry.
 struct DeadLetterPlan: Sendable {
   enum Action: String, Sendable { case errors, retry, discard }
 
@@ -16,6 +17,7 @@ struct DeadLetterPlan: Sendable {
   private let action: Action
   private let name: String
   private let query: String
+  /// Whether to prompt for confirmation.
   private let asks: Bool
   private let wantsJSON: Bool
 
@@ -46,7 +48,7 @@ struct DeadLetterPlan: Sendable {
     }
   }
 
-  /// It reads every dead letter, however long that takes.
+  /// Builds a request without a timeout, because the coordinator reads every dead letter, which can take a long time.
   private func request(_ method: String, _ route: String, _ client: ClusterClient) -> HTTPClientRequest {
     var request = client.request("/queues/\(name)/\(route)", method: method)
     request.timeout = nil
@@ -82,7 +84,8 @@ struct DeadLetterPlan: Sendable {
     if count > 0, !RetryPlan.isConfirmed("delete \(Self.counted(count))?") { throw Failure("nothing was deleted") }
   }
 
-  /// A second request would also take the tasks that have failed again meanwhile.
+  /// Sends the retry or discard request only once. Repeating it would also affect tasks that have failed again in the
+  /// meantime.
   private func remove(_ request: HTTPClientRequest, counting field: String, _ client: ClusterClient)
     async throws(Failure)
   {

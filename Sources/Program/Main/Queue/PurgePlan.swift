@@ -3,9 +3,10 @@ import HTTP
 import JSON
 import Net
 
-/// `ignareo queue NAME purge`.
+/// Implements `ignareo queue NAME purge`, which cancels the tasks that are waiting in a queue.
 struct PurgePlan: Sendable {
   private let name: String
+  /// Whether to prompt for confirmation.
   private let asks: Bool
   private let wantsJSON: Bool
 
@@ -24,6 +25,7 @@ struct PurgePlan: Sendable {
     let response = try await purge(client)
     let count = Quantity.counted(response["cancelled"]?.int ?? 0, "task")
     Terminal.write(wantsJSON ? response.line : "cancelled \(count)\n")
+    // A queue is in doubt if the coordinator's data may be out of date, such as after a restore from a backup.
     if response["in_doubt"] != nil {
       Terminal.say("the queue is in doubt, so some of them may have run without a record; check the target")
     }
@@ -33,7 +35,7 @@ struct PurgePlan: Sendable {
         + "`ignareo nodes` shows its state")
   }
 
-  /// A second request would also cancel the tasks that were added meanwhile.
+  /// Sends the request only once, because repeating it would also cancel tasks that were added in the meantime.
   private func purge(_ client: ClusterClient) async throws(Failure) -> JSONValue {
     var request = client.request("/queues/\(name)/tasks", method: "DELETE")
     request.timeout = nil
