@@ -1,34 +1,36 @@
 import Substitution
 
-/// Which of point and comma parts the decimals in a file's numbers.
+/// Detects whether a file's numbers use a point or a comma as the decimal separator, and parses them accordingly.
 ///
-/// `1.234` alone may be either of two numbers. A file is saved by one program in one country: another number of it,
-/// such as `12.5` or `1.234,56`, tells how all of them are meant.
+/// On its own, `1.234` is ambiguous. But a file is saved by one program in one locale, so an unambiguous number in the
+/// file, such as `12.5` or `1.234,56`, determines how to read all the others.
 struct DecimalMark: Sendable {
   private static let point = UInt8(ascii: ".")
   private static let comma = UInt8(ascii: ",")
 
+  /// Whether the file has shown evidence of a decimal point, and of a decimal comma.
   private var hasPoint: Bool
   private var hasComma = false
 
   /// - Parameter isPoint: the file is known to write numbers with a decimal point.
   init(isPoint: Bool = false) { hasPoint = isPoint }
 
-  /// nil while nothing tells, and where numbers of the file speak against each other.
+  /// The decimal separator; nil if there is no evidence yet, or if the evidence conflicts.
   var mark: UInt8? { hasPoint == hasComma ? nil : hasPoint ? Self.point : Self.comma }
 
-  /// Learns from a cell of which a number is to be made.
+  /// Records the evidence in a cell that will be converted to a number.
   mutating func learn(from text: ArraySlice<UInt8>) {
     guard text.count < 40, !hasPoint || !hasComma else { return }
     let marks = text.indices.filter { text[$0] == Self.point || text[$0] == Self.comma }
     guard let last = marks.last, let first = marks.first,
       (try? TextFunction.number.applied(to: Array(text))) != nil
     else { return }
-    // Of several equal marks none parts the decimals. A single one that is no riddle does.
+    // The number parsed, so it is unambiguous. Its last mark is the decimal separator, unless that mark is repeated.
     let isThousands = marks.count > 1 && text[first] == text[last]
     if (text[last] == Self.point) != isThousands { hasPoint = true } else { hasComma = true }
   }
 
+  /// Converts a cell to the text of a JSON number.
   func number(of text: [UInt8]) throws(TextFunction.Failure) -> [UInt8] {
     if let number = Self.plain(text) { return number }
     do throws(TextFunction.Failure) {
@@ -39,7 +41,7 @@ struct DecimalMark: Sendable {
     }
   }
 
-  /// `1.234` without its mark where that parts thousands, else with one more digit, after which it can mean one thing.
+  /// Makes a number such as `1.234` unambiguous: removes a thousands separator, or adds a fourth decimal, a zero.
   private func cleared(_ text: [UInt8]) -> [UInt8]? {
     let marks = text.indices.filter { text[$0] == Self.point || text[$0] == Self.comma }
     guard let mark, marks.count == 1, marks[0] + 3 < text.count else { return nil }
@@ -48,7 +50,7 @@ struct DecimalMark: Sendable {
     return text
   }
 
-  /// The short way for what most cells hold, and nobody can take for another number: `42`, `-7`, `19.99`, `12,5`.
+  /// The fast path for common, unambiguous numbers: `42`, `-7`, `19.99`, `12,5`. Returns nil for any other text.
   private static func plain(_ text: [UInt8]) -> [UInt8]? {
     let start = text.first == UInt8(ascii: "-") ? 1 : 0
     var mark: Int?

@@ -1,13 +1,17 @@
-/// Says what a file is taken for, as the end of a sentence.
+/// Describes the detected format of an input file to the user, as a noun phrase such as "a list of URLs in UTF-16".
 struct FileDescription {
   let kind: FileKind
+  /// The table's separator and headings; nil if the file is not a table.
   let shape: TableShape?
   let coding: TextCoding
   let origin: TextOrigin
 
-  /// Nil for JSON that is sent as it is.
+  /// Returns the description, or nil for JSON that is sent unchanged.
   ///
-  /// - Parameter guessesHeadings: nothing but its looks says that the first row has headings.
+  /// - Parameters:
+  ///   - listHeading: the heading above the first line of a list, if there is one.
+  ///   - needsURLs: whether each line of a list must be a URL.
+  ///   - guessesHeadings: whether the header row was detected by heuristics alone.
   func note(listHeading: ArraySlice<UInt8>?, needsURLs: Bool, guessesHeadings: Bool) -> String? {
     switch kind {
     case .json, .tasks: return coding.name == nil ? nil : "JSON\(codingNote)"
@@ -29,7 +33,7 @@ struct FileDescription {
     }
   }
 
-  /// `a table of 3 columns separated by semicolons: url, name, amount`.
+  /// Describes a table, as in `a table of 3 columns separated by semicolons: url, name, amount`.
   func table(_ shape: TableShape) -> String {
     let headings = shape.columns.headings.map { $0.isEmpty ? "(no heading)" : $0 }
     let count = headings.count == 1 ? "1 column" : "\(headings.count) columns"

@@ -1,28 +1,34 @@
 import JSON
 
-/// What a person says that a file is.
+/// The input format that the user specifies with `--format`.
 package enum FileFormat: String, CaseIterable, Sendable {
   case auto, tasks, urls, csv, tsv, rows
 }
 
-/// What a file is taken for.
+/// The detected format of an input file, from which tasks or items (values that a pool combines into tasks) are made.
+///
+/// Detection also uses the template, a task with placeholders such as `{{url}}` that are filled from each row. In the
+/// template of a flow (a multi-step task), a placeholder may instead name one of the flow's own variables.
 enum FileKind: Equatable {
-  /// Tasks or items in JSON: sent as they are.
+  /// Tasks or items in JSON, which are sent unchanged.
   case json
-  /// A URL a line; the separator stands behind each where a spreadsheet saved them.
+  /// One URL per line. `separator` is set if a spreadsheet saved the list, because a separator may then follow each
+  /// URL.
   case list(separator: UInt8?)
+  /// Delimited text. `separators` are the candidates for its delimiter.
   case table(separators: [UInt8])
-  /// Whatever stands there, a line each: `{{line}}`.
+  /// Arbitrary lines of text, each of which fills `{{line}}`.
   case lines
-  /// Rows of JSON.
+  /// JSON values, each of which is a row that fills the template.
   case rows
   /// NDJSON tasks that are merged with defaults and overrides, and validated.
   case tasks
 
   /// - Parameters:
-  ///   - name: the file's, whose ending counts where the text may be several things.
-  ///   - text: its beginning, in UTF-8.
-  ///   - template: with the defaults and overrides.
+  ///   - name: the file name, whose extension decides if the content is ambiguous.
+  ///   - text: the beginning of the file, in UTF-8.
+  ///   - isWhole: whether `text` is the entire file.
+  ///   - template: the template, already merged with the default and override fields from the command line.
   init(
     _ order: TaskMaker.Order, name: String, origin: TextOrigin, text: ArraySlice<UInt8>, isWhole: Bool,
     template: RowTemplate?
@@ -59,7 +65,7 @@ enum FileKind: Equatable {
     let isTabbed = ["tsv", "tab"].contains(ending) && text.contains(tab)
     let table = FileKind.table(separators: isTabbed ? [tab] : TableShape.separators)
     guard fitsList(template) else { return table }
-    // Who says {{1}} has cells in mind.
+    // A template that uses {{1}} expects a table.
     let isTable = isSheet(name) || template?.places.contains { $0.column == "1" } == true
     if let list = URLList.kind(text, isWhole, isTable: isTable) { return list }
     // A list whose first lines are invalid is still a list, so that they are reported and not taken for headings.
@@ -77,13 +83,13 @@ enum FileKind: Equatable {
     return .list(separator: comma)
   }
 
-  /// Whether a list has all the columns that the template needs. A flow has variables of its own.
+  /// Whether a URL list, whose only column is `{{url}}` or `{{1}}`, has all the columns that the template needs.
   private static func fitsList(_ template: RowTemplate?) -> Bool {
     let columns = Set(template?.places.map(\.column) ?? [])
     return columns.isSubset(of: ["url", "1"]) || template?.isFlow == true && !columns.isDisjoint(with: ["url", "1"])
   }
 
-  /// Whether `{{line}}` is all that the template wants of the file. A flow has variables of its own.
+  /// Whether `{{line}}` is the only placeholder that the template needs from the file.
   private static func wantsLines(_ template: RowTemplate?) -> Bool {
     guard let template else { return false }
     return template.isFlow
@@ -95,21 +101,23 @@ enum FileKind: Equatable {
     return columns.areNamed && columns.headings.contains("line")
   }
 
-  /// Whether the file's name says that it is a table.
+  /// Whether the file name has the extension of a table.
   static func isSheet(_ name: String) -> Bool {
     ["csv", "tsv", "tab"].contains(name.lowercased().split(separator: ".").dropFirst().last ?? "")
   }
 
-  /// A pool's items may be any values: `"a.html"`, `7`.
+  /// Whether the first line is a JSON value. A pool's items may be any JSON values, such as `"a.html"` or `7`.
   private static func beginsWithJSON(_ text: ArraySlice<UInt8>) -> Bool {
     let line = text.drop { Blank.isPlain($0) }.prefix { $0 != 0x0a }
     return (try? JSONValue.parse(line)) != nil
   }
 }
 
-/// Lists of URLs, told from tables.
+/// Distinguishes URL lists from tables.
 enum URLList {
-  /// - Parameter isTable: the file's name says so, and then what parts its rows does not belong to the URLs.
+  /// Returns `.list` if the text is a URL list, and nil otherwise.
+  ///
+  /// - Parameter isTable: whether a table is expected, in which case a cell separator is not part of a URL.
   static func kind(_ text: ArraySlice<UInt8>, _ isWhole: Bool, isTable: Bool) -> FileKind? {
     if isTable {
       guard let shape = try? TableShape(of: text, isWhole: isWhole) else { return nil }
@@ -119,7 +127,8 @@ enum URLList {
     return begins(text, isWhole, nil) ? .list(separator: nil) : nil
   }
 
-  /// A URL in the first line that counts, or in the second below a heading.
+  /// Whether the first line is a URL, or is a heading or misspelled URL followed by a URL. Ignores comments and empty
+  /// lines.
   static func begins(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> Bool {
     let lines = firstLines(text, isWhole, separator)
     guard let first = lines.first, !first.contains(UInt8(ascii: "\t")) else { return false }
@@ -128,7 +137,7 @@ enum URLList {
     return !lines[1].contains(UInt8(ascii: "\t"))
   }
 
-  /// What stands above the first URL, if anything does.
+  /// The heading above the first URL, if there is one.
   static func heading(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> ArraySlice<UInt8>? {
     guard let first = firstLines(text, isWhole, separator).first, isHeading(first) else { return nil }
     if case .url = URLLine(first) { return nil }
@@ -152,7 +161,8 @@ enum URLList {
     return lines
   }
 
-  /// `http//example.com/a`, `htp:/example.com`: nothing else begins so, and it is told as what it is.
+  /// Whether the line starts with a misspelled scheme, as in `http//example.com/a` or `htp:/example.com`. Such a line
+  /// still belongs to a URL list, and is reported as an invalid URL.
   private static func isMisspelt(_ line: ArraySlice<UInt8>) -> Bool {
     let word = line.prefix { ($0 | 0x20) &- 0x61 < 26 }
     let rest = line[word.endIndex...]
@@ -160,7 +170,7 @@ enum URLList {
       && (rest.first == UInt8(ascii: "/") || rest.first == UInt8(ascii: ":"))
   }
 
-  /// Words alone: `URL`, `Links to check`. What may be a misspelt URL is none.
+  /// Whether the line has only words, such as `URL` or `Links to check`, and so cannot be a misspelled URL.
   static func isHeading(_ line: ArraySlice<UInt8>) -> Bool {
     let text = Blank.trimmed(line)
     return !text.isEmpty && text.allSatisfy { ($0 | 0x20) &- 0x61 < 26 || $0 == 0x20 || $0 == 0x5f || $0 >= 0x80 }

@@ -1,24 +1,26 @@
-/// Compares a cell of a table's first row with the cells below it, to tell a list of ids from one under a heading.
+/// Compares a cell of a table's first row with the cells below it, to decide whether the cell is a heading or an id.
 struct IDColumn {
   /// Ids of one kind differ in length by at most this much.
   private static let tolerance = 2
-  /// As in `sha256sum` and `md5hash`, which look like short hashes.
+  /// Checksum names. Headings such as `sha256sum` and `md5hash` would otherwise look like short hashes.
   private static let checksums = ["md5", "sha1", "sha256", "sha512", "crc32"]
-  /// The usual reasons for a letter after a digit in a heading.
+  /// Common terms that mix digits and letters, and so make a heading look like an id.
   private static let terms =
     checksums + ["s3", "ec2", "k8s", "oauth2", "auth0", "b2b", "b2c", "e2e", "i18n", "utf8", "base64", "ipv4", "ipv6"]
-  /// Without a separator, so many characters of a long cell count as its prefix, as in `recZq8WkPxLmNoAbC`.
+  /// A cell without a separator, such as `recZq8WkPxLmNoAbC`, has a prefix of `length` characters if it has at least
+  /// `shortestCell` characters.
   private static let barePrefix = (length: 3, shortestCell: 12)
   private static let shortestHash = 6
-  /// `auth0UserId` has three.
+  /// The maximum number of words in a column name. For example, `auth0UserId` has three.
   private static let mostWordsOfName = 4
 
+  /// The cell in the first row, and the non-empty cells below it.
   private let first: ArraySlice<UInt8>
   private let below: [ArraySlice<UInt8>]
-  /// Another cell of the first row has letters and no digit, as most headings do.
+  /// Whether a cell of the first row has letters and no digit, as most headings do.
   private let isNextToWord: Bool
 
-  /// One for each cell of the row.
+  /// Returns an `IDColumn` for each cell of the first row.
   static func all(first: TableRow, below: ArraySlice<TableRow>) -> [IDColumn] {
     let hasWord = first.cells.contains { $0.contains(where: isLetter) && !$0.contains(where: isDigit) }
     return (0..<first.count).map { column in
@@ -31,14 +33,14 @@ struct IDColumn {
   /// Whether the first cell is an id like the others, such as a UUID or a hash.
   var beginsWithID: Bool { isLikeIDsBelow && (!mayBeHeading || sharesPrefix) }
 
-  /// The first cell, if it resembles the others too little to be data for certain.
+  /// The first cell, if it resembles the cells below it enough that it may be data.
   var doubtfulCell: ArraySlice<UInt8>? {
     !first.contains(0x20) && (isLikeIDsBelow || sharesSlash || sharesPrefix || mayBeRandomID) ? first : nil
   }
 
   private var isLikeIDsBelow: Bool { Self.isID(first) && !namesChecksum && hasIDsOfSimilarLength }
 
-  /// A name such as `s3Key` looks like an id too.
+  /// Whether the first cell may be a column name that only looks like an id, such as `s3Key`.
   private var mayBeHeading: Bool {
     Self.isName(first) && (isNextToWord || Self.terms.contains(where: Heading.normal(first).lowercased().contains))
   }
@@ -56,7 +58,7 @@ struct IDColumn {
     return holdsForMost { $0.starts(with: prefix) && hasSimilarLength($0) }
   }
 
-  /// By chance, some random ids have no letter after a digit: one short hash in ten.
+  /// Covers random ids that `isID` misses because no letter follows a digit, which happens to one short hash in ten.
   private var mayBeRandomID: Bool {
     !Self.isName(first) && holdsForMost { $0.count == first.count } && (Self.isID(first) || hasIDsOfSimilarLength)
   }
@@ -76,7 +78,7 @@ struct IDColumn {
     !cell.contains(0x20) && zip(cell, cell.dropFirst()).contains { isDigit($0) && isLetter($1) }
   }
 
-  /// A few words and at most one number, as in `EC2Type` or `customer_id`.
+  /// Whether the cell consists of a few words and at most one number, as in `EC2Type` or `customer_id`.
   private static func isName(_ cell: ArraySlice<UInt8>) -> Bool {
     guard cell.count < shortestHash || !cell.allSatisfy(isHexDigit) else { return false }
     let pairs = zip([0] + cell, cell)

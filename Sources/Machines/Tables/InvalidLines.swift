@@ -3,7 +3,7 @@ package struct InvalidLines: Equatable, Sendable {
   private static let listed = 20
 
   package private(set) var count = 0
-  /// Each with its position and cause.
+  /// The messages for the first invalid lines, each with a position and a cause.
   package private(set) var first: [String] = []
 
   package init() {}

@@ -16,7 +16,7 @@ enum InvalidTask {
         args.member("message", SecretPlaceholder.escaped(String(message.prefix(1_024))))
       }
       task.member("attempts", 1)
-      // Without a key of its own, a batch-wide "@host" would refuse a task that has no URL.
+      // The task needs its own rate limit key, because a batch-wide key of "@host" would reject a task that has no URL.
       task.member("key", "invalid")
       task.member("meta", ifPresent: meta.map(SecretPlaceholder.escaped))
     }

@@ -1,11 +1,11 @@
 import JSON
 
-/// Takes rows of JSON apart: an object or a list a line, or all of them in one list.
+/// An incremental parser for rows in JSON: either one value per line (NDJSON), or one array (a "document") of all rows.
 struct JSONRows: Sendable {
   private enum Form { case lines, document }
 
   private let form: Form
-  /// A line that has not ended, or the document.
+  /// The incomplete current line, or all of the document that has been read so far.
   private var held: [UInt8] = []
   private var elements: JSONElements?
   private var line = 1
@@ -14,18 +14,20 @@ struct JSONRows: Sendable {
   private(set) var rowLine = 1
   /// The latest row's number in a document, from 1.
   private(set) var rowNumber = 0
-  /// Why the latest line is not JSON. Its row is null then.
+  /// The reason why the latest line is not valid JSON, in which case its row is `null`.
   private(set) var problem: String?
 
-  /// Whether the rows are one list.
+  /// Whether the rows are the elements of one JSON array.
   var isDocument: Bool { form == .document }
 
   /// For a file that is known to have one value on each line.
   init() { form = .lines }
 
+  /// Detects whether the file is NDJSON or a document.
+  ///
   /// - Parameters:
-  ///   - head: the file's beginning.
-  ///   - width: the highest column number in the template.
+  ///   - head: the beginning of the file.
+  ///   - width: the highest column number that the task template uses, such as 3 for `{{3}}`.
   init(_ head: ArraySlice<UInt8>, width: Int = 0) {
     let text = head.drop { Blank.isPlain($0) }
     let line = text.prefix { $0 != 0x0a }
@@ -33,8 +35,8 @@ struct JSONRows: Sendable {
       form = .lines
       return
     }
-    // An array is a row if other lines follow it. Alone it is the list of rows, unless the template takes all of its
-    // elements as cells.
+    // An array on the first line is a row if other lines follow it. If it is the only line, it is the array of all
+    // rows, unless the template uses all of its elements as cells.
     let cells = (try? JSONValue.parse(line))?.elements
     let isAlone = text[line.endIndex...].allSatisfy(Blank.isPlain)
     let first = cells?.first?.kind
@@ -52,7 +54,7 @@ struct JSONRows: Sendable {
         && first.members?.contains { Columns.namesURL($0.key.string) } == true
   }
 
-  /// - Returns: nil when all of the text is used.
+  /// Returns the next row and advances the offset `next`, or returns nil when `text` is consumed.
   mutating func next(in text: ArraySlice<UInt8>, at next: inout Int) throws(TableError) -> JSONValue? {
     while next < text.endIndex {
       let rest = text[next...]
@@ -73,7 +75,7 @@ struct JSONRows: Sendable {
     return nil
   }
 
-  /// What follows the last line break, or the document's next row.
+  /// Call repeatedly after the input ends. Returns the row after the last line break, or the document's next row.
   mutating func end() throws(TableError) -> JSONValue? {
     if form == .lines { return endLine() }
     if elements == nil { elements = JSONElements(held) }
@@ -101,7 +103,8 @@ struct JSONRows: Sendable {
 }
 
 extension JSONValue {
-  /// What a column's name means in a row of JSON: a member of that name, a part of one (`user.name`), or the place.
+  /// Returns a cell of a JSON row: the member called `name`, a nested member (`user.name`), or the member or element at
+  /// the 1-based position `number`.
   func cell(_ name: String, number: Int?, ignoresCase: Bool = true) -> JSONValue? {
     if kind == .object {
       if let member = self[name] { return member }
@@ -112,7 +115,7 @@ extension JSONValue {
       }
       return number.flatMap { number in members.flatMap { number <= $0.count ? $0[number - 1].value : nil } }
     }
-    // A list of strings has one column, by any of the names that a text file's has.
+    // A scalar row has one column, with the same names as in a text file: `1`, `url` or `line`.
     if kind != .array { return number == 1 || name == "url" || name == "line" ? self : nil }
     return number.flatMap { number in elements.flatMap { number <= $0.count ? $0[number - 1] : nil } }
   }

@@ -1,12 +1,13 @@
 import JSON
 
-/// Keeps a row that describes another request from being fetched with GET, which would pass for its success.
+/// Rejects a row whose `method` column names an HTTP method that the task template would ignore. Otherwise the row's
+/// URL would be fetched with GET, and the intended request would appear to have succeeded.
 struct MethodColumn: Sendable {
   private static let name = "method"
-  /// Other values, such as `card`, are data.
+  /// The HTTP methods that reject a row. Other values, such as `card`, are ordinary data.
   private static let methods: Set = ["POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"]
 
-  /// Nil for rows of JSON.
+  /// The index of the `method` column; nil for JSON rows, whose cells are looked up by name.
   private let index: Int?
   private let urlColumn: String
 

@@ -3,22 +3,26 @@ import Flow
 import JSON
 import Substitution
 
-/// What stands between the braces of a row's template: a column and what is done to its cells.
+/// A placeholder in a task template that is filled from each row of a table: a column, and the functions that are
+/// applied to its cell.
 ///
-/// `{{First name}}`, `{{3}}`, `{{amount|number}}`. A heading may hold anything, also blanks, dots and `|`.
+/// Examples are `{{First name}}`, `{{3}}` and `{{amount|number}}`. A heading may contain any characters, including
+/// spaces, dots and `|`.
 struct Place: Hashable, Sendable {
   let column: String
   let functions: [TextFunction]
-  /// `|json`, which applies after the functions. It is not one of them, because nodes never evaluate it.
+  /// Whether it has `|json`, which parses the cell as JSON after `functions`. Nodes also evaluate `TextFunction`s but
+  /// never `|json`, so it is not one of them.
   private(set) var parsesJSON = false
-  /// `|null`, which nodes never evaluate either.
+  /// Whether it has `|null`, which turns an empty cell into `null`. Nodes never evaluate `|null` either.
   private(set) var isNullable = false
-  /// It has `|null`, but is only a part of a string, which cannot become null.
+  /// Whether the placeholder has `|null` but is only part of a string, which cannot become `null`.
   private(set) var isMisplaced = false
-  /// It is a request's URL, or begins it: only there does `example.com` get `http://`.
+  /// Whether the placeholder starts a request's URL. Only there is `http://` added to a cell such as `example.com`.
   private(set) var isAddress = false
-  /// It is in a name or value of a request's query, so its cell is percent-encoded.
+  /// Whether the placeholder is in the name or value of a query parameter, so that its cell is percent-encoded.
   private(set) var isInQuery = false
+  /// The surrounding syntax, such as a cookie or embedded JSON, for which the cell must be escaped.
   private(set) var syntax: CellSyntax?
 
   init(_ text: String) {
@@ -41,7 +45,7 @@ struct Place: Hashable, Sendable {
     (column, self.functions) = (Heading.normal(parts.joined(separator: "|").utf8), functions)
   }
 
-  /// The column's place from 1, where it is called by that.
+  /// The 1-based column number, if the placeholder refers to its column by number.
   var number: Int? { column.utf8.allSatisfy { $0 &- 0x30 < 10 } ? Int(column).flatMap { $0 > 0 ? $0 : nil } : nil }
 
   var isSecret: Bool { column.hasPrefix("$secret.") }
@@ -51,7 +55,7 @@ struct Place: Hashable, Sendable {
 
   var isRaw: Bool { functions.contains(.raw) }
 
-  /// Without the braces.
+  /// The placeholder's text without the braces.
   var text: String {
     let conversions = (parsesJSON ? ["json"] : []) + (isNullable ? ["null"] : [])
     return ([column] + functions.map(\.rawValue) + conversions).joined(separator: "|")
@@ -59,7 +63,7 @@ struct Place: Hashable, Sendable {
 
   var makesNumber: Bool { functions.contains(.number) }
 
-  /// What a function's name is taken for that there is not: `{{amount|numbr}}`.
+  /// The text after the last `|` in `column`, which may be a misspelled function name, as in `{{amount|numbr}}`.
   var unknownFunction: String? {
     guard let bar = column.lastIndex(of: "|") else { return nil }
     return String(column[column.index(after: bar)...])
@@ -67,11 +71,10 @@ struct Place: Hashable, Sendable {
 
   // MARK: In a template
 
-  /// Passes each row placeholder in the value's strings to `body`, and puts the result between the braces; nil keeps
-  /// the placeholder. Secret references are not row placeholders.
+  /// Passes each row placeholder in the value's strings to `body`, and puts the result between the braces. If `body`
+  /// returns nil, the placeholder is unchanged. Secret references (`{{$secret.NAME}}`) are skipped.
   ///
-  /// - Parameters:
-  ///   - idIsURL: the `id` is read as the URL is.
+  /// - Parameter idIsURL: whether placeholders in the task's `id` are treated like those in its URL.
   static func replaced(
     in value: JSONValue, idIsURL: Bool = false,
     _ body: (Place) throws(TableError) -> String?
@@ -84,7 +87,8 @@ struct Place: Hashable, Sendable {
     return JSONValue(trusted: writer.bytes[...])
   }
 
-  /// The path to the URLs, cookies and form fields of a task's requests.
+  /// A position in a task's JSON, tracked to recognize the URLs, cookies and form fields of its requests. A flow is a
+  /// task that makes several requests, called steps.
   private enum Spot: Equatable {
     case http(idIsURL: Bool)
     case flow, httpArguments, url, elsewhere
@@ -95,7 +99,7 @@ struct Place: Hashable, Sendable {
 
     private var isRequest: Bool { [.httpArguments, .inFlow(.step), .inFlow(.addedArguments)].contains(self) }
 
-    /// That of an array's elements.
+    /// The position of the elements of an array at this position.
     var element: Spot { [.inFlow(.step), .cookies, .parts, .field].contains(self) ? self : .elsewhere }
 
     func inside(_ member: String) -> Spot {
@@ -140,7 +144,8 @@ struct Place: Hashable, Sendable {
     }
   }
 
-  /// As templates are cut everywhere: of three braces the inner two count, and `\{{` is the braces themselves.
+  /// Replaces the placeholders in one string. As in all templates, the inner two of three braces open a placeholder,
+  /// and `\{{` is literal braces.
   private static func replaced(
     in text: [UInt8], at spot: Spot, _ body: (Place) throws(TableError) -> String?
   ) throws(TableError) -> [UInt8] {
@@ -181,9 +186,10 @@ struct Place: Hashable, Sendable {
     return result + text[next...]
   }
 
-  /// False for `?{{query}}`, whose cell holds whole parameters and is encoded already.
+  /// Whether a placeholder is in the name or value of a query parameter. False for `?{{query}}`, whose cell holds
+  /// complete parameters that are already encoded.
   ///
-  /// - Parameter baseIsCell: the `?` may come from a cell, as in `{{url}}&q={{term}}`.
+  /// - Parameter baseIsCell: whether the `?` may come from a cell, as in `{{url}}&q={{term}}`.
   private static func isInQuery(after literal: [UInt8], before rest: ArraySlice<UInt8>, baseIsCell: Bool) -> Bool {
     let (mark, ampersand, equals) = (UInt8(ascii: "?"), UInt8(ascii: "&"), UInt8(ascii: "="))
     guard !literal.contains(UInt8(ascii: "#")),
@@ -193,7 +199,7 @@ struct Place: Hashable, Sendable {
   }
 }
 
-/// Headings as people compare them.
+/// Normalizes and compares column headings.
 enum Heading {
   /// The index of the heading that equals the name in any letter case; nil unless there is exactly one.
   static func onlyMatch(of name: String, in headings: [String]) -> Int? {
@@ -202,7 +208,7 @@ enum Heading {
     return matches.count == 1 && !name.isEmpty ? matches[0] : nil
   }
 
-  /// Without blanks around it; each run of blanks and line breaks inside is one blank.
+  /// Trims the text and collapses each inner run of whitespace, including line breaks, to one space.
   static func normal(_ text: some Collection<UInt8>) -> String {
     var text = String(decoding: text, as: UTF8.self)
     if text.unicodeScalars.first == "\u{feff}" { text.unicodeScalars.removeFirst() }

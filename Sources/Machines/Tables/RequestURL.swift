@@ -5,13 +5,13 @@ import Messages
 
 /// Validates the URL of an `http` task before the task is submitted.
 enum RequestURL {
-  /// Why a node would refuse the task's URL; nil for a valid one, and for other types of task.
+  /// Returns the reason why a node would reject the task's URL; nil if the URL is valid or the task is not `http`.
   static func problem(of task: JSONValue) -> String? {
     guard FetchKind(task: task) == .http, let value = task["args"]?["url"] else { return nil }
     if value.kind == .string, isPlain(value.bytes.dropFirst().dropLast()) { return nil }
     guard let url = value.string.map({ Array($0.utf8) }) else { return "the URL is not a string" }
     guard !Blank.isAll(url[...]) else { return "the URL is empty" }
-    // Only the node knows the complete URL.
+    // A URL that refers to a secret cannot be checked here, because only the node fills in the secret.
     guard SecretPlaceholder.occurrences(in: url[...]) == 0 else { return nil }
     return cause(url).map { "\(URLLine.quoted(url[...])) is not a valid URL: \($0)" }
   }
@@ -19,12 +19,12 @@ enum RequestURL {
   private static func cause(_ url: [UInt8]) -> String? {
     do throws(URLParseError) {
       let parsed = try ParsedURL(request: url)
-      // `http://{{1}}/` makes this of a cell that has a scheme already, and it parses as the host `http`.
+      // The template `http://{{1}}/` with a cell that already has a scheme gives a URL whose host parses as `http`.
       if ["http", "https"].contains(parsed.host), parsed.pathBytes.starts(with: "//".utf8) {
         return "it has two schemes"
       }
     } catch {
-      // A host that does not exist fails only its own task, and so does a misspelt one.
+      // An invalid host name is not an input error. Like a host that does not exist, it fails only its own task.
       guard error.isInvalidHost else { return error.text }
     }
     guard let host = URLAuthority(ofURL: Blank.trimmed(url[...]))?.host, !host.isEmpty, !URLLine.isHost(host) else {

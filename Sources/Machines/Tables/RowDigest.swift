@@ -1,24 +1,28 @@
 import JSON
 import Messages
 
-/// Hashes a row's content: the sum over its filled cells, each mixed with its column's name.
+/// Hashes the content of an input row, so that a rerun of a job can recognize the rows that it has already sent. The
+/// hash is the sum over the non-empty cells, each mixed with a seed derived from its column's name.
 ///
-/// Jobs store these digests, so a change here would send their rows again.
+/// Jobs store these digests, so changing the algorithm would make them send their rows again.
 struct RowDigest: Equatable, Sendable {
   private let seeds: [UInt64]
 
-  /// A single column has no name, because the template decides whether its file is a list or a table.
+  /// A lone column's name is ignored, because the same file is read as a list or as a table depending on the template.
   init(columns: [String]) {
     let names = Columns(headings: columns.count > 1 ? columns.map { $0.lowercased() } : [""], areNamed: true)
     seeds = names.uniqueNames(count: names.headings.count).map { Self.seed($0.utf8) }
   }
 
+  /// Returns the digest of the row's exact content. `OnceKey` is a 64-bit hash used for deduplication.
   func of(_ row: borrowing TableRow) -> OnceKey {
     var sum: UInt64 = 0
     forEachCell(of: row) { cell, seed in sum &+= TaskKey.mix(seed ^ TaskKey(cell).hash) }
     return OnceKey(hash: sum)
   }
 
+  /// Returns a digest that ignores how numbers and dates are formatted. `order` accumulates whether the file's dates
+  /// put the day or the month first.
   func normalized(_ row: borrowing TableRow, _ order: inout DateOrder) -> NormalizedRow {
     var normalized = NormalizedRow()
     forEachCell(of: row) { normalized.add($0, seed: $1, order: &order) }
@@ -36,7 +40,7 @@ struct RowDigest: Equatable, Sendable {
     return normalized
   }
 
-  /// The cells of a task are its scalars at any depth.
+  /// Returns the normalized digest of a task, treating its scalars at any depth as cells.
   static func normalized(task: JSONValue, _ order: inout DateOrder) -> NormalizedRow {
     var normalized = NormalizedRow()
     func add(_ value: JSONValue, path: UInt64) {
@@ -84,6 +88,6 @@ struct RowDigest: Equatable, Sendable {
     return sum
   }
 
-  /// Mixed once more than a cell, so that a name and its cell cannot be swapped.
+  /// A name is mixed once more than a cell, so that swapping a name and its cell changes the digest.
   private static func seed(_ name: some Sequence<UInt8>) -> UInt64 { TaskKey.mix(TaskKey(name).hash) }
 }

@@ -3,22 +3,29 @@ import JSON
 import Messages
 import Substitution
 
-/// Makes a row's task. A class, since a million rows use it and nothing in it changes.
+/// Builds the task for one row by filling the template's placeholders, such as `{{url}}`, with the row's cells.
+///
+/// This is a class because it is immutable and is shared by millions of rows.
 final class RowFiller: Sendable {
-  /// Where the template finds what was taken from the row. No flow calls a variable so.
+  /// The name of the template variable that holds the row's values. It is chosen not to collide with the variables of a
+  /// flow (a multi-step task).
   private static let source = "__cells_of_the_row__"
 
   let places: [Place]
   private let template: TaskTemplate
-  /// A row can make fields wrong that the template alone does not show to be.
+  /// Whether a row can make a task field invalid, so that each task must be validated and not just the template.
   private let changesFields: Bool
+  /// Whether the task's `id` is derived from its URL, and so must have its credentials removed.
   private let isNamedByURL: Bool
-  /// Whether a plain URL always makes a valid task that contains it unchanged: see `URLStamp`.
+  /// Whether a URL that needs no escaping always gives a valid task that contains the URL unchanged. The `URLStamp`
+  /// fast path requires this.
   let copiesURL: Bool
-  /// Whether cells reach only the fields that take any text.
+  /// Whether cells fill only `args`, `id` and `meta`, the fields that accept any text.
   let fillsOnlyData: Bool
 
-  /// - Parameter isColumn: whether the file has what a flow's place names.
+  /// - Parameters:
+  ///   - mayBeConstant: whether a template without placeholders is allowed.
+  ///   - isColumn: whether a placeholder in a flow names a column of the file, and not one of the flow's variables.
   init(_ template: RowTemplate, mayBeConstant: Bool = false, isColumn: (Place) -> Bool) throws(TableError) {
     var places: [Place] = []
     let value = try Place.replaced(in: template.value, idIsURL: template.idIsURL) {
@@ -44,7 +51,7 @@ final class RowFiller: Sendable {
     value.forEachMember { key, member in
       if !(key == "args"), member.text.contains(Self.source) { filledFields.insert(key.string) }
     }
-    // What @host stands for is in the arguments.
+    // A `key` of "@host" is derived from the URL in `args`, so a row can make it invalid too.
     changesFields = value["key"] != nil || !filledFields.isEmpty
     isNamedByURL = template.isNamedByURL
     fillsOnlyData = filledFields.isSubset(of: ["id", "meta"])
@@ -61,7 +68,8 @@ final class RowFiller: Sendable {
     }
   }
 
-  /// Names that the first row of JSON lacks are told before anything is sent.
+  /// Throws if the first JSON row lacks a column that the template uses, so the error is reported before anything is
+  /// sent.
   func check(_ row: JSONValue?) throws(TableError) {
     guard let row else { return }
     for place in places where row.cell(place.column, number: place.number) == nil {
@@ -69,7 +77,7 @@ final class RowFiller: Sendable {
     }
   }
 
-  /// Writes what a place is filled with, of a cell.
+  /// Converts a cell as the placeholder specifies, and writes the result as a JSON value.
   static func write(
     _ cell: ArraySlice<UInt8>, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
@@ -83,7 +91,7 @@ final class RowFiller: Sendable {
     try write(Array(cell), isNumber: false, place, decimals, &writer)
   }
 
-  /// The same of a JSON value, which keeps its type where nothing is done to it.
+  /// Converts and writes a cell of a JSON row. The cell keeps its JSON type if the placeholder has no conversion.
   static func write(
     _ value: JSONValue, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
@@ -150,7 +158,8 @@ final class RowFiller: Sendable {
     return value
   }
 
-  /// What pages are told of regular expressions is no help for a table.
+  /// Returns the failure's message without the advice on regular expressions, which applies to web pages and not to
+  /// tables.
   private static func cause(_ failure: TextFunction.Failure) -> String {
     if let end = failure.message.firstRange(of: ": take the digits") {
       return failure.message[..<end.lowerBound]
@@ -160,7 +169,7 @@ final class RowFiller: Sendable {
       ?? failure.message
   }
 
-  /// Each result repeats its `id` and a crawl's `meta.site`, and a password must be in none.
+  /// Removes URL credentials from the task's `id` and from a crawl's `meta.site`, because results repeat those fields.
   private static func withoutUser(in task: JSONValue, fromID: Bool) -> JSONValue {
     func cleaned(_ url: JSONValue?) -> JSONValue? {
       url?.string.map { .string(String(decoding: URLLine.withoutUser(Array($0.utf8)[...]), as: UTF8.self)) } ?? url
@@ -170,9 +179,9 @@ final class RowFiller: Sendable {
     return task.setting("meta", to: meta.setting("site", to: cleaned(meta["site"])))
   }
 
-  /// The template with the values, not validated.
+  /// Returns the filled template without validating it.
   ///
-  /// - Parameter values: one for each place.
+  /// - Parameter values: a JSON array with one value for each placeholder.
   func rendered(_ values: JSONValue) throws(TableError) -> JSONValue {
     let task: JSONValue
     do throws(TaskTemplate.Refusal) { task = try template.task(of: [values]) } catch {
@@ -181,6 +190,7 @@ final class RowFiller: Sendable {
     return values.bytes.contains(UInt8(ascii: "@")) ? Self.withoutUser(in: task, fromID: isNamedByURL) : task
   }
 
+  /// Returns the filled template after validating it.
   func task(of values: JSONValue) throws(TableError) -> JSONValue {
     let task = try rendered(values)
     if let problem = RequestURL.problem(of: task) { throw TableError(.content, problem) }

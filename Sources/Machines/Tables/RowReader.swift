@@ -1,44 +1,46 @@
-/// Takes delimited text apart as it comes: RFC 4180, and what programs write beside it.
+/// An incremental parser for delimited text: RFC 4180 CSV and its common variations.
 ///
-/// - Rows end with a line feed, a carriage return, or both. Line breaks inside a quoted cell belong to the cell, and
-///   each is one line feed there, however the file was saved.
-/// - Blanks between a separator and a quote are no part of the cell. A quote inside a cell that does not begin with one
-///   is a letter: `5" pipe`.
-/// - Text behind a closing quote is refused: where the cell ends, nobody can say.
+/// - Rows end with a line feed, a carriage return, or both. A line break inside a quoted cell belongs to the cell, and
+///   is normalized to one line feed.
+/// - Spaces between a separator and a quote are not part of the cell. A quote inside an unquoted cell is an ordinary
+///   character, as in `5" pipe`.
+/// - Text after a closing quote is an error, because the end of the cell is then ambiguous.
 package struct RowReader: Sendable {
   private enum Place: Equatable {
     case plain, quoted, behindQuote
-    /// The rest of a line with text after a closing quote.
+    /// In the remainder of a line that has text after a closing quote.
     case malformed(isInQuotes: Bool)
   }
 
-  /// Parts the cells; nil where a row is one cell.
+  /// The cell delimiter; nil if each row is a single cell.
   package let separator: UInt8?
   private let hasQuotes: Bool
-  /// Line breaks in a quoted cell are kept as they are and not counted, so that `line` counts rows.
+  /// Whether line breaks in a quoted cell are kept unchanged and not counted, so that `line` counts rows.
   var isVerbatim = false
-  /// Text after a closing quote sets the row's `problem` instead of throwing, if the row certainly ends with its line.
+  /// Whether text after a closing quote sets the row's `problem` instead of throwing. This applies only if the row
+  /// certainly ends on the same line.
   var recovers = false
   private var place = Place.plain
   package private(set) var row = TableRow()
   private var isRowWhole = false
   private var line = 1
+  /// The line on which the current quoted cell opened.
   private var quoteLine = 1
-  /// Where the quoted cell's text ends.
+  /// The offset in `row.text` at which the quoted cell's text ends.
   private var quoteEnd = 0
-  /// A line feed that follows belongs to the same line break.
+  /// Whether the last byte was a carriage return, so that a following line feed is part of the same line break.
   private var isAfterReturn = false
 
-  /// - Parameter hasQuotes: false where a quote is a letter as any other.
+  /// - Parameter hasQuotes: false to treat quotes as ordinary characters.
   package init(separator: UInt8?, hasQuotes: Bool = true) { (self.separator, self.hasQuotes) = (separator, hasQuotes) }
 
   /// The line that is being read.
   package var currentLine: Int { line }
 
-  /// Reads on to the end of a row.
+  /// Reads up to the end of the next row.
   ///
-  /// - Parameter next: where reading goes on. Hand the same text in until this gives false.
-  /// - Returns: whether `row` is whole; false when all of the text is used. A row in which nothing stands is one, too.
+  /// - Parameter next: the offset at which to resume, which is advanced. Pass the same `text` until this returns false.
+  /// - Returns: true if `row` is complete, even if it is empty; false if `text` is consumed.
   package mutating func next(in text: ArraySlice<UInt8>, at next: inout Int) throws(TableError) -> Bool {
     startRow()
     let span = text.span
@@ -63,7 +65,7 @@ package struct RowReader: Sendable {
     return false
   }
 
-  /// Whether there is a last row, which no line break ended.
+  /// Ends the input. Returns whether `row` holds a final row that had no trailing line break.
   package mutating func end() throws(TableError) -> Bool {
     startRow()
     if place == .quoted {
@@ -102,7 +104,7 @@ package struct RowReader: Sendable {
     byte == Self.quote || byte == Self.feed || byte == Self.return
   }
 
-  /// - Returns: whether the row is whole.
+  /// Handles one byte that may change the state, and returns whether the row is complete.
   private mutating func take(_ byte: UInt8) throws(TableError) -> Bool {
     let isSecondOfBreak = isAfterReturn && byte == Self.feed
     isAfterReturn = byte == Self.return
@@ -152,7 +154,7 @@ package struct RowReader: Sendable {
       try endCell()
       return false
     }
-    // Blanks behind a quote are remembered: a quote behind them does not double the first one.
+    // Spaces after a closing quote are appended temporarily, so that a later quote is not read as a doubled quote.
     if byte != 0x20 {
       guard recovers, quoteLine == line else { throw TableError(line: line, textBehindQuote) }
       (row.problem, place) = (textBehindQuote, .malformed(isInQuotes: byte == Self.quote))

@@ -1,6 +1,6 @@
-/// What the user should know about a file's valid rows, once all of them are read.
+/// Warnings about a file's valid rows, which are shown to the user after all rows have been read.
 package struct RowRemarks: Sendable {
-  /// How many rows have something in common, with the first as an example.
+  /// The number of rows that one warning applies to, with the first of them as an example.
   package struct Tally: Sendable {
     package private(set) var count = 0
     package private(set) var first = ""
@@ -15,10 +15,10 @@ package struct RowRemarks: Sendable {
   package internal(set) var addedSchemes = Tally()
   /// The skipped totals rows of a workbook's tables.
   package internal(set) var totals = Tally()
-  /// The rows that put a failed formula's text, such as `#N/A`, into a write.
+  /// The rows that put a formula error, such as `#N/A`, into a task that is not a plain GET and so may modify data.
   package internal(set) var errorCells = Tally()
 
-  /// A workbook stores these in English, and so does its export to CSV unless the spreadsheet is localized.
+  /// Formula errors. A workbook stores them in English, and so does its CSV export unless the spreadsheet is localized.
   private static let errors = [
     "#N/A", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!", "#NULL!", "#SPILL!", "#CALC!", "#ERROR!",
   ]

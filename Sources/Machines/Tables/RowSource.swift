@@ -1,41 +1,50 @@
 import JSON
 import Messages
 
-/// A file's rows, whatever it is, one after the other.
+/// Iterates over the rows of an input file in any supported format: a list, a table, lines of text or JSON.
+///
+/// Feed it bytes with `take` and `end`, and call `next` to advance. The other members describe the current row and
+/// extract its cells for the placeholders, such as `{{url}}`, of the task template.
 struct RowSource: Sendable {
   let kind: FileKind
   private(set) var columns = Columns(headings: ["url"], areNamed: true)
+  /// The table's separator and headings; nil if the file is not a table.
   private let shape: TableShape?
   private var reader: TextReader
   private let coding: TextCoding
+  /// The decoded chunk that is being parsed, and the read offset in it.
   private var text: ArraySlice<UInt8> = []
   private var place = 0
   private var isEnding = false
 
   private var cells: RowReader
   private var lines: JSONRows
-  /// Titles and headings that are still to come.
+  /// The number of title and header rows that remain to be skipped.
   private var rowsToPassOver: Int
   /// The current row, if it is JSON.
   private(set) var value = JSONValue.null
   private var listHeading: ArraySlice<UInt8>?
-  /// Above the first URL, words are a heading.
+  /// Whether a list's heading can no longer occur. Only a line of words before the first URL is a heading.
   private var hasSeenURL = false
+  /// Whether the current row is a single valid URL that needs no escaping.
   private var isPlainURL = false
-  /// Where each of the template's places finds its cell.
+  /// The column index for each of the template's placeholders.
   private var indexes: [Int] = []
   private var decimals: DecimalMark
   private let origin: TextOrigin
   /// The keys of `allCells`.
   private var cellNames: [String] = []
-  /// Whether each line of a list must be a URL: `http://{{1}}/` takes any value.
+  /// Whether each line of a list must be a URL. False for a template such as `http://{{1}}/`, which accepts any value.
   private var needsURLs = true
-  /// Why the current row is invalid, whatever the template makes of it.
+  /// The reason why the current row is invalid regardless of the template.
   private(set) var problem: String?
-  /// Nothing but its looks says that the first row has headings.
+  /// Whether the template uses only column numbers, so that a header row is detected by heuristics alone.
   private let guessesHeadings: Bool
 
-  /// - Parameter isNamedTable: the file's name says that it is a table, so a list's heading names its column.
+  /// - Parameters:
+  ///   - text: the beginning of the file, in UTF-8.
+  ///   - isNamedTable: whether the file is a sheet or has a table's extension, so that a list's heading names its
+  ///     column.
   init(
     _ kind: FileKind, _ coding: TextCoding, _ origin: TextOrigin, _ text: ArraySlice<UInt8>, _ isWhole: Bool,
     template: RowTemplate?, hasNoHeadings: Bool, isNamedTable: Bool
@@ -70,19 +79,22 @@ struct RowSource: Sendable {
 
   var isRecoded: Bool { coding.name != nil }
   var hasHeading: Bool { shape?.columns.areNamed ?? (listHeading != nil) }
+  /// The headings that an earlier run may have read from the first row, which this run treats as data.
   var formerColumns: Columns? { shape?.formerColumns }
+  /// A heading that resembles the cells below it, and so may be data.
   var doubtfulHeading: ArraySlice<UInt8>? { shape?.doubtfulHeading }
 
   private(set) var remarks = RowRemarks()
 
-  /// Of the row that `next` found, in the file.
+  /// The line in the file on which the current row begins.
   var line: Int { isJSON ? lines.rowLine : cells.row.line }
 
-  /// Where the user finds the current row.
+  /// The position of the current row, for messages.
   var position: String { "\(origin.unit) \(line)" + (lines.isDocument ? " (row \(lines.rowNumber))" : "") }
 
   private var isJSON: Bool { kind == .rows || kind == .tasks }
 
+  /// Resolves the placeholders to column indexes.
   mutating func find(_ places: [Place]) throws(TableError) {
     guard shape != nil || isList || kind == .lines else { return }
     indexes = []
@@ -106,14 +118,14 @@ struct RowSource: Sendable {
     (place, isEnding) = (text.startIndex, true)
   }
 
-  /// JSON in another coding, as UTF-8.
+  /// Returns the next chunk of a JSON file, transcoded to UTF-8; nil if no input is left.
   mutating func nextText() throws(TableError) -> [UInt8]? {
     defer { text = [] }
     if text.isEmpty { try checkText(line: nil) }
     return text.isEmpty ? nil : Array(text)
   }
 
-  /// Whether there is another row that makes something.
+  /// Advances to the next data row. Returns false if more input is needed or the file has ended.
   mutating func next() throws(TableError) -> Bool {
     problem = nil
     if isJSON {
@@ -142,7 +154,8 @@ struct RowSource: Sendable {
         + "the encoding that the file starts in: the file mixes encodings or is corrupt. Save it again as UTF-8")
   }
 
-  /// Whether the current record is a row, valid or not, and not a heading, a comment or empty.
+  /// Validates the current record and returns whether it is a data row, valid or not. Headings, comments, totals and
+  /// empty records are not data rows.
   private mutating func counts() -> Bool {
     guard rowsToPassOver == 0 else {
       rowsToPassOver -= 1
@@ -169,7 +182,8 @@ struct RowSource: Sendable {
     return true
   }
 
-  /// The totals of a table next to the used columns leave the row as it is.
+  /// Whether the row is a workbook table's totals row. Totals that are only in unused columns do not count, unless the
+  /// used columns are empty.
   private var isTotalsRow: Bool {
     func isTotal(_ index: Int) -> Bool { CellMark(of: cells.row[index]) == .total }
     guard (0..<cells.row.count).contains(where: isTotal) else { return false }
@@ -177,7 +191,7 @@ struct RowSource: Sendable {
     return used.contains(where: isTotal) || used.allSatisfy { Blank.isAll(cells.row[$0]) }
   }
 
-  /// Remarks on the current row if it fills a placeholder with a failed formula's text.
+  /// Records a warning if the current row fills a placeholder with a formula error such as `#N/A`.
   mutating func checkForErrorCells() {
     guard isTable, let index = indexes.first(where: { RowRemarks.isError(cells.row[$0]) }) else { return }
     let example = "\(position) has \(String(decoding: cells.row[index], as: UTF8.self)) in column '\(cellNames[index])'"
@@ -206,9 +220,9 @@ struct RowSource: Sendable {
     return true
   }
 
-  // MARK: What a row holds
+  // MARK: The current row's content
 
-  /// The current row of a list, if all of it is one plain URL.
+  /// The current row of a list, if it is a single valid URL that needs no escaping.
   var plainURL: ArraySlice<UInt8>? { isPlainURL ? cells.row[0] : nil }
 
   func content(_ digest: RowDigest) -> OnceKey { isJSON ? digest.of(value) : digest.of(cells.row) }
@@ -221,9 +235,9 @@ struct RowSource: Sendable {
   /// The key of a list's only column in `allCells`.
   var listColumn: String { cellNames.first ?? "url" }
 
-  /// A list of what the row has for each place.
+  /// Returns a JSON array with the row's value for each placeholder.
   ///
-  /// - Parameter first: the index of the first of these places among those given to `find`.
+  /// - Parameter first: the index of the first of these placeholders among those passed to `find`.
   func values(for places: [Place], from first: Int = 0) throws(TableError) -> JSONValue {
     var writer = JSONWriter(appendingTo: [UInt8(ascii: "[")])
     for (number, place) in places.enumerated() {
@@ -242,9 +256,10 @@ struct RowSource: Sendable {
     return JSONValue(trusted: (writer.bytes + [UInt8(ascii: "]")])[...])
   }
 
+  /// Whether a workbook cell has a formula whose result was never calculated.
   private func isUncomputed(_ index: Int) -> Bool { origin == .sheet && CellMark(of: cells.row[index]) == .uncomputed }
 
-  /// - Parameter number: among those given to `find`.
+  /// - Parameter number: the placeholder's index among those passed to `find`.
   func cell(ofPlaceholder number: Int) -> ArraySlice<UInt8> { isTable ? cell(indexes[number]) : cells.row[0] }
 
   func cell(_ index: Int) -> ArraySlice<UInt8> {
@@ -273,14 +288,14 @@ struct RowSource: Sendable {
     origin == .sheet ? CellMark.text(of: cells.row[index]) : cells.row[index]
   }
 
-  /// The row as a pool's item.
+  /// Writes the row as an item for a pool, which later combines items into tasks.
   func writeItem(_ writer: inout JSONWriter) throws(TableError) {
     if let index = (0..<cells.row.count).first(where: isUncomputed) {
       throw UncomputedCells.error(column: "\(index + 1)")
     }
     switch kind {
     case .json, .rows, .tasks: writer.value(value)
-    // As it stands: a pool's template may put something before it.
+    // No scheme is added, because the pool's template may put a prefix before the item.
     case .list, .lines: writer.string(String(decoding: Blank.trimmed(cells.row[0]), as: UTF8.self))
     case .table:
       writer.object { writer in
@@ -298,7 +313,7 @@ struct RowSource: Sendable {
 // MARK: The file's beginning
 
 extension RowSource {
-  /// Sees from the first rows how the numbers of these places are written.
+  /// Detects the decimal separator from the first rows of the columns that are converted with `|number`.
   mutating func learnDecimals(_ text: ArraySlice<UInt8>, _ places: [Place]) {
     let columns = places.indices.filter { places[$0].makesNumber && shape != nil }.map { indexes[$0] }
     guard !columns.isEmpty else { return }
@@ -329,7 +344,7 @@ extension RowSource {
     return values
   }
 
-  /// Nil if the file has no columns to choose from.
+  /// Detects the column that holds the URLs. Returns nil if the file has no columns to choose from.
   func urlColumn(_ text: ArraySlice<UInt8>, _ isWhole: Bool) throws(TableError) -> URLColumn? {
     if kind == .rows { return try URLColumn(ofJSON: firstValues(TableLimits.sampledRows, in: text, isWhole)) }
     guard let shape else { return nil }

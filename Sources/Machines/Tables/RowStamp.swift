@@ -3,27 +3,31 @@ import JSON
 import Messages
 import Substitution
 
-/// The fast path for tables: the bytes of a task that was made once, cut where its cells occur.
+/// The fast path for building tasks from table rows. One task is built with marker values ("probes") in its
+/// placeholders and split at the markers. Each row's task is then those fragments joined with the row's cells.
 ///
-/// It takes only cells that no function, encoding or check would change or refuse. `RowFiller` makes the other rows.
+/// This works only for plain cells, which no function, encoding or check would change or reject. `RowFiller`, the
+/// general path, builds the tasks of all other rows.
 struct RowStamp: Sendable {
+  /// The kind of cell that a placeholder can copy unchanged.
   private enum Syntax { case url, integer, word, text }
 
-  /// With a placeholder's two digits, an integer that no template contains.
+  /// The marker prefix. Followed by a placeholder's two-digit number, it forms an integer that no template contains.
   private static let probe = "730591826457"
   private static let probeOrigin = "http://row-stamp.invalid/"
   private static let placeholderNumbers = 10..<100
   private static let cellBytes = 1_024
-  /// More digits may not survive `|number`.
+  /// A longer integer may be changed by the template function `|number`.
   private static let integerDigits = 15
 
-  /// For each of the filler's placeholders.
+  /// The syntax of each of the filler's placeholders.
   private let syntaxes: [Syntax]
+  /// The task's bytes before the first placeholder.
   private let start: [UInt8]
   private let parts: [(placeholder: Int, following: [UInt8])]
   private let templateBytes: Int
 
-  /// Nil for a template in which even a plain cell needs validation.
+  /// Returns nil if the template needs validation even for plain cells.
   init?(_ filler: RowFiller) {
     let places = filler.places
     guard filler.fillsOnlyData, places.count <= Self.placeholderNumbers.count,
@@ -41,7 +45,7 @@ struct RowStamp: Sendable {
     guard let task = try? filler.task(of: JSONValue(trusted: (values.bytes + [UInt8(ascii: "]")])[...])),
       FetchKind(task: task) == .http, let url = task["args"]?["url"]?.string,
       places.contains(where: \.isAddress) ? probes.contains(url) : Self.takesAnyWord(url),
-      // A cell could complete literal braces to a secret's placeholder.
+      // Literal braces are not allowed, because a cell could combine with them to form a secret reference.
       task.text.ranges(of: "{{").count == SecretPlaceholder.occurrences(in: task)
     else { return nil }
     syntaxes = zip(places, probes).map { place, probe in
@@ -62,7 +66,7 @@ struct RowStamp: Sendable {
     guard Set(parts.map(\.placeholder)) == Set(places.indices) else { return nil }
   }
 
-  /// Nil if a cell is not plain.
+  /// Returns the task for the current row, or nil if one of its cells is not plain.
   func task(of source: borrowing RowSource) -> JSONValue? {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(2 * templateBytes)
@@ -77,7 +81,8 @@ struct RowStamp: Sendable {
     return JSONValue(trusted: bytes[...])
   }
 
-  /// False if a cell is in the host or port, or may complete a percent-encoded dot.
+  /// Whether the URL stays valid for any word in its placeholders. False if the URL has an `@`, if a placeholder is in
+  /// the host or port, or if a cell may complete a percent-encoded dot.
   private static func takesAnyWord(_ url: String) -> Bool {
     guard let first = url.firstRange(of: probe) else { return !url.contains("@") }
     return url[..<first.lowerBound].split(separator: "/", omittingEmptySubsequences: false).count > 3

@@ -2,23 +2,29 @@ import Batch
 import JSON
 import Messages
 
-/// Makes the task of each row: the template, merged once with the defaults and overrides, and filled with its cells.
+/// Builds the task for each row of an input file from a template, which is a task with placeholders such as `{{url}}`.
+/// The template is merged once with the default and override fields from the command line, then filled with each row's
+/// cells.
 struct RowTasks: Sendable {
-  /// Nil if the template has the URL, or the file has no columns.
+  /// The detected URL column; nil if the template specifies the URL or the file has no columns.
   private(set) var urlColumn: URLColumn?
   private let filler: RowFiller
-  /// Fills the `id` alone, for a row whose task cannot be made.
+  /// Fills only the `id`, to identify a row whose task cannot be built.
   private let idFiller: RowFiller?
+  /// Whether each task's `meta` gets all cells of its row.
   private let keepsColumns: Bool
+  /// Whether each row is a site to crawl.
   private let listsSites: Bool
   private let isHeading: @Sendable (Place) -> Bool
   private var methodColumn: MethodColumn?
+  /// Fast paths, for URL lists and for tables, that splice cells into a prebuilt task.
   private var stamp: URLStamp?
   private var rowStamp: RowStamp?
 
   /// - Parameters:
-  ///   - template: with the defaults and overrides.
+  ///   - template: the template, already merged with the defaults and overrides.
   ///   - text: the beginning of the file.
+  ///   - isWhole: whether `text` is the entire file.
   init(
     _ template: RowTemplate, _ order: TaskMaker.Order, _ source: inout RowSource, _ text: ArraySlice<UInt8>,
     _ isWhole: Bool
@@ -28,7 +34,7 @@ struct RowTasks: Sendable {
     if order.listsSites {
       let url = template.value["args"]?["url"]?.string
       if url == nil { urlColumn = try source.urlColumn(text, isWhole) }
-      // A crawl of the wrong column would put the load of all rows on one site.
+      // Crawling the wrong column would direct the load of all rows at one site.
       if let doubt = urlColumn?.doubt, urlColumn?.refersToSites == false { throw TableError(.usage, doubt) }
       template = try template.crawling(url ?? "{{\(urlColumn?.placeholder ?? "1")}}")
     } else if template.lacksURL, order.template?.hasPlaces != true {
@@ -43,7 +49,7 @@ struct RowTasks: Sendable {
       throw TableError(.usage, "--keep-columns sets each task's meta, and the template has one: remove one of them")
     }
     let (columns, isJSON) = (source.columns, source.kind == .rows)
-    // In a flow, a name in another letter case may be one of its variables.
+    // The match is case-sensitive, because a flow (a multi-step task) may have a variable that differs only in case.
     func isColumn(_ place: Place) -> Bool {
       isJSON ? first?.cell(place.column, number: place.number, ignoresCase: false) != nil : columns.has(place)
     }
@@ -92,6 +98,7 @@ struct RowTasks: Sendable {
   /// Whether every placeholder is a column's number.
   var countsColumns: Bool { filler.places.allSatisfy { $0.number != nil } }
 
+  /// Returns the first column that a placeholder in `text` refers to.
   func firstColumn(namedIn text: String) -> String? {
     var column: String?
     _ = try? Place.replaced(in: .string(text)) { place in

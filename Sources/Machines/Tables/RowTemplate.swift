@@ -2,16 +2,17 @@ import Fetch
 package import JSON
 import Substitution
 
-/// A task with places for what a row holds: `{"task":"http","args":{"url":"{{url}}"}}`.
+/// A task with placeholders that are filled from each row of a table: `{"task":"http","args":{"url":"{{url}}"}}`.
 package struct RowTemplate: Sendable {
   package let value: JSONValue
-  /// A `flow` has variables of its own: there, names that are no columns are left to it.
+  /// Whether the task is a `flow` (a multi-step task). A flow has its own variables, so placeholders that do not name a
+  /// column are left for the flow to fill.
   let isFlow: Bool
-  /// Each once, in the order in which they stand.
+  /// The distinct placeholders, in order of appearance.
   let places: [Place]
-  /// Whether its id is the URL that it fetches, because the person gave it none.
+  /// Whether the task's `id` is the URL that it fetches, because the user specified no `id`.
   private(set) var isNamedByURL = false
-  /// Whether that id also gets `http://`, as in a list of URLs.
+  /// Whether that `id` also gets a missing `http://` added, as the lines of a URL list do.
   private(set) var idIsURL = false
 
   package init(_ value: JSONValue) throws(TableError) {
@@ -22,16 +23,16 @@ package struct RowTemplate: Sendable {
     }
     (self.value, self.places) = (value, places)
     isFlow = FetchKind(task: value) == .flow
-    // What is wrong whatever the rows hold is told before the file is opened.
+    // Validate now, so that errors that do not depend on the rows are reported before the file is opened.
     if places.isEmpty {
       _ = try RowFiller.template(try Place.replaced(in: value) { _ in nil })
     }
   }
 
-  /// One task without rows: `--url …`.
+  /// The template as a single task, for use without rows, as with `--url …`.
   package var task: JSONValue { value }
 
-  /// Whether it needs rows: a flow fills places itself.
+  /// Whether the template needs rows. A flow does not, because it can fill its own placeholders.
   package var hasPlaces: Bool { !needed.isEmpty }
 
   /// Whether each of its tasks is an ordinary GET.
@@ -40,12 +41,13 @@ package struct RowTemplate: Sendable {
       && value["args"]?["method"]?.isString("GET") != false
   }
 
-  /// The template with the defaults and overrides. Without one, each row is fetched.
+  /// Merges the template with the default and override fields from the command line. A nil template fetches each row's
+  /// URL.
   static func merged(_ template: RowTemplate?, _ layers: TaskLayers) throws(TableError) -> RowTemplate {
     try RowTemplate(layers.applied(to: template?.value ?? .object { $0.member("task", "http") }))
   }
 
-  /// An `http` template need not say where the URL goes: `--task http --arg method=HEAD`.
+  /// Whether this is an `http` template without a URL, such as `--task http --arg method=HEAD`.
   var lacksURL: Bool { FetchKind(task: value) == .http && value["args"]?["url"] == nil }
 
   /// The template with a column as its URL.
@@ -53,7 +55,7 @@ package struct RowTemplate: Sendable {
     var fetching = try RowTemplate(
       .object { writer in
         value.forEachMember { key, member in if !(key == "args") { writer.member(key.string, member) } }
-        // A URL that was not reached has no value to say which it was.
+        // A failed request has no result value, so only the `id` can identify its URL.
         if value["id"] == nil { writer.member("id", "{{\(column)|trim}}") }
         writer.object("args") { args in
           args.member("url", "{{\(column)}}")
@@ -64,9 +66,9 @@ package struct RowTemplate: Sendable {
     return fetching
   }
 
-  /// The template for the sites of a crawl.
+  /// The template for a crawl in which each row is a site.
   ///
-  /// - Parameter url: has the placeholders for a row's URL.
+  /// - Parameter url: the text, with placeholders, that gives a row's URL.
   func crawling(_ url: String) throws(TableError) -> RowTemplate {
     let site = JSONValue.object { $0.member("site", Self.withoutSecrets(url)) }
     let task = value.setting("args", to: value["args"]?.setting("url", to: .string(url)))
@@ -76,8 +78,8 @@ package struct RowTemplate: Sendable {
     return crawling
   }
 
-  /// A task whose result nobody could tell from the others' is known by its URL, as one of a list of URLs is: where
-  /// that was not reached, there is no value that has it.
+  /// Uses the URL as the `id` of an `http` template that has no `id`, as URL lists do. A failed request has no result
+  /// value that contains its URL, so its result could not be identified otherwise.
   func namedByURL() throws(TableError) -> RowTemplate {
     guard FetchKind(task: value) == .http, value["id"] == nil, let url = value["args"]?["url"],
       url.kind == .string
@@ -118,8 +120,9 @@ package struct RowTemplate: Sendable {
     return text
   }
 
-  /// The columns without which no row makes a task.
+  /// The placeholders that every row must fill.
   var needed: [Place] { isFlow ? [] : places }
 
+  /// The required placeholders that refer to a column by its heading.
   var neededHeadings: [Place] { needed.filter { $0.number == nil } }
 }

@@ -1,24 +1,28 @@
 package import JSON
 
-/// A value as a cell of CSV (RFC 4180): text as it is, `null` as nothing, all else as JSON.
+/// Writes JSON values as CSV cells (RFC 4180): a string as its text, `null` as an empty cell, and anything else as
+/// JSON.
 ///
-/// Text that a spreadsheet would take for a formula has an apostrophe before it: it may come from any page.
+/// Text that a spreadsheet would run as a formula is prefixed with an apostrophe, because it may come from an untrusted
+/// web page.
 package enum SheetCell {
   package static func append(_ value: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) {
     if appendIfPlain(value.bytes.span, delimiter: delimiter, to: &bytes) { return }
     guard value.kind == .string else {
-      // Where semicolons part cells, commas part decimals.
+      // Locales that separate cells with semicolons use a decimal comma.
       let isDecimal = value.kind == .number && delimiter == UInt8(ascii: ";") && value.bytes.contains(UInt8(ascii: "."))
       let number = isDecimal ? value.bytes.map { $0 == UInt8(ascii: ".") ? UInt8(ascii: ",") : $0 }[...] : value.bytes
       return append(raw: number, delimiter: delimiter, to: &bytes)
     }
     let inside = value.bytes.dropFirst().dropLast()
-    // Most texts are in JSON as they are.
+    // Most JSON strings have no escapes, so their bytes can be used directly.
     let isPlain = !inside.contains(UInt8(ascii: "\\"))
     append(text: isPlain ? inside : Array((value.string ?? "").utf8)[...], delimiter: delimiter, to: &bytes)
   }
 
-  /// - Parameter inputCount: the number of leading headings that are the user's own text.
+  /// Appends the header row.
+  ///
+  /// - Parameter inputCount: the number of leading headings that come from the user's input, and so get no apostrophe.
   package static func append(headings: [String], inputCount: Int, delimiter: UInt8, to bytes: inout [UInt8]) {
     for (index, heading) in headings.enumerated() {
       if index > 0 { bytes.append(delimiter) }
@@ -28,9 +32,10 @@ package enum SheetCell {
     bytes += [0x0d, 0x0a]
   }
 
-  /// The usual cell in one pass: it is `null`, or begins with a letter or a digit and has nothing to quote or unescape.
+  /// The fast path. Appends the value and returns true if it is `null`, or begins with a letter or a digit and needs no
+  /// quoting or unescaping.
   ///
-  /// - Parameter value: one checked JSON value.
+  /// - Parameter value: a single valid JSON value.
   package static func appendIfPlain(_ value: Span<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
     value.withUnsafeBufferPointer { json in
       if json[0] == UInt8(ascii: "n") { return true }
@@ -52,7 +57,7 @@ package enum SheetCell {
     append(raw: isFormula ? [UInt8(ascii: "'")] + text : text, delimiter: delimiter, to: &bytes)
   }
 
-  /// For the user's own text, which must come out as it went in.
+  /// Appends text without formula protection. This is for the user's own input, which must round-trip unchanged.
   package static func append(raw text: ArraySlice<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) {
     let quote = UInt8(ascii: "\"")
     guard text.contains(where: { $0 == quote || $0 == delimiter || $0 == 0x0a || $0 == 0x0d }) else {
@@ -67,8 +72,9 @@ package enum SheetCell {
     bytes.append(quote)
   }
 
-  /// What OWASP's page on CSV injection lists, but for a line feed that no sign follows: many a page's text begins with
-  /// one, and is no formula. Blanks before a sign change nothing, since programs can be told to leave them out.
+  /// Whether the text starts with a character that OWASP lists for CSV injection. The exception is a line feed that is
+  /// not followed by `=`, `+`, `-` or `@`, because the text of many pages starts with a line feed. Whitespace before
+  /// those four characters is ignored, because spreadsheets can be configured to trim it.
   private static func isFormula(_ text: ArraySlice<UInt8>, hasDecimalCommas: Bool) -> Bool {
     guard text.count > 1, let first = text.first, first <= 0x20 || "=+-@".utf8.contains(first) || first == 0xef else {
       return false
@@ -78,7 +84,7 @@ package enum SheetCell {
     guard inside.count > 1, let sign = inside.first, "=+-@".utf8.contains(sign) else {
       return (first == 0x09 || first == 0x0d) && !isNumber(inside, hasDecimalCommas)
     }
-    // A number is one there, too, with either sign.
+    // A signed number is not a formula.
     return !isNumber(sign == UInt8(ascii: "+") ? inside.dropFirst() : inside, hasDecimalCommas)
   }
 
@@ -87,7 +93,7 @@ package enum SheetCell {
     return (try? JSONValue.parse(digits))?.kind == .number
   }
 
-  /// `＝`, `＋`, `－` and `＠` as Japanese keyboards write them, and more behind it.
+  /// Whether the text is a full-width `＝`, `＋`, `－` or `＠`, as typed on Japanese keyboards, followed by more text.
   private static func isWideSign(_ text: ArraySlice<UInt8>) -> Bool {
     text.count > 3 && ["＝", "＋", "－", "＠"].contains { text.starts(with: $0.utf8) }
   }

@@ -1,13 +1,13 @@
 import Clockwork
 
-/// Why a file gives no tasks, in words for the person who has it: the place, the cause, and the way out.
+/// An error in reading tasks from a file. Its text is for the user, and gives the position, the cause and the fix.
 package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
   package enum Code: Sendable {
-    /// What was asked for does not fit the file: told before anything is sent.
+    /// The options or the template do not match the file. Reported before anything is sent.
     case usage
-    /// The file itself is broken, or holds what nobody can read for sure.
+    /// The file is malformed or ambiguous.
     case content
-    /// It is in a code page that nobody can tell: whoever has it can.
+    /// The file's character encoding cannot be detected, so the user must specify it.
     case charset
     /// The file was read to its end, and only the lines in `invalid` are wrong.
     case invalidLines
@@ -18,12 +18,12 @@ package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
   /// All invalid lines that were found up to this error.
   package private(set) var invalid = InvalidLines()
 
-  /// Cells may hold line breaks, and a message is a line.
+  /// Makes `text` printable, because it may quote cells with line breaks and a message must be one line.
   package init(_ code: Code = .content, _ text: String) { (self.code, self.text) = (code, text.printable) }
 
   package init(line: Int, _ text: String) { self.init(.content, "line \(line): \(text)") }
 
-  /// - Parameter fatal: what ended the reading before the end of the file.
+  /// - Parameter fatal: the error that stopped reading before the end of the file, if any.
   init(_ invalid: InvalidLines, fatal: TableError? = nil) {
     self = fatal ?? TableError(.content, invalid.first.first ?? "")
     if fatal == nil { code = .invalidLines }
@@ -32,7 +32,7 @@ package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
 
   package var description: String { text }
 
-  /// A cell or a name inside a message, which it must not fill.
+  /// Quotes a cell or a name for a message, truncated to 80 bytes.
   static func quoted(_ text: some Collection<UInt8>) -> String {
     "'\(String(decoding: text.prefix(80), as: UTF8.self))\(text.count > 80 ? "…" : "")'"
   }

@@ -1,18 +1,18 @@
-/// The cells of one row, side by side in one piece of memory.
+/// The cells of one table row, stored contiguously in one buffer.
 package struct TableRow: Sendable {
   fileprivate(set) var text: [UInt8] = []
-  /// Where each cell ends.
+  /// The offset in `text` at which each cell ends.
   private var ends: [Int] = []
-  /// Where the row begins in the file, from 1, as editors count.
+  /// The 1-based line of the file on which the row begins.
   var line = 1
-  /// Why the cells cannot be told apart; nil for a well-formed row.
+  /// The reason why the row could not be split into cells; nil for a well-formed row.
   var problem: String?
 
   init() {}
 
   package var count: Int { ends.count }
 
-  /// A cell that is not there is empty: programs leave out separators behind which nothing stands.
+  /// Returns an empty cell for an index past the end, because programs often omit trailing empty cells.
   package subscript(place: Int) -> ArraySlice<UInt8> {
     guard place < ends.count else { return [] }
     return text[(place == 0 ? 0 : ends[place - 1])..<ends[place]]
@@ -20,23 +20,23 @@ package struct TableRow: Sendable {
 
   var cells: [ArraySlice<UInt8>] { (0..<count).map { self[$0] } }
 
-  /// Up to the last cell in which anything stands.
+  /// The number of cells up to and including the last non-blank one.
   var filledCount: Int {
     var count = ends.count
     while count > 0, Blank.isAll(self[count - 1]) { count -= 1 }
     return count
   }
 
-  // MARK: For its reader
+  // MARK: Building a row
 
-  /// Where the cell begins that has not ended.
+  /// The offset in `text` at which the unfinished cell begins.
   var open: Int { ends.last ?? 0 }
 
   mutating func append(_ bytes: ArraySlice<UInt8>) { text.append(contentsOf: bytes) }
   mutating func append(_ byte: UInt8) { text.append(byte) }
   mutating func endCell() { ends.append(text.count) }
 
-  /// Forgets the blanks before a quote, or those behind one.
+  /// Truncates `text` to `count` bytes, to drop the spaces before an opening quote or after a closing quote.
   mutating func cut(to count: Int) { text.removeLast(text.count - count) }
 
   mutating func clear() {
@@ -46,7 +46,8 @@ package struct TableRow: Sendable {
   }
 }
 
-/// An apostrophe that says that a cell is a text and no formula, as our own tables have it: `'+49 30 123`.
+/// The leading apostrophe that marks a cell as text and not a formula, as in `'+49 30 123`. Ignareo's own CSV output
+/// adds it.
 enum TextMark {
   private static let formulas = Array("=+-@\t\r\n".utf8)
 
@@ -58,15 +59,15 @@ enum TextMark {
   }
 }
 
-/// Blanks as people and programs leave them around a text.
+/// Detects and trims the whitespace around a text.
 enum Blank {
-  /// ASCII's own, with the Ctrl-Z that DOS ended files with.
+  /// Whether the byte is a space or an ASCII control character, including the Ctrl-Z that ends DOS files.
   @inline(__always)
   static func isPlain(_ byte: UInt8) -> Bool { byte <= 0x20 }
 
   static func isAll(_ text: ArraySlice<UInt8>) -> Bool { trimmed(text).isEmpty }
 
-  /// Without blanks at both ends, the no-break space and the byte order mark among them.
+  /// Removes whitespace from both ends, including no-break spaces and byte order marks.
   static func trimmed(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var text = text
     while let first = text.first {

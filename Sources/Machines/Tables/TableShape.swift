@@ -1,17 +1,20 @@
-/// What parts the cells of a table, and where its headings stand: found in its first rows.
+/// The layout of a table, detected from its first rows: the cell separator, the header row and the columns.
+///
+/// Detection also uses the task template, whose placeholders refer to columns by heading (`{{url}}`) or number
+/// (`{{2}}`).
 struct TableShape: Sendable {
   let separator: UInt8?
-  /// Rows above the first one that counts, empty ones among them.
+  /// The number of rows, including empty ones, to skip before the header row or, without one, the first data row.
   let rowsAbove: Int
   let columns: Columns
-  /// Of a row with more cells, one was cut in two.
+  /// The maximum number of cells in a valid row. A longer row has a cell that was split at an unquoted separator.
   let mostCells: Int
   /// The first rows of data, without empty ones.
   let sample: [TableRow]
   /// Whether any of the first rows begins with a URL.
   let hasURLs: Bool
-  /// Set if an earlier run may have taken the first row for these headings: one of 0.6.0, or one without
-  /// `--no-headings`.
+  /// The headings that an earlier run may have read from the first row, which this run treats as data. That run used
+  /// either version 0.6.0 or no `--no-headings`.
   private(set) var formerColumns: Columns?
   /// A heading that resembles the cells below it, and so may be data.
   private(set) var doubtfulHeading: ArraySlice<UInt8>?
@@ -19,12 +22,12 @@ struct TableShape: Sendable {
   static let separators: [UInt8] = [UInt8(ascii: "\t"), UInt8(ascii: ";"), UInt8(ascii: "|"), UInt8(ascii: ",")]
 
   /// - Parameters:
-  ///   - text: the file's beginning, in UTF-8.
-  ///   - isWhole: nothing follows it.
-  ///   - separators: those that come into question.
-  ///   - template: names the columns that must be there.
-  ///   - hasNoHeadings: the first row is one, whatever it looks like.
-  /// - Throws: when none of the first rows has these columns.
+  ///   - text: the beginning of the file, in UTF-8.
+  ///   - isWhole: whether `text` is the entire file.
+  ///   - separators: the candidate separators.
+  ///   - template: names the required columns.
+  ///   - hasNoHeadings: whether the first row is data, regardless of how it looks.
+  /// - Throws: if none of the first rows has the required columns.
   init(
     of text: ArraySlice<UInt8>, isWhole: Bool, separators: [UInt8] = Self.separators, template: RowTemplate? = nil,
     _ hasNoHeadings: Bool = false
@@ -37,12 +40,12 @@ struct TableShape: Sendable {
     let samples = separators.map { Sample(text, isWhole, $0) }
     let alone = Sample(text, isWhole, nil)
     let named = template?.neededHeadings ?? []
-    // Nothing tells a separator as surely as the headings that somebody expects.
+    // The best evidence for a separator is that it yields the headings that the template expects.
     let fitting =
       named.isEmpty
       ? []
       : samples.filter { sample in
-        // Where they stand alone, nothing parts them: a separator further below belongs to the cells.
+        // A header row with one cell is not evidence, because a separator in later rows is then part of the cells.
         sample.headings(named).map { sample.rows[$0].count > 1 } ?? false
       }
     let best = (fitting.isEmpty ? samples : fitting).max { $0.regularity < $1.regularity }
@@ -50,7 +53,7 @@ struct TableShape: Sendable {
     self = try Self.shape(isParted ? best ?? alone : alone, template, above: 0, hasNoHeadings)
   }
 
-  /// For the CSV that a sheet was converted to: see `TextOrigin`.
+  /// Detects the layout of a workbook's sheet that was converted to comma-separated text.
   init(
     ofSheet text: ArraySlice<UInt8>, isWhole: Bool, template: RowTemplate? = nil, _ hasNoHeadings: Bool = false
   ) throws(TableError) {
@@ -64,7 +67,7 @@ struct TableShape: Sendable {
     hasURLs = sample.rows.contains { URLLine.isMeant($0[0]) }
   }
 
-  /// `sep=;` in the first line, which Excel obeys and does not show.
+  /// Parses a first line such as `sep=;`, which Excel obeys and hides. `length` includes the line break.
   private static func told(_ text: ArraySlice<UInt8>) -> (separator: UInt8, length: Int)? {
     let line = text.prefix { $0 != 0x0a && $0 != 0x0d }
     let bare = line.filter { $0 != UInt8(ascii: "\"") }
@@ -89,7 +92,7 @@ struct TableShape: Sendable {
       if countsColumns { shape.doubtfulHeading = sample.idColumns(row).lazy.compactMap(\.doubtfulCell).first }
       return shape
     }
-    // Without headings there are no titles either: a row with fewer cells is a row.
+    // A table without headings has no title rows either, so an earlier row with fewer cells may be data.
     let first =
       (0..<row).first {
         sample.rows[$0].filledCount > 0 && (hasNoHeadings || sample.isData($0) || sample.hasHost($0) || hasID($0))
@@ -102,10 +105,11 @@ struct TableShape: Sendable {
   }
 }
 
-/// The first rows as one separator parts them.
+/// The first rows of a file, parsed with one candidate separator.
 private struct Sample {
   let separator: UInt8?
-  /// Its cells cannot have been split by mistake, so one without a heading is a column too.
+  /// Whether the rows come from a workbook. Its cells cannot be split by mistake, so a cell without a heading is a
+  /// column too.
   let isSheet: Bool
   private(set) var rows: [TableRow] = []
 
@@ -113,7 +117,7 @@ private struct Sample {
     (self.separator, self.isSheet) = (separator, isSheet)
     var reader = RowReader(separator: separator)
     var next = text.startIndex
-    // What is broken further below is told when it is read.
+    // A parse error only ends the sample. It is reported later, when its row is read.
     while rows.count < TableLimits.sampledRows {
       guard let isRow = try? reader.next(in: text, at: &next) else { return }
       if !isRow { break }
@@ -122,8 +126,8 @@ private struct Sample {
     if isWhole, next == text.endIndex, (try? reader.end()) == true { rows.append(reader.row) }
   }
 
-  /// How surely this is the separator: the share of rows, from the first full one on, that have as many cells as most;
-  /// 0 where most have one, or where that is no rule.
+  /// A score for this separator: the fraction of rows that have the most common cell count, starting at the first such
+  /// row. The score is 0 if most rows have one cell or there is no consistent count.
   var regularity: Double {
     let counts = rows.filter { $0.filledCount > 0 }.map(\.count)
     var tally: [Int: Int] = [:]
@@ -132,11 +136,13 @@ private struct Sample {
       let first = counts.firstIndex(of: usual), first < TableLimits.rowsAboveHeadings
     else { return 0 }
     let share = Double(tally[usual] ?? 0) / Double(counts.count - first)
-    // A heading has the separator, too: what begins later, or stands in one late row, is a rule of the cells.
+    // The header row has the separator too, so a pattern that starts late or in only a few rows is probably cell
+    // content.
     return share > 0.5 && (first == 0 || (tally[usual] ?? 0) > first) ? share - Double(min(first, 10)) / 100 : 0
   }
 
-  /// The row that has all these names, or else the one below any titles that has them in another letter case.
+  /// The index of the first row that has all these headings. Falls back to a case-insensitive search below any title
+  /// rows.
   func headings(_ names: [Place]) -> Int? {
     guard !names.isEmpty else { return nil }
     func search(from first: Int, _ fold: (String) -> String) -> Int? {
@@ -149,7 +155,8 @@ private struct Sample {
     return search(from: 0) { $0 } ?? search(from: start) { $0.lowercased() }
   }
 
-  /// The first row that is no title: one with several cells, in a table that has several.
+  /// The index of the first row that is not a title. In a multi-column table, a title is a row with at most one filled
+  /// cell.
   var start: Int {
     let isWide = rows.contains { $0.filledCount > 1 }
     let first = rows.prefix(TableLimits.rowsAboveHeadings).firstIndex { row in
@@ -158,16 +165,18 @@ private struct Sample {
     return first ?? rows.firstIndex { $0.filledCount > 0 } ?? 0
   }
 
-  /// Up to the last filled cell of any row.
+  /// The largest number of cells, ignoring trailing blank ones, in any row from `row` on.
   func width(from row: Int) -> Int { rows[row...].map(\.filledCount).max() ?? 0 }
 
-  /// More cells than headings are a mistake of that row. In a sheet, they are columns without a heading.
+  /// The columns, with `row` as the header row. Cells beyond the headings are an error in their own row, except in a
+  /// sheet, where they are columns without a heading.
   func columns(namedBy row: Int) -> Columns {
     let count = isSheet ? width(from: row) : min(width(from: row), rows[row].count)
     return Columns(headings: (0..<count).map { Heading.normal(rows[row][$0]) }, areNamed: true)
   }
 
-  /// Whether only numbered placeholders read the table. A flow's other ones are variables, unless the row has them.
+  /// Whether only numbered placeholders read the table. In a flow (a multi-step task), named placeholders are the
+  /// flow's own variables, unless the row has those headings.
   func isReadByNumber(_ row: Int, with places: [Place]) -> Bool {
     let headings = rows[row].cells.map { Heading.normal($0) }
     return places.contains { $0.number != nil } && !places.contains { $0.number == nil && headings.contains($0.column) }
@@ -176,7 +185,8 @@ private struct Sample {
 
   func idColumns(_ row: Int) -> [IDColumn] { IDColumn.all(first: rows[row], below: rows[(row + 1)...]) }
 
-  /// No heading is a mail address; and where cells have digits, those below a heading look otherwise.
+  /// Whether the row looks like data: it has an email address, or its cells with digits follow the same pattern as the
+  /// cells below them.
   func isLikeOthers(_ row: Int) -> Bool {
     let cells = rows[row].cells.map { Blank.trimmed($0) }
     if cells.contains(where: Self.isMail) { return true }
@@ -189,7 +199,8 @@ private struct Sample {
       }
   }
 
-  /// A heading such as `value.status` looks like a host too, but the cells below it do not.
+  /// Whether the row has a URL or host in a column of URLs or hosts. A heading such as `value.status` looks like a host
+  /// too, but the cells below it do not.
   func hasHost(_ row: Int) -> Bool {
     let below = rows[(row + 1)...].filter { $0.filledCount > 0 }.prefix(3)
     return (0..<rows[row].count).contains { column in
@@ -202,13 +213,13 @@ private struct Sample {
     return cell[at...].contains(UInt8(ascii: ".")) && !cell.contains(0x20)
   }
 
-  /// `2024` above a column of amounts is a heading.
+  /// Whether the cell is a year. A year such as `2024` can be the heading of a column of amounts.
   private static func isYear(_ cell: ArraySlice<UInt8>) -> Bool {
     cell.count == 4 && cell.allSatisfy { $0 &- 0x30 < 10 }
       && (cell.starts(with: "19".utf8) || cell.starts(with: "20".utf8))
   }
 
-  /// `A-17` and `BC-3` are alike: letters, a dash, digits.
+  /// Reduces a cell to its runs of character classes, so that `A-17` and `BC-3` both become `a-9`.
   private static func pattern(of cell: ArraySlice<UInt8>) -> [UInt8] {
     var pattern: [UInt8] = []
     for byte in cell {
@@ -219,7 +230,7 @@ private struct Sample {
     return pattern
   }
 
-  /// No heading is a URL, and not all of them are numbers.
+  /// Whether the row cannot be a header row, because it contains a URL or only numbers.
   func isData(_ row: Int) -> Bool {
     let cells = rows[row].cells.map { Blank.trimmed($0) }.filter { !$0.isEmpty }
     return cells.contains { $0.firstRange(of: Array("://".utf8)) != nil }

@@ -2,7 +2,8 @@ import Batch
 import Fetch
 import JSON
 
-/// Applies defaults and overrides to the complete tasks of a JSON or NDJSON file, and validates them.
+/// Validates the complete tasks of a JSON or NDJSON file, after applying the default and override fields from the
+/// command line (`TaskLayers`).
 struct TaskFile: Sendable {
   private let layers: TaskLayers
 
@@ -13,7 +14,7 @@ struct TaskFile: Sendable {
     if name.hasSuffix(".ndjson") || name.hasSuffix(".jsonl") { return true }
     let lines = Blank.trimmed(text).split(separator: 0x0a, maxSplits: 8).filter { !Blank.isAll($0) }
     let isTask = lines.prefix(3).map { (try? JSONValue.parse($0))?["task"] != nil }
-    // In a document, a comma or a bracket follows a line that is a whole task.
+    // In a JSON document, a line that holds a complete task would be followed by a comma or a bracket.
     return isTask.first == true
       || lines.first?.first != UInt8(ascii: "[") && isTask.count > 1 && isTask.dropFirst().allSatisfy { $0 }
   }
@@ -32,9 +33,10 @@ struct TaskFile: Sendable {
     return task
   }
 
-  /// A batch document, an array of tasks, or one task.
+  /// Merges and validates the tasks in a batch document, in an array of tasks, or a single task.
   ///
-  /// - Parameter invalid: is given each invalid task with its position and cause, and returns its replacement.
+  /// - Parameter invalid: called with each invalid task and a message with its position and cause. Returns a
+  ///   replacement.
   func document(
     _ document: JSONValue, in text: [UInt8], invalid: (JSONValue, String) -> JSONValue
   ) -> JSONValue {
@@ -63,7 +65,8 @@ struct TaskFile: Sendable {
       }
     }
     guard document.kind == .object else { return tasks }
-    // The tasks have the document's defaults already, and a replacement must not inherit them.
+    // The document's defaults are already merged into the tasks, and the replacement of an invalid task must not
+    // inherit them. An open batch keeps them for the tasks that are added later.
     let keepsDefaults = !hasInvalid || fields["open"]?.bool == true
     return .object { writer in
       document.forEachMember { key, value in

@@ -2,7 +2,8 @@ import Fetch
 package import JSON
 import Messages
 
-/// Partial tasks from the command line: overrides win over a task or template, which wins over defaults.
+/// The two partial tasks ("layers") that command-line flags define, and their merging into a task or template.
+/// Overrides take precedence over the task, which takes precedence over defaults.
 package struct TaskLayers: Sendable {
   private typealias Member = (name: String, value: JSONValue)
 
@@ -13,9 +14,9 @@ package struct TaskLayers: Sendable {
 
   package init(defaults: JSONValue?, overrides: JSONValue?) { (self.defaults, self.overrides) = (defaults, overrides) }
 
-  /// For task files, which have no rows.
+  /// Returns the layers for a file of complete tasks, which has no table rows. Escaped braces become literal braces.
   ///
-  /// - Throws: if a layer has a row placeholder.
+  /// - Throws: if a layer has a placeholder for a table cell, such as `{{url}}`.
   func withoutRows() throws(TableError) -> TaskLayers {
     func literal(_ layer: JSONValue) throws(TableError) -> JSONValue {
       _ = try Place.replaced(in: layer) { place throws(TableError) in
@@ -44,13 +45,14 @@ package struct TaskLayers: Sendable {
     return Self.object(members)
   }
 
+  /// Adds the overrides to the arguments of a flow (a multi-step task), under the member `FlowOverrides.name`.
   private func applied(toFlow arguments: JSONValue) -> JSONValue {
     let flags = Self.members(of: overrides?["args"] ?? .null, .arguments).filter {
       FlowOverrides.arguments.contains($0.name)
     }
     guard !flags.isEmpty else { return arguments }
     guard let own = arguments[FlowOverrides.name] else {
-      // A job's identity depends on the flow's exact bytes.
+      // Append without reformatting, because a rerun recognizes its job by the flow's exact bytes.
       return arguments.appending(membersOf: Self.object([(FlowOverrides.name, Self.object(flags))]))
     }
     var merged = Self.members(of: own, .arguments)
@@ -58,7 +60,8 @@ package struct TaskLayers: Sendable {
     return arguments.setting(FlowOverrides.name, to: Self.object(merged))
   }
 
-  /// A task with the `defaults` of its batch document, as the coordinator merges them: `headers` is one argument.
+  /// Merges a task with the `defaults` of its batch document as the coordinator does, treating `headers` as a single
+  /// value.
   package static func task(_ task: JSONValue, inheriting defaults: JSONValue?) -> JSONValue {
     guard task.kind == .object, let defaults else { return task }
     var members = members(of: task, .task)

@@ -2,34 +2,37 @@ import Batch
 package import JSON
 package import Messages
 
-/// Makes tasks of a file as it is read: of a list of URLs, of the rows of a table, of rows in JSON. Or a pool's items.
+/// Converts an input file to tasks incrementally. The file may be a URL list, a table, JSON rows or JSON tasks. Rows
+/// fill a template, which is a task with placeholders such as `{{url}}`. Alternatively, rows become items: values that
+/// a pool later combines into tasks.
 ///
-/// Feed it with `take`, fetch with `next` until that gives nil, and once more after `end`. The memory that it needs
-/// does not grow with the file, and the same file gives the same bytes in whatever pieces it comes.
+/// Pass each chunk to `take`, then call `next` until it returns nil. Do the same after `end`. Memory use does not grow
+/// with the file, and the output does not depend on how the input is chunked.
 package struct TaskMaker: Sendable {
   package struct Order: Sendable {
     package var format = FileFormat.auto
     package var template: RowTemplate?
-    /// The first row of a table is a row, whatever it looks like.
+    /// Whether the first row of a table is data, regardless of how it looks.
     package var hasNoHeadings = false
-    /// Each task is handed out by itself, so that `line` is the one that made it.
+    /// Whether `next` returns one task at a time, so that `line` is the line of that task.
     package var isOneByOne = false
-    /// A pool takes each row as an object, and each line of a list as a text.
+    /// Whether to produce items and not tasks: an object for each table row, or a string for each line of a list.
     package var makesItems = false
 
-    /// An invalid line becomes a task that fails with `bad_arguments`, and the file is not refused.
+    /// Whether an invalid line becomes a task that fails with `bad_arguments`, instead of rejecting the file.
     package var skipsInvalid = false
-    /// Each task's `meta` has all cells of its row. For sites, see `SiteCells`.
+    /// Whether each task's `meta` gets all cells of its row. For sites, see `SiteCells`.
     package var keepsColumns = false
-    /// Each row is a site to crawl: its `id` is its URL, and `meta.site` the cell as it was written.
+    /// Whether each row is a site to crawl. The task's `id` is then its URL, and `meta.site` is the cell as written.
     package var listsSites = false
-    /// A partial task for what the template or task does not set. Its `args` apply only to `http` tasks.
+    /// A partial task with the fields to use where the template or task sets none. Its `args` apply only to `http`
+    /// tasks.
     package var defaults: JSONValue?
-    /// The same, but it wins over the template or task.
+    /// A partial task whose fields take precedence over the template or task.
     package var overrides: JSONValue?
-    /// Fills `rowDigests`.
+    /// Whether to compute `rowDigests`.
     package var digestsRows = false
-    /// The lines of a file of tasks are validated and digested like rows, before defaults and overrides apply.
+    /// Whether the lines of a task file are validated and digested like rows, before defaults and overrides apply.
     package var treatsTasksAsRows = false
     /// The name of a workbook's sheet; nil for the first visible one.
     package var sheet: String?
@@ -49,47 +52,49 @@ package struct TaskMaker: Sendable {
     }
   }
 
-  /// What the file is taken for, as the end of a sentence; nil for JSON that is sent as it is.
+  /// The detected format, as a noun phrase for the user; nil for JSON that is sent unchanged.
   package let note: String?
-  /// Tasks or items that were made.
+  /// The number of tasks or items produced so far.
   package private(set) var count = 0
-  /// Whether the file's own bytes can be sent.
+  /// Whether the file's bytes can be sent unchanged.
   package var changesNothing: Bool { source.kind == .json && !source.isRecoded && taskFile == nil }
-  /// Whether `next` gives the file's JSON text in UTF-8, which may be a document, and not tasks.
+  /// Whether `next` returns chunks of the file's JSON text in UTF-8, possibly one document, instead of one task per
+  /// line.
   package var isText: Bool { source.kind == .json }
 
-  /// Whether it skips a heading that no placeholder names.
+  /// Whether a header row is skipped on heuristics alone, because the template uses only column numbers.
   package var guessesHeading: Bool { source.hasHeading && rowTasks?.countsColumns == true }
 
   /// A cell of the skipped first row that resembles those below it, quoted.
   package var doubtfulHeading: String? { source.doubtfulHeading.map { TableError.quoted($0) } }
 
-  /// Why the URLs may be in another column than the one that is fetched, with the fix.
+  /// A warning, with a fix, that the URLs may be in a different column than the detected one.
   package var urlColumnDoubt: String? { rowTasks?.urlColumn?.doubt }
 
-  /// Whether an earlier run may have taken the first row for headings.
+  /// Whether an earlier run may have read the first row as headings, although this run treats it as data.
   package var hasFormerHeading: Bool { source.formerColumns != nil }
 
-  /// The text's beginning in UTF-8.
+  /// The beginning of the file in UTF-8 if `isText`; otherwise empty.
   package let head: [UInt8]
 
-  /// On the rows so far.
+  /// Warnings about the rows read so far.
   package var remarks: RowRemarks { source.remarks }
 
-  /// Of the latest row, in the file.
+  /// The line in the file on which the latest row begins.
   package var line: Int { source.line }
 
-  /// The content of the row of each line that `next` has just returned.
-  /// Empty for a file of tasks, unless the order `treatsTasksAsRows`.
+  /// A content hash of the input row of each line that `next` has just returned. A rerun uses these hashes to recognize
+  /// rows that were already sent. Empty for a task file, unless `treatsTasksAsRows` is set.
   package private(set) var rowDigests: [OnceKey] = []
-  /// Like `rowDigests`, but empty if the tasks only read.
+  /// Like `rowDigests`, but independent of number and date formatting. Empty if the template is a plain GET.
   package private(set) var normalizedRows: [NormalizedRow] = []
-  /// Both of these under a former heading; empty if they are the same.
+  /// Both digests as an earlier run would have computed them (see `hasFormerHeading`); empty if they would not differ.
   package private(set) var formerRows: [(content: OnceKey, normalized: NormalizedRow)] = []
-  /// Of the normalized rows so far.
+  /// Whether the dates in the normalized rows so far put the day or the month first.
   package private(set) var dateOrder = DateOrder()
 
   private var normalizesRows = false
+  /// Whether the tasks may modify data, because the template is not a plain GET.
   private var mayWrite = false
   private var digest: RowDigest?
   private var formerDigest: RowDigest?
@@ -105,8 +110,9 @@ package struct TaskMaker: Sendable {
   package private(set) var invalid = InvalidLines()
 
   /// - Parameters:
-  ///   - head: the file's first bytes, `TableLimits.headBytes` of them unless it `isWhole`.
-  ///   - name: the file's.
+  ///   - name: the file name.
+  ///   - head: the first `TableLimits.headBytes` bytes of the file, or all of a shorter file.
+  ///   - isWhole: whether `head` is the entire file.
   package init(
     _ order: Order, name: String, origin: TextOrigin = .file, head: ArraySlice<UInt8>, isWhole: Bool
   ) throws(TableError) {
@@ -150,19 +156,19 @@ package struct TaskMaker: Sendable {
     note = source.note.map { $0 + choice }
   }
 
-  /// Only when `next` has given nil.
+  /// Supplies the next chunk of the file. Call it only when `next` has no more output.
   package mutating func take(_ bytes: [UInt8]) { source.take(bytes[...]) }
 
-  /// Nothing follows.
+  /// Signals the end of the file.
   package mutating func end() {
     source.end()
     hasEnded = true
   }
 
-  /// Tasks or items, each a line; nil when more of the file is needed.
+  /// Returns the next tasks or items, one per line, or nil if more input is needed.
   ///
-  /// - Throws: after `end`, all invalid lines together, unless they are skipped. From the first one on, the file is
-  ///   only validated and no task is returned.
+  /// - Throws: after `end`, one error with all invalid lines, unless `skipsInvalid` is set. After the first invalid
+  ///   line, the remaining input is only validated and no task is returned.
   package mutating func next() throws(TableError) -> [UInt8]? {
     if isText { return try source.nextText() }
     var writer = JSONWriter()
@@ -203,7 +209,7 @@ package struct TaskMaker: Sendable {
     source.isList ? nil : rowTasks?.firstColumn(namedIn: text)
   }
 
-  /// Why a coordinator would refuse the task; nil for a good one.
+  /// Returns the reason why a coordinator would reject the task, or nil if the task is valid.
   package static func fault(of task: ArraySlice<UInt8>) -> String? {
     do throws(TaskSpecError) {
       _ = try TaskSpec(parsing: task)

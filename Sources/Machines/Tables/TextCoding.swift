@@ -1,13 +1,13 @@
-/// How a file writes its text in bytes.
+/// The character encoding of an input file, detected from its first bytes.
 package enum TextCoding: Equatable, Sendable {
   case utf8
   case utf16(isBigEndian: Bool)
-  /// What Windows in western Europe and America calls ANSI.
+  /// The "ANSI" code page of Windows in western Europe and the Americas.
   case windows1252
-  /// Only ASCII was seen, which is the same in UTF-8 and Windows-1252: the first other letter tells.
+  /// Only ASCII has been seen, which is the same in UTF-8 and Windows-1252. The first non-ASCII character decides.
   case undecided
 
-  /// Whether it must be named to people, who may have to say that it is another one.
+  /// The name to show to the user, who may need to correct the detection; nil for UTF-8 and ASCII.
   var name: String? {
     switch self {
     case .utf8, .undecided: nil
@@ -18,8 +18,8 @@ package enum TextCoding: Equatable, Sendable {
 
   /// - Parameters:
   ///   - head: the file's first bytes.
-  ///   - isWhole: nothing follows them.
-  /// - Throws: for what is no text, and for text whose letters nobody can tell.
+  ///   - isWhole: whether `head` is the entire file.
+  /// - Throws: if the file is an archive or a workbook, or if its encoding cannot be detected.
   package init(of head: ArraySlice<UInt8>, isWhole: Bool) throws(TableError) {
     try Self.refuseWorkbooks(head)
     if head.starts(with: [0xff, 0xfe]) || head.starts(with: [0xfe, 0xff]) {
@@ -50,7 +50,8 @@ package enum TextCoding: Equatable, Sendable {
     }
   }
 
-  /// `é` in UTF-8 is hardly ever anything else, and two of them never are.
+  /// Whether text that is not valid UTF-8 contains some UTF-8. One byte pair like that of `é` rarely occurs in other
+  /// encodings, and two are taken as proof.
   private static func mixes(_ text: ArraySlice<UInt8>) -> Bool {
     text.indices.dropLast().count { text[$0] == 0xc3 && (0x80..<0xc0).contains(text[$0 + 1]) } > 1
   }
@@ -67,9 +68,9 @@ package enum TextCoding: Equatable, Sendable {
     }
   }
 
-  /// Some programs leave the mark out. Line breaks, separators, digits and URLs then have a zero beside each byte.
+  /// Detects UTF-16 without a byte order mark, in which every ASCII character has one zero byte.
   ///
-  /// - Returns: whether the high byte comes first; nil for other text.
+  /// - Returns: whether the text is big-endian; nil if it is not UTF-16.
   private static func unmarkedUTF16(_ head: ArraySlice<UInt8>) -> Bool? {
     var zeros = [0, 0]
     for (place, byte) in head.enumerated() where byte == 0 { zeros[place & 1] += 1 }
@@ -79,9 +80,9 @@ package enum TextCoding: Equatable, Sendable {
   }
 }
 
-/// Sequences of UTF-8 that are cut in two where a piece ends.
+/// Handles a UTF-8 sequence that is split at the end of a chunk.
 enum UTF8Tail {
-  /// How many bytes at the end are the beginning of a letter.
+  /// The number of trailing bytes that form an incomplete character.
   static func length(of bytes: ArraySlice<UInt8>) -> Int {
     for back in 1...3 where back <= bytes.count {
       let byte = bytes[bytes.endIndex - back]

@@ -1,16 +1,17 @@
-/// Makes UTF-8 of a file's bytes as they come.
+/// Transcodes a file's bytes to UTF-8 incrementally, validates them, and removes a leading byte order mark.
 struct TextReader: Sendable {
   private(set) var coding: TextCoding
-  /// The beginning of a letter, or of a pair, whose rest is still to come.
+  /// The bytes of an incomplete character or UTF-16 code unit at the end of the previous chunk.
   private var rest: [UInt8] = []
   private var highSurrogate: UInt32 = 0
   private var isAtStart = true
-  /// A byte that is no text in this coding. What stands before it was given; nothing is read after it.
+  /// The first byte that is invalid in the encoding. The text before it has been returned, and nothing after it is
+  /// read.
   private(set) var flaw: UInt8?
 
   init(_ coding: TextCoding) { self.coding = coding }
 
-  /// - Parameter isLast: nothing follows, so that a letter that is cut off is a flaw.
+  /// - Parameter isLast: whether this is the last chunk, in which case a truncated character is invalid.
   mutating func read(_ piece: ArraySlice<UInt8>, isLast: Bool = false) -> ArraySlice<UInt8> {
     guard flaw == nil else { return [] }
     var bytes = piece
@@ -38,7 +39,7 @@ struct TextReader: Sendable {
         rest = Array(letters)
         return bytes[..<first]
       }
-      // One letter decides, and not as many as came with it: the next time they may come in other pieces.
+      // Only the first non-ASCII character decides, so that the result does not depend on how the input is chunked.
       let length = letters[first] >= 0xf0 ? 4 : letters[first] >= 0xe0 ? 3 : 2
       coding = UTF8Tail.isValid(letters.prefix(length)) ? .utf8 : .windows1252
       return decoded(bytes, isLast)
@@ -111,9 +112,9 @@ struct TextReader: Sendable {
   }
 }
 
-/// Most files hold little else than ASCII: eight bytes of it at a time.
+/// Scans ASCII text eight bytes at a time, because most files contain little else.
 enum ASCIIRun {
-  /// Where the first other byte stands.
+  /// The index of the first non-ASCII byte, or nil if there is none.
   static func end(of bytes: ArraySlice<UInt8>) -> Int? {
     let span = bytes.span
     var place = 0

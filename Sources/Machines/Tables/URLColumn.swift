@@ -1,24 +1,25 @@
 import HTTP
 import JSON
 
-/// The column that holds each row's URL, where no template names one.
+/// Detects the column of a table that holds each row's URL, for use when the task template does not name one.
 struct URLColumn: Sendable {
   private typealias Row = [ArraySlice<UInt8>]
 
   private static let siteHeadings = ["website", "site", "domain", "homepage"]
 
-  /// Without its braces.
+  /// The text of a template placeholder for the column, without braces: its heading or its number.
   let placeholder: String
-  /// As a message names it: `'Website'`, or `column 2`.
+  /// The column's name in messages: `'Website'` or `column 2`.
   let label: String
-  /// Why another column may be meant, with the fix.
+  /// A warning, with a fix, that the user may have meant another column.
   private(set) var doubt: String?
-  /// Its URLs name the sites of that other column, as those of an archive do, so they may well be meant.
+  /// Whether this column's URLs contain the sites of the other column in `doubt`, as web archive URLs do. This column
+  /// is then probably the right one.
   private(set) var refersToSites = false
 
   /// - Parameters:
-  ///   - table: describes the file, for an error.
-  ///   - firstLine: the same, for a file with one column.
+  ///   - table: a description of the file, for error messages.
+  ///   - firstLine: the file's first line, for the error message about a file with one column.
   init(of shape: TableShape, table: String, firstLine: ArraySlice<UInt8>) throws(TableError) {
     let (columns, rows) = (shape.columns, shape.sample.map(\.cells))
     let headings = columns.headings
@@ -49,9 +50,9 @@ struct URLColumn: Sendable {
         + "line is a URL, pass --format urls")
   }
 
-  /// Nil if the rows are plain values, and so have no columns.
+  /// Returns nil if the rows are scalars, and so have no columns.
   ///
-  /// - Parameter values: the first rows of JSON. The first one has the names.
+  /// - Parameter values: the first JSON rows. The first row supplies the column names.
   init?(ofJSON values: [JSONValue]) throws(TableError) {
     guard let first = values.first, first.kind == .object || first.kind == .array else { return nil }
     let names = first.members?.map(\.key.string) ?? (first.elements ?? []).indices.map { "\($0 + 1)" }

@@ -1,14 +1,14 @@
 import HTTP
 
-/// A line of a list of URLs.
+/// One parsed line of a URL list.
 enum URLLine: Equatable {
   case url([UInt8])
-  /// Blank, or begins with `#`.
+  /// The line is blank or is a comment, which begins with `#`.
   case passedOver
-  /// Why it is no URL, as the end of a sentence.
+  /// The line is not a valid URL. The value is the error message.
   case refused(String)
 
-  /// Without a scheme, what is plainly a host gets `http://`, as in browsers' address lines and in curl.
+  /// Adds `http://` to a line that has no scheme but clearly starts with a host, as browsers and curl do.
   init(_ line: ArraySlice<UInt8>) {
     if RequestURL.isPlain(line) {
       self = .url(Array(line))
@@ -46,12 +46,12 @@ enum URLLine: Equatable {
   private static let https = Array("https".utf8)
   private static let slash = UInt8(ascii: "/")
 
-  /// Behind a blank, a URL is one of its own, and no part of the first.
+  /// Whether a second URL follows after a space.
   private static func hasAnother(_ text: ArraySlice<UInt8>) -> Bool {
     text.split(separator: 0x20).dropFirst().contains { schemeEnd(of: $0) != nil }
   }
 
-  /// Where the colon of `://` stands, behind the first word. Further behind it belongs to a query.
+  /// The index of the colon in `://`, if it directly follows the first word. A later `://` belongs to a query.
   private static func schemeEnd(of text: ArraySlice<UInt8>) -> Int? {
     guard let colon = text.firstIndex(where: { ($0 | 0x20) &- 0x61 >= 26 }), colon > text.startIndex,
       text[colon] == UInt8(ascii: ":"), colon + 2 < text.endIndex, text[colon + 1] == slash, text[colon + 2] == slash
@@ -59,21 +59,21 @@ enum URLLine: Equatable {
     return colon
   }
 
-  /// Whether a person meant a URL or a host here, misspelt or not.
+  /// Whether the text was intended as a URL or a host, even if it is invalid.
   static func isMeant(_ text: ArraySlice<UInt8>) -> Bool {
     if case .url = URLLine(text) { return true }
     return schemeEnd(of: text) != nil
   }
 
-  /// The URL without `user:password@`, which is for its server alone.
+  /// Returns the URL without `user:password@`, which only the URL's server may see.
   static func withoutUser(_ url: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     guard let user = userInfo(of: url) else { return url }
     return url[..<user.lowerBound] + url[(user.upperBound + 1)...]
   }
 
-  /// For a message, which says that there was something.
+  /// Quotes the text for a message, with any credentials replaced by `***`.
   static func quoted(_ text: ArraySlice<UInt8>) -> String {
-    // A mail address is none.
+    // An email address is not a credential.
     guard let user = userInfo(of: text), user.lowerBound > text.startIndex || text[user].contains(UInt8(ascii: ":"))
     else { return TableError.quoted(text) }
     return TableError.quoted(text[..<user.lowerBound] + Array("***".utf8) + text[user.upperBound...])
@@ -88,14 +88,16 @@ enum URLLine: Equatable {
     text[..<URLAuthority(text).endIndex]
   }
 
-  /// Anything that does not part cells: names in other scripts, user and password, addresses.
+  /// A lenient check that only rejects whitespace and cell separators. It accepts international names, credentials and
+  /// IP addresses.
   static func isHost(_ text: ArraySlice<UInt8>) -> Bool {
     !text.isEmpty && text.allSatisfy { $0 > 0x20 && !partings.contains($0) }
   }
 
   private static let partings = Array("\",;|<>".utf8)
 
-  /// `example.com`, `10.0.0.1:8080`, `localhost`, `shop:8080`, `[::1]:80`; not `notes`, `12.50`, `ann@example.com`.
+  /// A strict check for text without a scheme. It accepts `example.com`, `10.0.0.1:8080`, `localhost`, `shop:8080` and
+  /// `[::1]:80`, but not `notes`, `12.50` or `ann@example.com`.
   private static func isPlainlyHost(_ text: ArraySlice<UInt8>) -> Bool {
     if text.first == UInt8(ascii: "[") { return text.contains(UInt8(ascii: "]")) && isHost(text) }
     let parts = text.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)

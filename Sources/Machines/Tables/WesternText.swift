@@ -1,6 +1,6 @@
-/// Windows-1252, and how it is told from the other code pages that are no UTF-8 either.
+/// Decodes Windows-1252, and distinguishes it from other legacy code pages by heuristics.
 enum WesternText {
-  /// What the bytes from 0x80 to 0x9f stand for; 0 for those that stand for nothing.
+  /// The Unicode scalars for the bytes 0x80 to 0x9f; 0 for unassigned bytes.
   private static let signs: [UInt32] = [
     0x20ac, 0, 0x201a, 0x192, 0x201e, 0x2026, 0x2020, 0x2021, 0x2c6, 0x2030, 0x160, 0x2039, 0x152, 0, 0x17d, 0,
     0, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x2dc, 0x2122, 0x161, 0x203a, 0x153, 0, 0x17e, 0x178,
@@ -10,12 +10,12 @@ enum WesternText {
     (0x80..<0xa0).contains(byte) ? signs[Int(byte - 0x80)] : UInt32(byte)
   }
 
-  /// Whether the text reads as people in western Europe and America write. In doubt it does not: whoever has the file
-  /// can say what it is, and nobody can mend a thousand names that were sent wrong.
+  /// Whether the text looks like a western European language in Windows-1252. Returns false when in doubt, because the
+  /// user can specify the encoding, but cannot take back a thousand garbled names that were already sent.
   ///
-  /// Cyrillic, Greek, Arabic or Chinese letters stand side by side, while western words have one such byte among
-  /// letters of ASCII. Central Europe, Turkey, old Macs and DOS have letters where Windows-1252 has signs, which do not
-  /// stand inside a word, or letters of another language, which do not stand together in one.
+  /// In Cyrillic, Greek, Arabic or Chinese text, non-ASCII bytes are adjacent, while a western word has isolated ones
+  /// among ASCII characters. Text in a Central European, Turkish, classic Mac or DOS code page decodes to symbols
+  /// inside words, or to words that mix the accented characters of different languages.
   static func isLikely(_ text: ArraySlice<UInt8>) -> Bool {
     var (others, neighbours) = (0, 0)
     var place = text.startIndex
@@ -29,16 +29,17 @@ enum WesternText {
     return neighbours * 3 <= others
   }
 
-  /// Letters of ASCII and other bytes that stand together.
+  /// A run of ASCII letters and non-ASCII bytes.
   private struct Word {
     private let text: ArraySlice<UInt8>
     let range: Range<Int>
+    /// The number of non-ASCII bytes checked, and the number of those that follow another non-ASCII byte.
     private(set) var others = 0
     private(set) var neighbours = 0
 
     init(_ text: ArraySlice<UInt8>, around place: Int) {
       var (start, end) = (place, place)
-      // No word is longer, and what has no blanks is a text of another kind.
+      // Scan at most 64 bytes each way, because no western word is longer.
       while start > text.startIndex, place - start < 64, Self.isPart(text[start - 1]) { start -= 1 }
       while end < text.endIndex, end - place < 64, Self.isPart(text[end]) { end += 1 }
       (self.text, range) = (text, start..<end)
@@ -53,7 +54,7 @@ enum WesternText {
       let next = place + 1 < range.upperBound ? text[place + 1] : 0
       if before >= 0x80 { neighbours += 1 }
       guard scalar(byte) != 0 else { return false }
-      // A letter in UTF-8 among others that are not.
+      // This byte pair is a UTF-8 character, so the text mixes encodings.
       if byte == 0xc3, (0x80..<0xc0).contains(next) { return false }
       guard isLetter(byte) else { return isSign(byte, place, between: before, next) }
       return fits(byte, between: before, next)
@@ -70,6 +71,7 @@ enum WesternText {
       }
     }
 
+    /// Whether the symbol is plausible at its position in a word. `before` and `next` are 0 at the word's edges.
     private func isSign(_ byte: UInt8, _ place: Int, between before: UInt8, _ next: UInt8) -> Bool {
       switch (before != 0, next != 0) {
       case (true, true): insideWords.contains(byte) || before >= 0x80 && !isLetter(before)
@@ -80,7 +82,8 @@ enum WesternText {
       }
     }
 
-    /// Where other code pages have a common letter of theirs, a rare one of the west is to stand as it does there.
+    /// Whether the letter is plausible between its neighbors. Some bytes are rare letters in Windows-1252 but common
+    /// ones in other code pages, so they are accepted only in contexts where western languages use them.
     private func fits(_ byte: UInt8, between before: UInt8, _ next: UInt8) -> Bool {
       let isUpper = (0xc0...0xde).contains(byte) || [0x8a, 0x8c, 0x8e, 0x9f].contains(byte)
       if isUpper, before != 0, (0x61...0x7a).contains(next) { return false }
@@ -111,15 +114,18 @@ enum WesternText {
     }
   }
 
-  /// Apostrophes, dashes, blanks and dots that hold a word together.
+  /// The symbols allowed inside a word: apostrophes, dashes, the no-break space and the middle dot.
   private static let insideWords: Set<UInt8> = [0x92, 0x96, 0x97, 0xa0, 0xad, 0xb4, 0xb7]
-  /// Those, closing quotes, an ellipsis, trade marks, and `n°`.
+  /// The symbols allowed at the end of a word: `insideWords`, closing quotes, the ellipsis, trademark signs, and the
+  /// `°` of `n°`.
   private static let behindWords = insideWords.union([0x85, 0x91, 0x93, 0x94, 0x99, 0x9b, 0xa9, 0xab, 0xae, 0xb0, 0xbb])
+  /// The symbols allowed at the start of a word, such as opening quotes, `¡` and `¿`.
   private static let beforeWords = insideWords.union([
     0x82, 0x84, 0x85, 0x8b, 0x91, 0x93, 0x95, 0xa1, 0xa7, 0xa9, 0xab, 0xbb, 0xbf,
   ])
 
-  /// Letters that stand together in a word of one language; those of the last are the same in Central Europe's page.
+  /// For each language, the non-ASCII letters that can occur together in a word. The letters of the last set have the
+  /// same bytes in the Central European code page.
   private static let languages: [Set<UInt8>] = [
     "äöüßé", "àâæçéèêëîïôœùûüÿ", "áéíñóúü", "áâãàçéêíóôõúü", "àèéìòù", "äöåæøéèüó", "éëïöüèêó", "áâäçéëíîóôöúüýßšž",
   ].map { Set($0.unicodeScalars.map(byte)) }

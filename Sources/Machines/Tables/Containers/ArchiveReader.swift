@@ -1,6 +1,6 @@
 /// Reads the one input that a zip archive holds: a sheet of an .xlsx workbook, or its only data file.
 ///
-/// Guarded by: one owner at a time, who may create it on another thread.
+/// Guarded by: exclusive ownership. The reader may be created on one thread and then handed to another.
 package final class ArchiveReader: @unchecked Sendable {
   private enum Content {
     case file(ZipEntryReader)
@@ -11,13 +11,13 @@ package final class ArchiveReader: @unchecked Sendable {
 
   /// The name of the file in the archive; nil for a workbook.
   package let name: String?
-  /// Which part of the archive is read, for the user; nil where there was no choice.
+  /// A description, for the user, of the part of the archive that is read; nil if there was no choice.
   package let note: String?
   private let content: Content
 
   package var origin: TextOrigin { if case .sheet = content { .sheet } else { .file } }
 
-  /// - Parameter entryLimit: a lower limit than the usual ones, for each decompressed part.
+  /// - Parameter entryLimit: an additional limit on the decompressed size of each entry, in bytes.
   package init(_ bytes: [UInt8], sheet: String? = nil, entryLimit: Int = .max) throws(TableError) {
     let archive = try ZipArchive(bytes, entryLimit: entryLimit)
     if let workbook = try Workbook(archive, sheet: sheet) {

@@ -1,8 +1,9 @@
-/// What a sheet's CSV says about a cell besides its text, so that only a row that uses the cell is affected.
+/// A marker that is appended to a cell when a workbook's sheet is converted to CSV. Marking the cell instead of failing
+/// the conversion means that only rows that use the cell are affected.
 enum CellMark: UInt8 {
-  /// It has a formula's placeholder result.
+  /// The cell has a formula that was never calculated, so its stored value is a dummy.
   case uncomputed = 2
-  /// It is in a table's totals row.
+  /// The cell is in the totals row of a table.
   case total = 3
 
   private static let delimiter: UInt8 = 1
@@ -15,10 +16,11 @@ enum CellMark: UInt8 {
     self.init(rawValue: cell[cell.endIndex - 2])
   }
 
-  /// Follows the cell's text. XML has no such characters, and format detection trims them like whitespace.
+  /// The bytes to append to the cell's text. XML cannot contain these control characters, and format detection trims
+  /// them like whitespace.
   var bytes: [UInt8] { [Self.delimiter, rawValue, Self.delimiter] }
 
-  /// The cell's text. A placeholder result has none.
+  /// Returns the cell's text without its marker. The text of an uncomputed cell is empty.
   static func text(of cell: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     switch CellMark(of: cell) {
     case nil: cell

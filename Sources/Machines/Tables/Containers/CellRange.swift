@@ -12,7 +12,7 @@ struct CellRange: Equatable {
     columns = first.column...last.column
   }
 
-  /// Nil unless the count is positive.
+  /// The last `count` rows of the range; nil unless `count` is positive.
   func lastRows(_ count: Int) -> CellRange? {
     guard count > 0 else { return nil }
     var range = self

@@ -1,20 +1,21 @@
 import Clockwork
 
-/// What a cell's number format says about the meaning of its value.
+/// The number format of a workbook cell, which determines whether the stored number is a decimal, a date, a time or a
+/// duration.
 ///
 /// Dates, leading zeros and percentages are kept. Rounding, currencies and thousands separators are not applied: they
 /// would lose digits or depend on the locale.
 enum NumberFormat: Equatable {
-  /// With at least so many digits before and after the point.
+  /// A number, padded with zeros to at least these digit counts before and after the point.
   case decimal(integerDigits: Int, fractionDigits: Int, isPercent: Bool)
   case date(showsTime: Bool)
   case time
-  /// Hours that go beyond 24.
+  /// Elapsed time, whose hours may exceed 24.
   case duration
 
   static let general = decimal(integerDigits: 1, fractionDigits: 0, isPercent: false)
 
-  /// ECMA-376, part 1, section 18.8.30.
+  /// A built-in format, as defined in ECMA-376, part 1, section 18.8.30.
   init(builtIn id: Int) {
     switch id {
     case 2, 4, 7, 8, 39, 40, 43, 44: self.init(code: "0.00")
@@ -64,7 +65,11 @@ enum NumberFormat: Equatable {
     return symbols
   }
 
-  /// - Parameter stored: the number as the file has it. It is returned unchanged if the format cannot show it.
+  /// Formats a cell's value.
+  ///
+  /// - Parameters:
+  ///   - stored: the number as stored in the file. It is returned unchanged if the format cannot show it.
+  ///   - uses1904: whether the workbook counts days from 1904 instead of 1900.
   func text(of stored: String, uses1904: Bool) -> String {
     if case .decimal(let integerDigits, let fractionDigits, let isPercent) = self {
       guard var number = DecimalDigits(stored) else { return stored }
@@ -77,7 +82,7 @@ enum NumberFormat: Equatable {
     let (day, time) = milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
     if self == .duration { return Self.clock(milliseconds) }
     if day == 0, self == .time || !uses1904 { return Self.clock(time) }
-    // Excel's calendar has a 29 February 1900, which did not exist.
+    // Excel's calendar has a February 29, 1900, which did not exist. The constants are the day numbers of 1970-01-01.
     let date = !uses1904 && day == 60 ? "1900-02-29" : Self.date(day - (uses1904 ? 24_107 : day < 60 ? 25_568 : 25_569))
     return time == 0 && self == .date(showsTime: false) ? date : "\(date)T\(Self.clock(time))"
   }
@@ -105,7 +110,7 @@ private struct DecimalDigits {
   private static let precision = 15
 
   private let isNegative: Bool
-  /// Without leading and trailing zeros.
+  /// The digit values, without leading and trailing zeros.
   private var digits: [UInt8]
   /// How many of the digits precede the point.
   var point: Int

@@ -1,8 +1,9 @@
 import XML
 
-/// A workbook's string table, in one buffer.
+/// The shared string table of an .xlsx workbook, which cells refer to by index. All strings are stored in one buffer.
 struct SharedStrings {
   private var bytes: [UInt8] = []
+  /// The offset in `bytes` at which each string ends.
   private var ends: [UInt32] = []
   private var current = RichText()
 
@@ -18,11 +19,11 @@ struct SharedStrings {
   }
 }
 
-/// Collects the runs of one shared or inline string.
+/// Concatenates the text runs (differently formatted spans) of one shared or inline string.
 struct RichText {
   private var bytes: [UInt8] = []
   private var isInText = false
-  /// A pronunciation guide for Japanese, which is not part of the cell's value.
+  /// Whether the scanner is inside a Japanese pronunciation guide, which is not part of the cell's value.
   private var isInPhonetic = false
 
   var count: Int { bytes.count }

@@ -1,6 +1,8 @@
 import XML
 
-/// Converts a worksheet to CSV while it is decompressed: see `TextOrigin`. Record N is the sheet's row N.
+/// Converts a worksheet of an .xlsx workbook to UTF-8 CSV while decompressing it. Record N is the sheet's row N.
+///
+/// Cells in a totals row, and cells whose formula was never calculated, get a `CellMark` appended.
 final class SheetReader {
   private struct Cell {
     var column: Int
@@ -24,7 +26,7 @@ final class SheetReader {
   private var text: [UInt8] = []
   private var byteCount = 0
   private var isInData = false
-  /// Rows and columns count from 1.
+  /// The current row. Rows and columns count from 1.
   private var row = 1
   private var lastRow = 0
   private var lastColumn = 0
@@ -39,7 +41,7 @@ final class SheetReader {
     (self.workbook, source) = (workbook, try workbook.archive.reader(of: workbook.sheet))
   }
 
-  /// The next piece, which is empty if a piece of markup held no text; nil at the end.
+  /// Returns the next chunk of CSV, which is empty if the XML just read held no text; nil at the end.
   func next() throws(TableError) -> [UInt8]? {
     while text.count < TableLimits.pieceBytes, let event = try TableError.mapping(scanner.next()) { try read(event) }
     if text.count < TableLimits.pieceBytes {
@@ -50,7 +52,7 @@ final class SheetReader {
         if text.isEmpty { return nil }
       }
     }
-    // A small sheet can repeat a long shared string any number of times.
+    // Limit the output too, because a small sheet can repeat a long shared string any number of times.
     byteCount += text.count
     guard byteCount <= TableLimits.decompressedBytes else {
       throw TableError(.content, "the sheet's text exceeds the limit of \(TableLimits.decompressedBytes >> 20) MiB")
@@ -109,6 +111,7 @@ final class SheetReader {
     append(value, inColumn: cell.column)
   }
 
+  /// Marks the cells before `column` that the sheet omits but that an uncalculated array formula would fill.
   private func markOmittedCells(before column: Int) {
     for omitted in uncomputed.omitted(inRow: row, among: lastColumn + 1..<column) {
       append(CellMark.uncomputed.bytes, inColumn: omitted)

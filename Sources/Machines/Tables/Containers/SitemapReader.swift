@@ -1,13 +1,13 @@
 import XML
 
-/// Converts a sitemap (sitemaps.org, 0.9) to a list of URLs while it is read: see `TextOrigin`.
+/// Converts a sitemap (sitemaps.org, 0.9) incrementally to CSV with one record, the URL, for each `<url>` entry.
 package struct SitemapReader: Sendable {
   private var scanner = SitemapScanner()
   private var byteCount = 0
 
   package init() {}
 
-  /// Whether a file begins as XML, and so is a sitemap or nothing that can be read.
+  /// Whether the file begins like XML. Sitemaps are the only supported XML input.
   package static func begins(_ head: [UInt8]) -> Bool {
     let text = Blank.trimmed(head.prefix(4_096))
     let openings: [StaticString] = ["<?xml", "<urlset", "<sitemapindex", "<!--", "<!DOCTYPE"]

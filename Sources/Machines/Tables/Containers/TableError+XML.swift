@@ -1,7 +1,7 @@
 import XML
 
 extension TableError {
-  /// Runs a step of the XML scanner, whose errors are errors in the file's content.
+  /// Runs a step of the XML scanner, and converts an `XMLError` to a `TableError` about the file's content.
   static func mapping<Value>(_ step: @autoclosure () throws(XMLError) -> Value) throws(TableError) -> Value {
     do { return try step() } catch { throw TableError(.content, error.message) }
   }

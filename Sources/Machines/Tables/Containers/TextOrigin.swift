@@ -1,11 +1,11 @@
-/// Where the text that `TaskMaker` reads comes from.
+/// The source of the text from which tasks are read: a text file, a workbook's sheet or a sitemap.
 ///
-/// Sheets and sitemaps are converted to CSV in UTF-8, one record for each row or `<url>`. Nothing about that CSV is
-/// guessed, and its cells are taken verbatim.
+/// Sheets and sitemaps are converted to CSV in UTF-8, with one record for each row or `<url>`. The encoding and
+/// separator of that CSV are known and need no detection, and its cells are used verbatim.
 package enum TextOrigin: Sendable {
   case file, sheet, sitemap
 
-  /// What the user counts to find a record.
+  /// The word for a record's position in messages, as in "line 3" or "row 3".
   var unit: String {
     switch self {
     case .file: "line"

@@ -1,4 +1,7 @@
-/// Finds the placeholders in a workbook that is marked for recalculation, whose writer stores 0 for each formula.
+/// Finds the cells whose formulas were never calculated, in a workbook that is marked for recalculation. Libraries that
+/// write such workbooks store a placeholder result of 0 for each formula.
+///
+/// An array formula is stored in one cell and fills a range of cells.
 struct UncomputedCells {
   /// The columns in which a formula had a real result, so that a 0 counts as computed.
   private var computedColumns: Set<Int> = []
@@ -13,9 +16,9 @@ struct UncomputedCells {
         + "cells (in LibreOffice, Ctrl+Shift+F9) and save it")
   }
 
-  /// Call it for each cell, in the sheet's order.
+  /// Returns whether the cell's value is a placeholder result. Call this for each cell, in the sheet's order.
   ///
-  /// - Parameter array: the range of the cell's own array formula.
+  /// - Parameter array: the range that the cell's own array formula fills, if it has one.
   mutating func isPlaceholder(row: Int, column: Int, hasFormula: Bool, array: CellRange?, isZero: Bool) -> Bool {
     guard hasFormula || isInArray(row, column), !computedColumns.contains(column) else { return false }
     guard isZero else {
@@ -26,7 +29,7 @@ struct UncomputedCells {
     return true
   }
 
-  /// The columns among these in which an array formula would fill a cell that the sheet omits.
+  /// Returns those of `columns` in which an uncomputed array formula would fill a cell that the sheet omits.
   func omitted(inRow row: Int, among columns: Range<Int>) -> [Int] {
     guard row <= lastArrayRow else { return [] }
     return columns.clamped(to: arrayEnds.indices).filter { isInArray(row, $0) && !computedColumns.contains($0) }

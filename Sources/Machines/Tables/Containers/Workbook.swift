@@ -4,14 +4,14 @@ import XML
 struct Workbook {
   let archive: ZipArchive
   let sheet: ZipArchive.Entry
-  /// Which sheet is read; nil if there is only one, or the user chose it.
+  /// A description, for the user, of the sheet that is read; nil if there is only one sheet or the user chose it.
   let note: String?
   let strings: SharedStrings
-  /// By a cell's style index.
+  /// The number formats, indexed by a cell's style index.
   let formats: [NumberFormat]
-  /// Dates count from 1904 instead of 1900.
+  /// Whether dates count from 1904 instead of 1900.
   let uses1904: Bool
-  /// `fullCalcOnLoad`, which libraries set that store 0 as the result of every formula.
+  /// Whether `fullCalcOnLoad` is set. Libraries set it when they store 0 as the result of every formula.
   let needsCalculation: Bool
   /// The totals rows of the sheet's tables.
   let totals: [CellRange]
@@ -19,6 +19,7 @@ struct Workbook {
   private static let mostTables = 256
   private static let tableBytes = 4 << 20
 
+  /// A link from one part (a file in the archive) to another.
   private struct Relationship {
     let id: String
     let type: String
@@ -72,7 +73,8 @@ struct Workbook {
     formats = try styles.map { styles throws(TableError) in try Self.formats(try part(styles.path), in: archive) } ?? []
   }
 
-  /// A table's part holds no cells, so an unreadable one does not reject the workbook.
+  /// Returns the totals rows of the sheet's tables. An unreadable table definition is ignored, because it holds no
+  /// cells.
   private static func totals(of sheet: ZipArchive.Entry, in archive: ZipArchive) -> [CellRange] {
     let tables = ((try? relationships(of: sheet.name, in: archive)) ?? []).filter { $0.type.hasSuffix("/table") }
     var ranges: [CellRange] = []

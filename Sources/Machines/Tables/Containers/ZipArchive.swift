@@ -16,12 +16,12 @@ package struct ZipArchive: Sendable {
   private let bytes: [UInt8]
   private let entryLimit: Int
 
-  /// The second signature begins an archive without entries.
+  /// Whether the bytes start with a zip signature. The second signature is that of an empty archive.
   package static func begins(_ head: [UInt8]) -> Bool {
     head.starts(with: [0x50, 0x4b, 3, 4]) || head.starts(with: [0x50, 0x4b, 5, 6])
   }
 
-  /// - Parameter entryLimit: the most bytes that any entry may have when decompressed.
+  /// - Parameter entryLimit: the maximum decompressed size of any entry, in bytes.
   package init(_ bytes: [UInt8], entryLimit: Int = .max) throws(TableError) {
     (self.bytes, self.entryLimit) = (bytes, entryLimit)
     var (count, offset) = try Self.directory(in: bytes)
@@ -39,7 +39,7 @@ package struct ZipArchive: Sendable {
     return entries.first { $0.name.lowercased() == name }
   }
 
-  /// - Parameter limit: the most bytes that the entry may have when decompressed.
+  /// - Parameter limit: the maximum decompressed size of the entry, in bytes.
   package func reader(of entry: Entry, limit: Int = TableLimits.decompressedBytes) throws(TableError) -> ZipEntryReader
   {
     let name = TableError.quoted(entry.name.utf8)
@@ -88,7 +88,8 @@ package struct ZipArchive: Sendable {
     let record = Record(bytes: bytes, start: offset)
     guard try record.integer(0, 4) == 0x0201_4b50 else { throw corrupt("a directory entry is missing") }
     let (nameLength, extraLength) = (try record.integer(28, 2), try record.integer(30, 2))
-    // In the order of the zip64 extra field, which holds only those that overflow.
+    // The size, compressed size and header offset, in the order of the zip64 extra field. That field holds only the
+    // values that overflow 32 bits.
     var values = [try record.integer(24, 4), try record.integer(20, 4), try record.integer(42, 4)]
     var extra = 46 + nameLength
     let end = extra + extraLength
@@ -120,7 +121,7 @@ package struct ZipArchive: Sendable {
       return bytes[(start + offset)..<(start + offset + count)]
     }
 
-    /// Small enough that sums of a few cannot overflow.
+    /// Reads an integer of `count` bytes. It must be below 2^60, so that adding a few such values cannot overflow.
     func integer(_ offset: Int, _ count: Int) throws(TableError) -> Int {
       let value = try slice(offset, count).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
       guard value < 1 << 60 else { throw corrupt("a size or offset is out of range") }

@@ -7,7 +7,7 @@ package final class ZipEntryReader {
   /// The input that has not been consumed.
   private var inputs: [ArraySlice<UInt8>]
   private var offset = 0
-  /// nil for a stored entry.
+  /// The decompressor; nil for a stored (uncompressed) entry.
   private let inflater: GzipReader?
   private var count = 0
   private var storedCRC: UInt32 = 0

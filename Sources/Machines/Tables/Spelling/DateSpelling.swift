@@ -1,4 +1,4 @@
-/// A date with an optional time of day, in any of the formats in which spreadsheets save one.
+/// Parses a date with an optional time of day, in any of the formats in which spreadsheets save dates.
 struct DateSpelling {
   private static let longestText = 40
   private static let months = [
@@ -6,15 +6,16 @@ struct DateSpelling {
     "december",
   ].map { Array($0.utf8) }
 
-  /// Zero if the text has none.
+  /// The year, or zero if the text has none.
   private(set) var year = 0
   /// An ambiguous date is read with its day first.
   private(set) var month: Int
   private(set) var day: Int
   private(set) var secondOfDay = 0
-  /// As in `03/04/2026`.
+  /// Whether the day and the month could be swapped, as in `03/04/2026`.
   private(set) var isAmbiguous = false
-  /// What a date such as `25/04/2026` proves about the other dates of its file.
+  /// The order of day and month, if this date proves it, as `25/04/2026` does. It applies to the file's other dates
+  /// too.
   private(set) var order = DateOrder()
 
   init?(_ text: ArraySlice<UInt8>) {
@@ -30,7 +31,7 @@ struct DateSpelling {
     if parts.count == 3 {
       let digits = parts.remove(at: isYearFirst ? 0 : 2)
       guard let number = Self.number(digits), digits.count % 2 == 0 else { return nil }
-      // The default pivot of Excel and LibreOffice.
+      // Two-digit years below 30 are in the 2000s, which is the default in Excel and LibreOffice.
       year = digits.count == 4 ? number : number + (number < 30 ? 2_000 : 1_900)
     }
     guard parts.count == 2 else { return nil }
@@ -55,12 +56,12 @@ struct DateSpelling {
     return digits.reduce(0) { 10 * $0 + Int($1 - 0x30) }
   }
 
-  /// Zero for any other word.
+  /// The number of the month with this English name or abbreviation, or zero for any other word.
   private static func month(named word: ArraySlice<UInt8>) -> Int {
     months.firstIndex { word.count >= 3 && $0.starts(with: word.lazy.map { $0 | 0x20 }) }.map { $0 + 1 } ?? 0
   }
 
-  /// Since midnight; nil if it is no time of day.
+  /// Returns the seconds since midnight, or nil if the text is not a valid time of day.
   static func seconds(_ time: ArraySlice<UInt8>) -> Int? {
     guard time.prefix(3).contains(UInt8(ascii: ":")) else { return nil }
     let half = [" AM", " PM"].firstIndex { time.suffix(3).elementsEqual($0.utf8) }

@@ -1,40 +1,44 @@
 import Messages
 
-/// A digest of a row that survives saving its file in a spreadsheet, which respells numbers, dates and booleans.
+/// A digest of a table row that stays the same when a spreadsheet saves the file and reformats its numbers, dates and
+/// booleans. A rerun of a job uses the digest to recognize rows that it has already sent.
 ///
-/// Jobs store these digests, so after a change here they would not recognize a respelled row.
+/// Jobs store these digests, so changing the algorithm would keep them from recognizing reformatted rows.
 package struct NormalizedRow: Hashable, Sendable {
   /// How a row writes numbers that are too long for a spreadsheet, such as barcodes.
   package enum LongNumbers: UInt8, Sendable {
     case absent, exact
-    /// At least one of them.
+    /// At least one long number was rounded to scientific notation, such as `1.23457E+11`.
     case rounded
   }
 
-  /// Equal for all rows that may be spellings of each other; zero if it was not computed.
+  /// A hash that is equal for all rows that may differ only in formatting; zero if it was not computed.
   package private(set) var key: UInt64 = 0
-  /// Which number of each date is its day, under the two readings of ambiguous dates.
+  /// Checksums of which number in each date is the day, with ambiguous dates read day first and month first. `key`
+  /// ignores that order.
   private var dayFirst: UInt16 = 0
   private var monthFirst: UInt16 = 0
+  /// Checksums of the seconds in dates and of the trailing zeros in fractions, both of which `key` ignores.
   private var seconds: UInt16 = 0
   private var trailingZeros: UInt8 = 0
   package private(set) var longNumbers = LongNumbers.absent
 
   package init() {}
 
-  /// From its stored form.
+  /// Restores a digest from its stored `key` and `details`.
   package init(key: UInt64, details: UInt64) {
     func field<Field: FixedWidthInteger>(_ bit: Int) -> Field { Field(truncatingIfNeeded: details >> bit) }
     (self.key, dayFirst, monthFirst, trailingZeros, seconds) = (key, field(0), field(16), field(32), field(48))
     longNumbers = LongNumbers(rawValue: field(40)) ?? .absent
   }
 
+  /// All fields except `key`, packed for storage.
   package var details: UInt64 {
     let dates = UInt64(dayFirst) | UInt64(monthFirst) << 16 | UInt64(seconds) << 48
     return dates | UInt64(trailingZeros) << 32 | UInt64(longNumbers.rawValue) << 40
   }
 
-  /// Settles its ambiguous dates, if its file uses exactly one order.
+  /// Resolves the row's ambiguous dates, if its file uses exactly one order of day and month.
   package func resolved(by order: DateOrder) -> NormalizedRow {
     var row = self
     if order == .dayFirst { row.monthFirst = dayFirst }
@@ -48,19 +52,22 @@ package struct NormalizedRow: Hashable, Sendable {
     return row
   }
 
-  /// Excel's default format for a date with a time drops them.
+  /// The digest without the seconds of its dates, which Excel's default date and time format drops.
   package var withoutSeconds: NormalizedRow {
     var row = self
     row.seconds = 0
     return row
   }
 
-  /// Two rows may be the same if they have one of these in common.
+  /// The digest under each order of day and month. Two rows may be the same if they have one of these digests in
+  /// common.
   package var readings: [NormalizedRow] { [.dayFirst, .monthFirst].map(ignoringTrailingZeros.resolved) }
 
+  /// Adds a cell to the digest.
+  ///
   /// - Parameters:
   ///   - seed: identifies the cell's column.
-  ///   - order: learns from the cell.
+  ///   - order: updated if the cell is a date that proves the order of day and month.
   package mutating func add(_ cell: ArraySlice<UInt8>, seed: UInt64, order: inout DateOrder) {
     var text = cell.allSatisfy { $0 < 0x80 } ? Blank.trimmed(cell) : Self.composed(cell)
     guard !text.isEmpty else { return }
@@ -87,7 +94,7 @@ package struct NormalizedRow: Hashable, Sendable {
     key &+= TaskKey.mix(seed ^ TaskKey(text).hash)
   }
 
-  /// In NFC, without outer whitespace.
+  /// Returns the cell in Unicode NFC, without surrounding whitespace.
   private static func composed(_ cell: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     var text = String(decoding: cell, as: UTF8.self).unicodeScalars.drop(while: \.properties.isWhitespace)
     while text.last?.properties.isWhitespace == true { text.removeLast() }

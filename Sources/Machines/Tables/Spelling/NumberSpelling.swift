@@ -1,12 +1,14 @@
-/// A decimal number, without the zeros, thousands separators and plus sign that a spreadsheet drops.
+/// Parses a decimal number into a canonical form, without the padding zeros, thousands separators and plus sign that a
+/// spreadsheet drops.
 package struct NumberSpelling {
-  /// From this many digits on, Excel saves a number as `1.23457E+11`.
+  /// Excel saves a number with at least this many digits in scientific notation, as in `1.23457E+11`.
   private static let digitsOfLongNumber = 12
 
   let canonical: [UInt8]
   let isLong: Bool
   package let hasFraction: Bool
-  /// After a fraction's last other digit. They distinguish `1.10` from `1.1` in a version, but not in a price.
+  /// The number of zeros after the fraction's last nonzero digit. They distinguish `1.10` from `1.1` in a version, but
+  /// not in a price.
   let trailingZeros: Int
 
   package init?(_ text: ArraySlice<UInt8>) {
@@ -34,7 +36,7 @@ package struct NumberSpelling {
     trailingZeros = hasFraction ? fraction.count - significant.count : 0
   }
 
-  /// Whether the text is a long number as a spreadsheet saves it, without its last digits.
+  /// Whether the text is a long number that a spreadsheet saved in scientific notation, losing its last digits.
   static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
     text.dropLast(2).suffix(2).elementsEqual("E+".utf8) && NumberSpelling(text.dropLast(4)) != nil
       && Int(String(decoding: text.suffix(2), as: UTF8.self)) ?? 0 >= digitsOfLongNumber - 1
