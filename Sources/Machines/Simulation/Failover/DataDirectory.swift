@@ -1,17 +1,19 @@
 import Batch
 import Clockwork
 
-/// What a coordinator stores. Assigning it takes a snapshot.
+/// A simulated coordinator's data directory: the journal's logs and term. It is a value type, so a copy is a snapshot.
 struct DataDirectory {
   struct Log {
     var bytes: [UInt8] = []
+    /// The number of leading bytes that have been synced to disk.
     var durable = 0
   }
 
+  /// The epoch and fencing token of the last process that owned the journal.
   var term: JournalTerm?
   var logs: [LogID: Log] = [:]
 
-  /// Those whose end is not stored, the oldest first.
+  /// The IDs of the batches that have no end record, oldest first.
   var unfinished: [UUIDv7] {
     logs.keys.filter { $0.kind == .tasks && logs[LogID($0.owner, .ended)]?.bytes.isEmpty ?? true }.map(\.owner).sorted()
   }
@@ -20,10 +22,10 @@ struct DataDirectory {
     logs = logs.mapValues { Log(bytes: Array($0.bytes.prefix($0.durable)), durable: $0.durable) }
   }
 
-  /// Makes all that is written durable, as opening a directory does.
+  /// Makes all written bytes durable, as opening a real data directory does.
   mutating func sync() { logs = logs.mapValues { Log(bytes: $0.bytes, durable: $0.bytes.count) } }
 
-  /// Nil for a batch that was never accepted.
+  /// Recovers a batch from its logs. Returns nil if the batch was never accepted.
   func recover(_ batch: UUIDv7) -> BatchRecovery? {
     let recovery = BatchRecovery(
       tasks: logs[LogID(batch, .tasks)]?.bytes ?? [], results: logs[LogID(batch, .results)]?.bytes ?? [], noteLimit: 0)

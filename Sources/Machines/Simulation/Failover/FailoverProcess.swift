@@ -2,55 +2,64 @@ import Batch
 import Clockwork
 import Messages
 
-/// One coordinator process: the production machines, and the directory that it has opened.
+/// One coordinator process in the failover simulation: the production state machines, and the data directory that it
+/// has opened.
+///
+/// The `Fence` machine keeps two processes from using the same nodes. It claims each node with an epoch (generation
+/// number), and puts batches in doubt (pauses them) if another process may have run their tasks.
 final class FailoverProcess {
   enum Event {
     case fence(Fence.Input)
     case dispatch(DispatchMachine.Input)
     case journal(JournalMachine.Input)
-    /// On a shard's exchange.
+    /// An event on the HTTP request that streams a shard's results. `exchange` is that request's number.
     case heard(ShardID, exchange: Int, ShardNews)
     case synced(JournalMachine.Commit, bytes: Int)
     case termStored(JournalTerm)
-    /// It polls the nodes' loads and leases.
+    /// The periodic timer on which the process polls the nodes.
     case tick
   }
 
   struct Batch {
     let total: Int
     var doubt: BatchDoubt?
+    /// Whether the batch was recovered from the journal, rather than submitted to this process.
     let isInherited: Bool
   }
 
   let number: Int
-  /// By node. They are constant, so that messages stay in order.
+  /// The network latency to each node. Latencies are constant, so that messages stay in order.
   let latencies: [Duration]
   var data: DataDirectory
   var fence: Fence
   var dispatch: DispatchMachine
   var journal = JournalMachine()
-  /// Those that have not ended.
+  /// The unfinished batches.
   var batches: [UUIDv7: Batch] = [:]
+  /// The nodes that the fence has admitted for dispatch.
   var admitted: Set<Int> = []
+  /// The number of each shard's current HTTP request.
   var exchanges: [ShardID: Int] = [:]
   var lastExchange = 0
-  /// Commits that the fence waits for.
+  /// The number of batch pauses that the journal has yet to commit. The fence waits for them.
   var pausing = 0
-  /// Requests to `/claims` that the network may still lose.
+  /// How many more of this process's requests to `/claims` the network may lose.
   var lossesLeft = 2
-  /// With `ignoresDeposed`, the epoch that it sends instead of its own.
+  /// The epoch that the process sends instead of its own. Set only with the injected bug `ignoresDeposed`.
   var bid: Int?
 
   var isAlive = true
-  /// Events that wait for the process to run again; nil unless it is frozen.
+  /// Events that arrived while the process was frozen. Nil unless it is frozen.
   var backlog: [Event]?
   var inbox: [Event] = []
+  /// Whether `inbox` is being drained. Prevents reentrant event handling.
   var isRunning = false
-  /// A database has elected another process, and completes no write of this one.
+  /// Whether another process has won the database election, so that this process's writes never complete.
   var hasLostStore = false
-  /// No other process has worked on a copy of its data, so it must never doubt it.
+  /// Whether no other process has worked on a copy of this process's data. If so, putting batches in doubt is a bug.
   var hasIntactData = false
-  /// It runs beside a healthy coordinator, and must change nothing on any node.
+  /// Whether the process is testing a backup while a healthy coordinator runs. If so, it must not change any node's
+  /// state.
   var isTrial = false
 
   init(number: Int, data: DataDirectory, fence: Fence, latencies: [Duration], seed: UInt64) {

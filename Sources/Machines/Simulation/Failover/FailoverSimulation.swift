@@ -1,11 +1,15 @@
-/// Coordinators on copies of one data directory, two of them alive at a time: restarts, failovers from snapshots, and
-/// backups that are tried or restored. It runs the production fence, claim table, dispatch and journal machines.
+/// Simulates coordinator failover: restarts, failovers from snapshots, and backups that are tested or restored. Up to
+/// two coordinator processes are alive at a time, on copies of one data directory.
+///
+/// It runs the production dispatch, journal and fencing code. For fencing, a process claims each node with an epoch
+/// (generation number), and a node obeys only the process that holds its claim. A process is deposed when a successor
+/// replaces it. A twin is another live process that runs on a copy of the same data.
 package enum FailoverSimulation {
   package static let sizes = 1...20
 
-  /// The same arguments give the same trace.
+  /// Runs the simulation. The same arguments always produce the same trace.
   ///
-  /// - Parameter nodes: one of `sizes`.
+  /// - Parameter nodes: the number of nodes, within `sizes`.
   package static func run(seed: UInt64, nodes: Int, fault: PlantedFailoverFault? = nil) -> FailoverReport {
     precondition(sizes.contains(nodes), "a failover simulation takes \(sizes) nodes, not \(nodes)")
     var world = FailoverWorld(seed: seed, nodes: nodes, fault: fault)
@@ -13,30 +17,32 @@ package enum FailoverSimulation {
   }
 }
 
-/// Misbehavior that the machines do not have, so that the checkers can be seen to fail.
+/// Bugs that tests inject on purpose, to prove that the checkers detect them.
 package enum PlantedFailoverFault: Sendable, Hashable, CaseIterable {
-  /// A coordinator that a node refuses outbids its successor and goes on.
+  /// A coordinator that a node rejects continues with a higher epoch than its successor's.
   case ignoresDeposed
-  /// Nodes do not remember how far the journal has come.
+  /// Nodes do not record the durable length of the coordinator's results logs.
   case forgetsProgress
-  /// Nodes do not probe the coordinator that they obey.
+  /// Nodes do not check whether the coordinator that holds their claim is still alive.
   case missesTwin
-  /// A coordinator reports the length of its log before that is durable.
+  /// A coordinator reports a log length that includes bytes that are not durable yet.
   case overstatesProgress
-  /// A resumed batch sends its tasks although the operator did not ask for that.
+  /// A resumed batch resends tasks that may already have run, although the operator did not ask for that.
   case resends
   /// A successor sends tasks before it has claimed all nodes.
   case sendsBeforeClaims
 }
 
+/// Counts from one run of the failover simulation.
 package struct FailoverFigures: Sendable, Equatable {
   package var tasks = 0
-  /// Requests that the virtual host has got.
+  /// The number of requests that the simulated target host received.
   package var arrivals = 0
   package var processes = 0
   package var deposed = 0
-  /// Processes that found a twin, and those that found newer data.
+  /// The number of processes that detected a twin.
   package var twins = 0
+  /// The number of processes that detected that their data was out of date.
   package var stale = 0
 }
 

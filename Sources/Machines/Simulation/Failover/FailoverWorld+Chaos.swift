@@ -2,20 +2,24 @@ import Batch
 import Clockwork
 import Messages
 
-/// The faults and the operator. Episodes follow each other, and each begins when one coordinator has all nodes.
+/// Injects faults and plays the operator. A run is a series of episodes, each with one failure scenario. An episode
+/// begins once a single coordinator process has claimed all nodes, which makes them reject older processes (fencing).
 ///
-/// Files cannot fence a coordinator from a node that its successor cannot reach, or that has restarted and forgotten
-/// both. So no node is cut off, and nodes restart only where the manual promises that it is safe.
+/// With a file-based journal, fencing cannot protect a node that the successor cannot reach, or that has restarted and
+/// forgotten both processes. So no node is partitioned, and nodes restart only in situations that the manual documents
+/// as safe.
 extension FailoverWorld {
   enum Step {
+    /// Checks whether one coordinator has claimed all nodes, and repeats until the deadline.
     case settle(deadline: Instant)
     case restart(timesLeft: Int)
     case restartNode
     case freeze
     case thaw(Int)
-    /// Decides which of two coordinators stays.
+    /// Decides which of two coordinator processes keeps running, and stops the other.
     case choose(Int, Int)
     case backUp(isRestored: Bool)
+    /// Starts a trial process on a backup while the primary keeps running.
     case tryBackup(DataDirectory)
     case endTrial(Int)
     case restore(DataDirectory)
@@ -102,6 +106,8 @@ extension FailoverWorld {
     deliver(.journal(.submit(submission, Self.otherRequest)), to: process)
   }
 
+  /// Resumes, as an operator would, the batches that are in doubt (paused because another process may have run their
+  /// tasks).
   private mutating func resumeDoubted(on process: FailoverProcess) {
     for (id, batch) in process.batches.sorted(by: { $0.key < $1.key }) where batch.doubt?.decision == .pending {
       trace.line(now, "-- \(id.text) is resumed on \(process.name)")
@@ -116,7 +122,8 @@ extension FailoverWorld {
 
   // MARK: Episodes
 
-  /// The next process may be killed before it has claimed all nodes.
+  /// Kills the primary and starts a new process on its data. If `timesLeft` is positive, the new process is killed too,
+  /// possibly before it has claimed all nodes.
   private mutating func restart(timesLeft: Int) {
     let old = processes[primary]
     trace.line(now, "-- \(old.name) is killed")
@@ -128,7 +135,8 @@ extension FailoverWorld {
     heap.plan(.step(.restart(timesLeft: timesLeft - 1)), at: time(upTo: 600))
   }
 
-  /// The first process wakes up before, while or after the second one claims the nodes.
+  /// Freezes the primary and starts a successor. The frozen process resumes before, while or after the successor claims
+  /// the nodes.
   private mutating func freeze() {
     let (first, isElected) = (processes[primary], generator.happens(0.25))
     trace.line(now, "-- \(first.name) freezes, and a successor starts from \(isElected ? "a database" : "a snapshot")")
@@ -148,7 +156,9 @@ extension FailoverWorld {
     awaitSettling()
   }
 
-  /// A plain copy relies on what the nodes remember. What `ignareo restore` has written does not.
+  /// Replaces the primary with a process that starts from a backup. A plain copy can be recognized as stale only from
+  /// what the nodes remember. A copy written by `ignareo restore` is marked as restored, so in that case the nodes may
+  /// restart too.
   private mutating func restore(_ backup: DataDirectory) {
     var data = backup
     trace.line(now, "-- \(processes[primary].name) is lost with its disk")

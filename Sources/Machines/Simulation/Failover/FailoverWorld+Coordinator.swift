@@ -2,12 +2,17 @@ import Batch
 import Clockwork
 import Messages
 
-/// The shells of a coordinator's machines.
+/// Runs a simulated coordinator process: passes events to its production state machines and performs their effects.
+///
+/// The `Fence` machine keeps two processes from using the same nodes. It claims each node with the process's term (an
+/// epoch and a token). It puts inherited batches in doubt (pauses them) if the data is stale or a twin (another live
+/// process on a copy of the data) exists. A process is deposed when a successor replaces it.
 extension FailoverWorld {
+  /// Tags the journal requests that pause a batch, whose acknowledgments the fence waits for.
   private static let pause = JournalMachine.Request(1)
   static let otherRequest = JournalMachine.Request(0)
 
-  /// Each machine's clock is wrong by up to an hour.
+  /// Starts a coordinator process on a copy of `directory`. Its wall clock may be skewed by up to an hour.
   @discardableResult
   mutating func start(on directory: DataDirectory, isElected: Bool = false, mayBeCopy: Bool = false) -> FailoverProcess
   {
@@ -44,7 +49,8 @@ extension FailoverWorld {
     heap.plan(.coordinator(process.number, event), at: time)
   }
 
-  /// An effect may bring the next event, which waits its turn.
+  /// Delivers an event to a process. Events that are raised while another is being handled are queued and handled in
+  /// order.
   mutating func deliver(_ event: FailoverProcess.Event, to process: FailoverProcess) {
     guard process.isAlive else { return }
     guard process.backlog == nil else {
@@ -174,7 +180,7 @@ extension FailoverWorld {
       process: process.number, sender: process.sender, shard: shard.id, number: process.lastExchange)
   }
 
-  /// Late enough for the shard's results to be durable.
+  /// Lets the node discard a shard, after a delay that is long enough for the shard's results to become durable.
   private mutating func acknowledge(_ id: UUIDv7, of shard: Shard, _ process: FailoverProcess) {
     let node = number(shard.node)
     let event = Event.node(node, life: nodes[node].life, from: process.number, .forget(id, process.sender))

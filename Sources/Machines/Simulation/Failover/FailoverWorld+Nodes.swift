@@ -2,8 +2,10 @@ import Batch
 import Clockwork
 import Messages
 
-/// A node that runs every task at once, and whose claims are the production table.
+/// A node in the failover simulation. It starts every task immediately, and uses the production `ClaimTable` for
+/// fencing: it obeys only the coordinator process that holds its claim, until a process with a higher epoch claims it.
 struct FailoverNode {
+  /// An HTTP request on which a coordinator process reads a shard's results.
   struct Exchange {
     let process: Int
     let sender: ShardSender
@@ -11,7 +13,9 @@ struct FailoverNode {
     let number: Int
   }
 
+  /// A request from a coordinator. The unlabeled integers are request numbers, which the responses echo.
   enum Request {
+    /// Reads the claim record. With `probes`, the node also checks whether the claim's holder is alive.
     case inspect(Int, probes: Bool)
     case claim(Int, ClaimRequest)
     case poll(ShardSender)
@@ -21,6 +25,7 @@ struct FailoverNode {
     case forget(UUIDv7, ShardSender)
   }
 
+  /// A shard that the node has accepted, and its results so far.
   struct Kept {
     let batch: UUIDv7
     let epoch: Int
@@ -33,10 +38,11 @@ struct FailoverNode {
 
   let name: String
   let capacity: Int
+  /// The number of restarts. Identifies the node's current process.
   var life = 0
   var claims = ClaimTable(maxIdentities: 1)
   var shards: [UUIDv7: Kept] = [:]
-  /// Small, so that ids are evicted.
+  /// The IDs of the accepted shards. The limit is small so that the simulation exercises eviction.
   var history = ShardHistory(id: 0, maxShardCount: 8)
 
   var report: NodeReport {
@@ -46,6 +52,7 @@ struct FailoverNode {
   }
 }
 
+/// Simulates how nodes serve the coordinators' requests.
 extension FailoverWorld {
   mutating func send(_ request: FailoverNode.Request, to node: Int, _ process: FailoverProcess) {
     heap.plan(.node(node, life: nodes[node].life, from: process.number, request), at: now + process.latencies[node])
@@ -91,13 +98,15 @@ extension FailoverWorld {
     }
   }
 
+  /// Randomly decides whether the network loses the response to a `claim` or `inspect` request.
   private mutating func isLost(_ process: FailoverProcess) -> Bool {
     guard process.lossesLeft > 0, generator.happens(0.1) else { return false }
     process.lossesLeft -= 1
     return true
   }
 
-  /// A dead holder has closed its connections. A frozen one, or one that has lost its database, makes the probe wait.
+  /// Responds with the node's claim record. Probing a dead holder fails at once, because its connections are closed.
+  /// Probing a holder that is frozen or has lost its database delays the response.
   private mutating func inspect(_ node: Int, _ number: Int, probes: Bool, for process: FailoverProcess) {
     var record = nodes[node].claims.record(of: process.sender.name)
     var due = now + process.latencies[node]
@@ -110,6 +119,7 @@ extension FailoverWorld {
     plan(.fence(.inspected(nodes[node].name, request: number, isLost(process) ? nil : record)), process, at: due)
   }
 
+  /// Returns whether the node accepts requests from `sender`. If it does not, sends the process a rejection.
   private mutating func obeys(_ sender: ShardSender, _ process: FailoverProcess, _ node: Int) -> Bool {
     guard let holder = nodes[node].claims.successor(of: sender) else {
       nodes[node].claims.recordHolder(sender, live: [])
@@ -168,7 +178,7 @@ extension FailoverWorld {
     if kept.ends.count == kept.indexes.count { say(.over(.whole), on: kept.reader, from: node) }
   }
 
-  /// The new process has the same address, and knows no coordinator.
+  /// Restarts a node at the same address. The new process has no record of any coordinator.
   mutating func restart(node: Int) {
     trace.line(now, "-- \(nodes[node].name) restarts")
     for (_, kept) in nodes[node].shards.sorted(by: { $0.key < $1.key }) {

@@ -2,14 +2,18 @@ import Batch
 import Clockwork
 import Messages
 
-/// The virtual world of `FailoverSimulation`.
+/// The state and event loop of `FailoverSimulation`: coordinator processes, nodes, and a target host that receives the
+/// tasks' requests. Checks that no non-repeatable task reaches the host twice.
 struct FailoverWorld {
   indirect enum Event {
     case coordinator(Int, FailoverProcess.Event)
+    /// A request from coordinator process `from` reaches a node. `life` is the node's restart count when the request
+    /// was sent.
     case node(Int, life: Int, from: Int, FailoverNode.Request)
     /// A task's request reaches the host.
     case arrives(TaskID)
     case taskEnds(node: Int, life: Int, shard: UUIDv7, index: Int)
+    /// An injected fault or an operator's action.
     case step(Step)
   }
 
@@ -26,15 +30,17 @@ struct FailoverWorld {
   var trace = Trace(isKept: true)
   var figures = FailoverFigures()
   var nodes: [FailoverNode]
-  /// Every one that was ever started.
+  /// Every coordinator process that was started, including dead ones.
   var processes: [FailoverProcess] = []
-  /// The one that clients use.
+  /// The index of the process that clients use.
   var primary = 0
+  /// The number of failure scenarios still to run.
   var episodesLeft = 4
   var isOver = false
-  /// By non-repeatable task, the requests that the host has got.
+  /// The number of requests that the host has received for each non-repeatable task.
   var arrivals: [TaskID: Int] = [:]
   private var failures: [Finding] = []
+  /// The number of trace lines before the first failure.
   private var firstFailure: Int?
 
   init(seed: UInt64, nodes count: Int, fault: PlantedFailoverFault?) {
@@ -62,7 +68,7 @@ struct FailoverWorld {
       digest: trace.digest, figures: figures)
   }
 
-  /// The host knows nothing of coordinators.
+  /// Counts a request at the host, regardless of which coordinator sent the task.
   private mutating func arrive(_ task: TaskID) {
     figures.arrivals += 1
     guard let before = arrivals[task] else { return }
@@ -75,6 +81,7 @@ struct FailoverWorld {
     failures.append(Finding(checker: checker, text: "\(text) at \(now.text)"))
   }
 
+  /// Returns a random time between now and `milliseconds` from now.
   mutating func time(upTo milliseconds: Int) -> Instant { now + generator.jitter(upTo: .milliseconds(milliseconds)) }
 
   var wallClock: Timestamp { Timestamp(milliseconds: 1_800_000_000_000 + now.nanoseconds / 1_000_000) }

@@ -2,24 +2,27 @@ import Clockwork
 import Swim
 
 extension Scenario {
-  /// Faults drawn from a seed for a minute or two, some of them at the same time, all of them mended at the end; then
-  /// quiet.
+  /// Generates a scenario from a seed: a minute or two of random, possibly overlapping faults, followed by a quiet
+  /// period in which all faults are repaired.
   package static func chaos(seed: UInt64, members: Int) -> Scenario {
     var chaos = Chaos(seed: seed, members: members)
     return chaos.scenario()
   }
 }
 
+/// Builds the random membership scenario. Steps are written in the scenario language; see `Scenario.language`.
 private struct Chaos {
   private var generator: SplitMix64
   private let members: Int
   private var steps: [Scenario.Step] = []
   private var time = Duration.seconds(8)
-  /// When the last fault is mended.
+  /// When the last fault is repaired.
   private var calmAt = Duration.zero
+  /// Whether the scenario uses the `local` timing profile instead of `lan`.
   private let isLocal: Bool
 
   private static let faults = 10
+  /// The maximum time between two faults, in milliseconds.
   private static let longestGap: Int64 = 16_000
 
   init(seed: UInt64, members: Int) {
@@ -55,10 +58,12 @@ private struct Chaos {
     .milliseconds(Int64.random(in: range, using: &generator))
   }
 
-  /// One that stays down until it must have been found dead, however the others fare: one fault of each run.
+  /// The duration of the one long crash in each run. It is long enough that the member must be declared dead,
+  /// regardless of other faults.
   private mutating func lastingCrash() -> Duration { milliseconds(isLocal ? 40_000...60_000 : 65_000...90_000) }
 
-  /// What lasts as long as the faults do; clocks go wrong for good.
+  /// Adds background packet loss, reordering and duplication, which end with the last fault, and clock drift, which
+  /// never ends.
   private mutating func weather() {
     add("loss \(Int.random(in: 0...8, using: &generator))%")
     add("reorder \(Int.random(in: 0...5, using: &generator))%")
@@ -75,7 +80,8 @@ private struct Chaos {
     case 4: add("cut \(member) \(other)", then: "mend \(member) \(other)", after: lasts)
     case 5: add("mute \(member) \(other)", then: "unmute \(member) \(other)", after: lasts)
     case 6: add("crash half", then: "restart rest", after: lasts)
-    // Those through which all join stay where they are: who is down meanwhile would find nobody.
+    // The seed members (0 to 2) keep their addresses. If they moved, a member that was down at the time could not
+    // rejoin.
     case 7 where member > 2: add("crash \(member)", then: "restart \(member) elsewhere", after: lasts)
     default: add("meta \(member) m\(steps.count)")
     }

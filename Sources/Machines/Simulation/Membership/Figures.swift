@@ -1,25 +1,27 @@
-/// What a run measured. Bytes are those of the messages, without the headers of UDP, TCP and IP.
+/// Statistics of one run of the membership (SWIM gossip) simulation. Byte counts exclude UDP, TCP and IP headers.
 package struct Figures: Sendable, Equatable {
-  /// Members that ran and were taken for dead, once for each who did so.
+  /// False positives: running members that were declared dead, counted once per observer. A member is afflicted if an
+  /// injected fault has affected it, and healthy if not.
   package struct Deaths: Sendable, Equatable {
-    /// No fault had touched either.
+    /// Both the member and the observer were healthy.
     package var ofHealthyAtHealthy = 0
+    /// The member was healthy, and the observer was afflicted.
     package var ofHealthyAtAfflicted = 0
-    /// It stood still, had crashed before, or was cut off.
+    /// The member was afflicted: it had been paused, had crashed earlier, or had been partitioned.
     package var ofAfflicted = 0
   }
 
-  /// A member a second, since `measure` or the start.
+  /// Traffic per member per second, since the scenario's `measure` step or, without one, since the start.
   package struct Load: Sendable, Equatable {
     package let seconds: Double
     package let datagrams: Double
-    /// Of the member that sent most.
+    /// The datagram rate of the member that sent the most.
     package let busiestDatagrams: Double
     package let datagramBytes: Double
     package let streamBytes: Double
   }
 
-  /// From an event to its being noticed by others.
+  /// How long the other members took to notice an event.
   package struct Spread: Sendable, Equatable {
     package let observers: Int
     package let first: Duration
@@ -36,13 +38,13 @@ package struct Figures: Sendable, Equatable {
   package let datagrams: Int
   package let bytes: Int
   package let suspicions: Int
-  /// How often a member was asked, at the end of the bound, whether it has found that another crashed: where none was,
-  /// nothing is known about completeness.
+  /// How many times an observer was checked for having detected a crash by the deadline. If this is 0, the run proves
+  /// nothing about crash detection.
   package let crashChecks: Int
   package let deaths: Deaths
   package let load: Load
-  /// For each crash that anyone noticed.
+  /// The detection times of each crash that at least one member noticed.
   package let detections: [Spread]
-  /// For each change of a member's meta.
+  /// The propagation times of each change to a member's metadata.
   package let news: [Spread]
 }

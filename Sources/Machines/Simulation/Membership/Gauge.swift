@@ -1,7 +1,9 @@
 import Clockwork
 import Swim
 
-/// Counts what a run is worth in figures.
+/// Collects the statistics of a membership simulation: traffic, false positives, and how fast crashes and metadata
+/// changes become known. Members are identified by number, and `life` distinguishes a member's processes across
+/// restarts.
 struct Gauge {
   private struct Sent {
     var datagrams = 0
@@ -9,7 +11,7 @@ struct Gauge {
     var streamBytes = 0
   }
 
-  /// Something that all others should notice, and when each did.
+  /// A crash or metadata change, and how long each other member took to notice it.
   private struct News {
     let node: Int
     let life: Int
@@ -29,7 +31,7 @@ struct Gauge {
 
   init(members: Int) { sent = Array(repeating: Sent(), count: members) }
 
-  /// What was sent before does not count in the rates.
+  /// Restarts the measurement of rates, excluding all earlier traffic.
   mutating func begin(at now: Instant) {
     begin = now
     sent = Array(repeating: Sent(), count: sent.count)
@@ -52,12 +54,14 @@ struct Gauge {
     changes.append(News(node: number, life: 0, meta: meta, began: now))
   }
 
+  /// Records that an observer has learned the new metadata of member `number`.
   mutating func heard(of number: Int, _ meta: [UInt8], at now: Instant) {
     for place in changes.indices where changes[place].node == number && changes[place].meta == meta {
       changes[place].noticed.append(now - changes[place].began)
     }
   }
 
+  /// Records that `observer` has declared `subject` dead. "Afflicted" means affected by an injected fault.
   mutating func died(_ subject: VirtualNode, seenBy observer: VirtualNode, at now: Instant) {
     if !subject.isUp {
       for place in crashes.indices where crashes[place].node == subject.number && crashes[place].life == subject.life {

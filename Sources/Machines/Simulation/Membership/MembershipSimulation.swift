@@ -1,13 +1,14 @@
-/// Production membership machines in a virtual world: time, chance and network are drawn from one seed.
+/// Runs the production membership (SWIM gossip) state machines in a simulated cluster. All timing, randomness and
+/// network behavior derive from one seed.
 package enum MembershipSimulation {
-  /// The table that each member holds of all others makes the memory grow with the square of their number: 1,000 take
-  /// some 180 MB, 10,000 some 18 GB.
+  /// The supported cluster sizes. Each member has a table of all others, so memory grows quadratically: about 180 MB
+  /// for 1,000 members, and 18 GB for 10,000.
   package static let sizes = 2...10_000
 
-  /// Runs a scenario to its end. The same arguments give the same trace, to the packet.
+  /// Runs a scenario to its end. The same arguments always produce the same trace, packet for packet.
   ///
   /// - Parameters:
-  ///   - members: one of `sizes`. The first three are everybody's addresses to join through.
+  ///   - members: the cluster size, within `sizes`. All members join through the first three.
   package static func run(
     seed: UInt64, members: Int, scenario: Scenario, fault: PlantedFault? = nil
   ) -> Report {

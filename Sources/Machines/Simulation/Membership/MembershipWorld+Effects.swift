@@ -1,6 +1,11 @@
 import Clockwork
 import Swim
 
+/// Performs the effects of the members' `Swim` state machines on the simulated network, and passes their events to the
+/// checkers.
+///
+/// A member is identified by `number`, and `life` distinguishes its processes across restarts. An exchange is one
+/// request and response over a stream (TCP connection).
 extension MembershipWorld {
   mutating func perform(_ effect: Swim.Effect, of number: Int) {
     switch effect {
@@ -19,12 +24,12 @@ extension MembershipWorld {
     case .left:
       nodes[number].condition = .left
       trace.line(now, "\(nodes[number].name) is gone")
-      // It relays for nobody any more.
+      // The member no longer relays probes, which may change which members can legitimately be declared dead.
       reviewExcuses()
     }
   }
 
-  /// At a time on its own clock.
+  /// Schedules a member's timer. `time` is on the member's own clock.
   mutating func wake(_ number: Int, at time: Instant) {
     let due = max(nodes[number].clock.worldTime(of: time), now)
     nodes[number].wakeAt = due
@@ -55,7 +60,7 @@ extension MembershipWorld {
 
   // MARK: - Streams
 
-  /// A stream loses nothing, but does not come about where packets are cut off in either direction.
+  /// Opens a stream. Streams lose no data, but cannot be established if packets are blocked in either direction.
   private mutating func open(
     _ exchange: Swim.OutgoingExchange, from: Int, to address: Swim.Address, _ message: StreamMessage
   ) {
@@ -70,7 +75,8 @@ extension MembershipWorld {
     heap.plan(event, at: now + network.connection(using: &generator))
   }
 
-  /// A process that has ended or given up meanwhile has taken its half-open connection with it.
+  /// Delivers a stream's request to its target. Does nothing if the opener has exited or canceled the exchange in the
+  /// meantime.
   mutating func connected(_ opener: Opener, to address: Swim.Address, _ bytes: [UInt8]) {
     guard nodes[opener.node].life == opener.life, nodes[opener.node].isUp,
       abandoned.remove(key(opener.node, opener.life, opener.exchange)) == nil
@@ -146,7 +152,7 @@ extension MembershipWorld {
     case .died(let member, _):
       see(member, by: number)
       guard let subject = node(named: member.name) else { return }
-      // Who has moved is dead indeed where others still wait for it.
+      // Skip the check if the member has moved, because declaring its old address dead is correct.
       if scenario.isChecked, member.address == nodes[subject].address {
         checkers.accuracy.died(nodes[subject], seenBy: nodes[number], at: now, areConnected: hears(number, of: subject))
       }
@@ -160,7 +166,7 @@ extension MembershipWorld {
     checkers.incarnations.saw(member, by: nodes[number])
   }
 
-  /// Nil for a name that only a rumour speaks of.
+  /// Returns the number of the named member, or nil for a name that exists only in an injected message.
   private func node(named name: String) -> Int? {
     VirtualNode.number(of: name).flatMap { nodes.indices.contains($0) ? $0 : nil }
   }

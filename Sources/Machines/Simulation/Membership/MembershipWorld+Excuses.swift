@@ -1,27 +1,31 @@
 import Clockwork
 import Swim
 
-// Who may be taken for dead though it runs, and until when: as few as can be and no longer than need be, since what is
-// excused is not checked.
 
+/// Decides which running members are excused, meaning that others may declare them dead without failing the accuracy
+/// check. Excuses cover as few members and as little time as possible, because they disable checking.
+///
+/// A member is "helpless" while the network keeps it from reliably refuting a suspicion, and "afflicted" once any fault
+/// has affected it.
 extension MembershipWorld {
-  /// The longest a suspicion lasts, and a little for it to begin and to be told.
+  /// The maximum duration of a suspicion, plus a margin for it to start and to be gossiped.
   var grace: Duration {
     let profile = scenario.profile
     let scale = nodes.count > 10 ? 2 : 1
     return profile.probeInterval * (profile.suspicionMultiplier * profile.suspicionMaxTimeoutMultiplier * scale + 5)
   }
 
-  /// How long the parts of a network may take to find each other again.
+  /// How long the sides of a healed partition may take to find each other again.
   var recovery: Duration { grace + .seconds(90) }
 
+  /// Excuses a member for the given time, or indefinitely if `time` is nil.
   mutating func excuse(_ number: Int, for time: Duration?) {
     nodes[number].excusedUntil = time.map { now + $0 } ?? .distantFuture
     nodes[number].isAfflicted = true
   }
 
-  /// After each step. A partition excuses those who are parted from taking each other for dead, and nobody within a
-  /// side. A lone cut excuses nobody while others can relay.
+  /// Recomputes which members are helpless. Called after each scenario step. A partition excuses only deaths declared
+  /// across it, not within one side. A single blocked link excuses no member as long as others can relay.
   mutating func reviewExcuses() {
     guard scenario.isChecked else { return }
     let running = nodes.indices.filter { nodes[$0].condition == .running }
@@ -34,20 +38,23 @@ extension MembershipWorld {
     }
   }
 
-  /// Whether word of a member gets to an observer: not across a partition, nor to one that was started elsewhere while
-  /// others still wait for it at its old address. (The product does not let it start then.)
+  /// Whether gossip about `subject` can reach `observer`. It cannot cross a partition, or reach an observer that
+  /// restarted at a new address while the subject still has the old one. (A production member refuses to start in that
+  /// situation.)
   func hears(_ observer: Int, of subject: Int) -> Bool {
     guard network.sameSide(observer, subject) else { return false }
     guard nodes[observer].moves > 0 else { return true }
     return nodes[subject].machine.member(named: nodes[observer].name)?.address == nodes[observer].address
   }
 
-  /// With one other at most, where packets are lost: nobody relays, and a suspicion is short.
+  /// Whether the network is lossy and the member can reach at most one other. In that case no member relays probes, and
+  /// suspicions time out quickly.
   private func isAlone(_ number: Int, _ running: [Int]) -> Bool {
     network.loss > 0 && running.count { $0 != number && network.sameSide($0, number) } < 2
   }
 
-  /// Whether others can carry pings, accusations and refutations between these two: one who loses nothing, or several.
+  /// Whether other members can relay pings, suspicions and refutations between these two. This takes one relay on a
+  /// lossless network, and three on a lossy one.
   private func canBeHelped(_ one: Int, _ other: Int, _ running: [Int]) -> Bool {
     let helpers = running.count {
       $0 != one && $0 != other && network.isWhole(between: $0, one) && network.isWhole(between: $0, other)
@@ -55,8 +62,8 @@ extension MembershipWorld {
     return helpers >= (network.loss > 0 ? 3 : 1)
   }
 
-  /// Once all that run see each other alive as they are, no old suspicion is left that could kill anybody; unless old
-  /// news lie unread in the sockets of one that stands still.
+  /// Ends the excuses early once the cluster has settled, because no old suspicion can then cause a false positive.
+  /// Does nothing while a member is paused or has a backlog, because its unread messages may contain such suspicions.
   mutating func endExcuses() {
     guard !nodes.contains(where: { $0.condition == .paused || !$0.backlog.isEmpty }) else { return }
     guard nodes.contains(where: { $0.condition == .running && $0.excusedUntil > now }), !network.isParted, isSettled()
@@ -66,7 +73,8 @@ extension MembershipWorld {
     }
   }
 
-  /// Whether all that run, one left out, see each other alive as they are, and suspect nobody.
+  /// Whether all running members see each other as alive, with the current incarnation and address, and suspect no
+  /// member. The member `absent` is ignored.
   func isSettled(without absent: Int? = nil) -> Bool {
     let others = nodes.filter { $0.number != absent }
     return others.filter { $0.condition == .running }.allSatisfy { observer in

@@ -1,8 +1,11 @@
 import Clockwork
 import Swim
 
-// What is done to processes and to the network between them.
 
+/// Injects faults into the simulated members' processes and into the network between them.
+///
+/// A member is identified by `number`, and `life` counts its starts. To excuse a member is to let others declare it
+/// dead without failing a check. `grace` is the maximum duration of a suspicion, plus a margin.
 extension MembershipWorld {
   // MARK: - Processes
 
@@ -43,16 +46,21 @@ extension MembershipWorld {
     planCheck(number, isLeave: true)
   }
 
-  /// When a crash or a leave must be known.
+  /// Which deadline applies to a check that all members have noticed a crash or leave.
   enum Looking {
-    /// Within the contract's bound, if nothing else has happened since, by the count of disturbances.
+    /// The documented detection time. It applies only if `disturbances` still has the given value, meaning that no
+    /// other fault has occurred since.
     case early(Int, isLeave: Bool)
+    /// The documented detection time for a crash, plus `grace`.
     case late
   }
 
-  /// The contract's bound holds where all is well otherwise. With others down or packets lost a suspicion may wait in
-  /// vain for somebody to share it, and lasts longest; and whoever doubts itself, as Lifeguard wants, takes more time
-  /// for each probe. Nobody may hear a good-bye; then the member is found dead as one that crashed.
+  /// Schedules the check that all members have noticed a crash or leave.
+  ///
+  /// The documented detection time holds only in an otherwise healthy cluster. With other members down or packets lost,
+  /// a suspicion may get no confirmations and last until its maximum timeout, and a raised local health multiplier
+  /// (Lifeguard) slows probing. A leave message may also be lost, in which case the member is detected like a crashed
+  /// one.
   private mutating func planCheck(_ number: Int, isLeave: Bool, withOthers: Bool = false) {
     guard scenario.isChecked else { return }
     let others = nodes.filter { $0.number != number }
@@ -83,7 +91,8 @@ extension MembershipWorld {
     excuse(number, for: nil)
   }
 
-  /// Its timer fires first, with all of its answers still unread: the hardest order.
+  /// Resumes a paused member. An overdue timer fires before the member reads any pending response, which is the
+  /// worst-case order.
   mutating func resume(_ number: Int) {
     guard nodes[number].condition == .paused else { return }
     nodes[number].condition = .running
@@ -95,11 +104,11 @@ extension MembershipWorld {
     readOn(number)
   }
 
-  /// What handling one datagram takes of a processor: a process that gets one for a millisecond does not read all that
-  /// waits for it.
+  /// The CPU time for handling one datagram. Because of this cost, a process that runs for only a millisecond may not
+  /// drain its backlog.
   private static let readingTime = Duration.microseconds(20)
 
-  /// Reads one of the inputs that have piled up, and plans the next.
+  /// Handles one input from the member's backlog, and schedules the next.
   mutating func readOn(_ number: Int) {
     guard nodes[number].condition == .running, !nodes[number].backlog.isEmpty else { return }
     let input = nodes[number].backlog.removeFirst()
@@ -108,8 +117,9 @@ extension MembershipWorld {
     heap.plan(.readOn(number, life: nodes[number].life), at: now + Self.readingTime)
   }
 
-  /// Between its pauses it runs for one of these: Lifeguard's experiment (section V.D) has them too. In the shortest a
-  /// process sends a ping and does not read the answer, or suspects somebody and does not come to tell.
+  /// The possible durations for which a member runs between two pauses, as in the Lifeguard paper's experiment (section
+  /// V.D). In the shortest, a member may send a ping without reading the ack, or suspect a member without gossiping the
+  /// suspicion.
   private static let runs: [Duration] = [1, 4, 16, 64, 256, 1024].map { .milliseconds($0) }
 
   mutating func pauseAgainAndAgain(_ pausing: Scenario.Pausing) {
@@ -124,6 +134,7 @@ extension MembershipWorld {
     }
   }
 
+  /// Begins one of a member's repeated pauses, unless a later `pausing` step has replaced the one numbered `round`.
   mutating func standStill(_ number: Int, _ round: Int) {
     guard let pausing, round == pausingRound else { return }
     pause(number)
@@ -144,7 +155,8 @@ extension MembershipWorld {
     feed(.setMeta(meta), to: number)
   }
 
-  /// What a member was to do is planned anew, since its clock now comes to it at another time.
+  /// Gives each member's clock a random drift, up to the fraction `most`. Pending timers are rescheduled, because the
+  /// clocks will reach their deadlines at different times.
   mutating func drift(_ most: Double) {
     let limit = Int64(most * 1_000_000)
     for place in nodes.indices {
@@ -160,10 +172,12 @@ extension MembershipWorld {
 
   mutating func mend(_ from: Int, _ to: Int) { network.setCut(from: from, to: to, false) }
 
+  /// Blocks or unblocks datagrams in one direction. Streams are unaffected.
   mutating func mute(_ from: Int, _ to: Int, _ isMuted: Bool) { network.setMuted(from: from, to: to, isMuted) }
 
   mutating func partition(_ side: Scenario.PartitionSide) {
-    // Who changes sides meets those who hold it dead, or what they say of others.
+    // Heal first, so that members are excused: a member that changes sides meets members that consider it, or others,
+    // dead.
     heal()
     switch side {
     case .half: network.partition(Set(nodes.indices.shuffled(using: &generator).prefix(nodes.count / 2)))

@@ -1,6 +1,8 @@
 import Clockwork
 import Swim
 
+/// Performs the steps of a scenario: faults, injected gossip messages, and assertions. See `Scenario.language` for
+/// their syntax.
 extension MembershipWorld {
   mutating func perform(_ action: Scenario.Action, _ text: String) {
     if action.disturbs { disturbances += 1 }
@@ -35,7 +37,8 @@ extension MembershipWorld {
     }
   }
 
-  /// Letters draw members not drawn before, number 0 last, since all join through it.
+  /// Resolves a reference to a member number. Each new letter gets a random member that no other letter has. Member 0
+  /// is assigned last, because all members join through it.
   mutating func number(_ member: Scenario.MemberReference) -> Int {
     switch member {
     case .number(let number): return number % nodes.count
@@ -47,12 +50,14 @@ extension MembershipWorld {
     }
   }
 
-  /// A name that a rumour speaks of: also one that no member has.
+  /// The member name to use in an injected message. A number beyond the cluster size names a member that does not
+  /// exist.
   private mutating func name(_ member: Scenario.MemberReference) -> String {
     if case .number(let number) = member { return VirtualNode.name(number) }
     return nodes[number(member)].name
   }
 
+  /// Delivers a forged gossip message to member `number`.
   private mutating func hear(_ number: Int, _ rumour: Scenario.Rumour) {
     guard nodes[number].condition == .running else { return }
     let message: Message
@@ -89,6 +94,7 @@ extension MembershipWorld {
     }
   }
 
+  /// Writes the member's view of the cluster to the scenario's recorded output.
   private mutating func show(_ number: Int) {
     let node = nodes[number]
     let members = node.machine.members(at: node.clock.shown(at: now)).dropFirst()
@@ -103,7 +109,7 @@ extension MembershipWorld {
 }
 
 extension Scenario.Action {
-  /// Whether something is done to a process or to the network; else it only says, looks or counts.
+  /// Whether the action affects a process or the network. The other actions only send gossip, observe or measure.
   fileprivate var disturbs: Bool {
     switch self {
     case .meta, .hear, .expect, .measure, .record, .show: false

@@ -1,24 +1,30 @@
 import Clockwork
 import Swim
 
-/// The virtual world: its members, its network, what lies ahead, and who watches.
+/// The state and event loop of the membership (SWIM gossip) simulation: the members, the network, the scheduled events
+/// and the invariant checkers.
+///
+/// A member is identified by its index in `nodes`. Its `life` counts its starts, so that events for an earlier process
+/// can be dropped. An exchange is one request and response over a stream (TCP connection).
 struct MembershipWorld {
-  /// Indirect: the heap moves each many times, and a few are large.
+  /// The enum is indirect because the heap moves each event many times, and some cases are large.
   indirect enum Event {
     case start(Int)
     case wake(Int, life: Int)
     case input(Int, life: Int, Swim.Input)
     /// A stream reaches its target.
     case connected(from: Int, life: Int, Swim.OutgoingExchange, to: Swim.Address, [UInt8])
-    /// An answer reaches who opened the stream.
+    /// A response reaches the member that opened the stream.
     case answered(Int, life: Int, Swim.OutgoingExchange, StreamAnswer)
     case step(Scenario.Step)
+    /// Checks that the other members have noticed a crash or leave.
     case checkGone(Int, life: Int, Looking)
-    /// One that pauses again and again; the round tells this order to pause from earlier ones.
+    /// Begins one of a member's repeated pauses. Ignored unless `round` equals `pausingRound`.
     case standStill(Int, round: Int)
     case goOn(Int, round: Int)
-    /// One that is behind reads the next of what has piled up.
+    /// A member handles the next input in its backlog.
     case readOn(Int, life: Int)
+    /// Runs the periodic checks.
     case sample
   }
 
@@ -27,6 +33,7 @@ struct MembershipWorld {
     case failure(String)
   }
 
+  /// The member process that opened a stream.
   struct Opener {
     let node: Int
     let life: Int
@@ -42,26 +49,32 @@ struct MembershipWorld {
   var heap = EventHeap<Event>()
   var now = Instant.zero
   var trace: Trace
-  /// What each letter of the scenario stands for.
+  /// The member that each letter in the scenario refers to.
   var letters: [Character: Int] = [:]
+  /// The member numbers, in the order in which they are assigned to letters.
   var drawable: [Int]
   var pausing: Scenario.Pausing?
+  /// The number of `pausing` steps so far. Each replaces the previous one.
   var pausingRound = 0
-  /// How often something was done to a process or to the network.
+  /// The number of changes made to processes or to the network so far.
   var disturbances = 0
 
+  /// The openers of the streams that await a response, by incoming exchange number.
   var openers: [UInt64: Opener] = [:]
   var lastIncoming: UInt64 = 0
+  /// The canceled exchanges, each as member number, life and exchange number.
   var abandoned: Set<[UInt64]> = []
 
   var checkers: Checkers
   var gauge: Gauge
+  /// The saved state that the injected bug `rollback` restores.
   var snapshot: Swim?
-  /// How many lines the trace had when something first failed.
+  /// The number of trace lines before the first failure.
   private var firstFailure: Int?
   private var effects: [Swim.Effect] = []
 
-  /// Whose events are kept until somebody takes them: another world's, which this one is a part of.
+  /// The members whose events are collected in `news`. Used by the batch simulation, which embeds this world and
+  /// consumes the events.
   var listeners = 0..<0
   var news: [(listener: Int, event: MemberEvent)] = []
 
@@ -103,7 +116,7 @@ struct MembershipWorld {
       figures: gauge.figures(at: now, nodes, crashChecks: checkers.completeness.crashChecks))
   }
 
-  /// Lets the next thing happen.
+  /// Advances time to the next event and handles it.
   mutating func advance() {
     guard let (time, event) = heap.pop() else { return }
     now = time
@@ -143,7 +156,8 @@ struct MembershipWorld {
     }
   }
 
-  /// An arrival: to a process that runs, into the sockets of one that is stopped or behind, or nowhere.
+  /// Delivers an input to a member. The input is queued if the member is paused or has a backlog. It is dropped if the
+  /// member is down, or if it is a datagram and the backlog is full.
   mutating func deliver(_ input: Swim.Input, to number: Int) {
     guard nodes[number].isUp else { return }
     if nodes[number].condition == .running, nodes[number].backlog.isEmpty { return arrive(input, at: number) }
@@ -171,7 +185,7 @@ struct MembershipWorld {
       seed: generator.next())
   }
 
-  /// Who starts in the first second.
+  /// The members that start within the first second.
   private mutating func punctual() -> [Int] {
     switch scenario.late {
     case .nobody: Array(nodes.indices)

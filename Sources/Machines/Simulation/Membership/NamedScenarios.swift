@@ -1,11 +1,12 @@
+/// The built-in scenarios of the membership (SWIM gossip) simulation. See `Scenario.language` for their syntax.
 extension Scenario {
-  /// The scenarios that the command line knows by name.
+  /// The scenario names that the command line accepts.
   package static let names = texts.map(\.name) + ["chaos"]
 
-  /// Those with checkers that take no more than seconds with a dozen members: what the tests run again and again.
+  /// The scenarios that have checkers and take only seconds with a dozen members. The tests run these repeatedly.
   package static let quick = names.filter { !$0.hasPrefix("scale-") && $0 != "long-partition" && $0 != "loss-10min" }
 
-  /// The scenario of that name; `chaos` is drawn from the seed.
+  /// Returns the built-in scenario with the given name. Only `chaos` uses `seed` and `members`.
   package static func named(_ name: String, seed: UInt64, members: Int) -> Scenario? {
     if name == "chaos" { return chaos(seed: seed, members: members) }
     guard let text = texts.first(where: { $0.name == name })?.text else { return nil }
@@ -32,7 +33,7 @@ extension Scenario {
       "crash-lan",
       "profile lan\nat 10s crash a\nby 40s all see a dead\nat 60s restart a\nby 70s all see a alive\nuntil 90s"
     ),
-    // Not all at once: five of a hundred packets are lost, and the others must tell a crash from that.
+    // The deadline is longer here, because members must distinguish a crash from 5% packet loss.
     ("crash-loss", "loss 5%\nat 20s crash a\nby 60s all see a dead\nat 70s restart a\nat 100s loss 0%\nuntil 120s"),
     (
       "crash-loss-lan",
@@ -51,7 +52,8 @@ extension Scenario {
     ("mass-restart", "at 10s crash half\nat 14s restart rest\nat 60s crash half\nat 90s restart rest\nuntil 160s"),
     ("join-storm", "late 1\nat 10s restart rest\nby 25s all see a alive\nuntil 60s"),
     ("join-half", "late half\nloss 3%\nat 10s restart rest\nat 60s loss 0%\nuntil 70s"),
-    // After a push-pull of everybody: whom gossip has not told of a newcomer hears of it then, and before of no leave.
+    // The leave comes after every member has done a push-pull (full state sync). A member that missed the gossip about
+    // a join learns of the new member only then, and would ignore an earlier leave.
     ("leave", "at 20s leave a\nby 21s all see a left\nat 30s restart a\nby 35s all see a alive\nuntil 60s"),
     ("partition", "at 10s partition half\nat 60s heal\nuntil 140s"),
     ("long-partition", "at 10s partition half\nat 4000s heal\nuntil 4100s"),
@@ -65,7 +67,8 @@ extension Scenario {
       "at 10s pause a\nat 12s resume a\nat 14s pause a\nat 16s resume a\nat 18s pause a\nat 20s resume a\nuntil 60s"
     ),
     ("meta", "loss 2%\nat 10s meta a one\nat 10.1s meta a two\nat 15s meta b three\nat 32s loss 0%\nuntil 40s"),
-    // For figures, with any number of members: what a calm member sends, how fast news and a crash get about.
+    // These only measure, at any cluster size: the traffic of an idle member, and how fast updates and crashes become
+    // known.
     ("scale-load", "profile lan\nwarm\nunchecked\nat 20s measure\nuntil 80s"),
     ("scale-crash", "profile lan\nwarm\nunchecked\nat 20s meta a news\nat 40s crash b\nuntil 100s"),
     ("scale-loss-0", "profile lan\nwarm\nunchecked\nloss 0%\nat 10s measure\nuntil 310s"),

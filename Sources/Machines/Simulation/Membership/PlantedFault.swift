@@ -1,14 +1,16 @@
 import Clockwork
 
-/// What no scenario can bring about, since the machine does not do it: so that its checker can be seen to fail.
+/// Bugs that tests inject into the membership simulation, to prove that the checkers detect them. No scenario can cause
+/// this behavior in the production state machine.
 package enum PlantedFault: Sendable, Hashable {
   /// Member 1 sends each datagram forty times.
   case chatter
-  /// Member 1 is set back to what it was ten seconds before, as by a virtual machine's snapshot.
+  /// Member 1 is reset to its state of ten seconds earlier, as if a VM snapshot were restored.
   case rollback
 }
 
 extension MembershipWorld {
+  /// Injects `PlantedFault.rollback`: saves member 1's state at 5 s, and restores it at 15 s.
   mutating func plantRollback() {
     guard fault == .rollback else { return }
     switch now {

@@ -1,6 +1,6 @@
 import Swim
 
-/// How a simulation of the membership machine ended.
+/// The result of one run of the membership (SWIM gossip) simulation.
 package struct Report: SimulationReport {
   package let seed: UInt64
   package let members: Int
@@ -8,7 +8,7 @@ package struct Report: SimulationReport {
   package let failures: [Finding]
   package let trace: [String]
   package let firstFailure: Int?
-  /// What the scenario wanted recorded.
+  /// The output of the scenario's `record` and `show` steps.
   package let record: [String]
   package let digest: UInt64
   package let figures: Figures

@@ -1,11 +1,12 @@
 package import Swim
 
-/// What happens to a virtual cluster, and what must be seen: a text of one line a step, in the language `language`.
+/// A script for the membership (SWIM gossip) simulation: timed faults and assertions, parsed from text with one step
+/// per line. `language` documents the syntax and each action.
 package struct Scenario: Sendable {
   package struct Step: Sendable {
     package var time: Duration
     package var action: Action
-    /// As written, for the trace.
+    /// The step's source text, which the trace prints.
     package var text: String
   }
 
@@ -13,6 +14,7 @@ package struct Scenario: Sendable {
     case crash(MemberReference)
     case crashHalf
     case restart(MemberReference, elsewhere: Bool)
+    /// Restarts all members that are down.
     case restartRest
     case leave(MemberReference)
     case pause(MemberReference)
@@ -24,22 +26,28 @@ package struct Scenario: Sendable {
     case reorder(Double)
     case latency(ClosedRange<Duration>)
     case drift(Double)
+    /// Drops all packets from the first member to the second.
     case cut(MemberReference, MemberReference)
+    /// Undoes `cut`.
     case mend(MemberReference, MemberReference)
-    /// From, to, and whether datagrams are lost.
+    /// Drops datagrams from the first member to the second if the flag is true, and stops dropping them if it is false.
     case mute(MemberReference, MemberReference, Bool)
     case partition(PartitionSide)
     case heal
+    /// Delivers a forged gossip message to the member.
     case hear(MemberReference, Rumour)
-    /// nil observer: all that run.
+    /// Asserts the state that `observer` has for `subject`. A nil observer means all running members.
     case expect(observer: MemberReference?, subject: MemberReference, ExpectedState)
+    /// Restarts the measurement of traffic.
     case measure
     case record(Record)
+    /// Records the member's view of the cluster.
     case show(MemberReference)
   }
 
   package enum MemberReference: Sendable, Hashable {
     case number(Int)
+    /// A placeholder for a member that the seed chooses.
     case letter(Character)
   }
 
@@ -48,13 +56,14 @@ package struct Scenario: Sendable {
     case members([MemberReference])
   }
 
-  /// A share of the members, at least one, and never 0; how long each pause lasts.
+  /// Repeated process pauses. `share` is the fraction of members affected (at least one member, and never member 0),
+  /// and `lasts` is the duration of each pause.
   package struct Pausing: Sendable {
     package var share: Double
     package var lasts: ClosedRange<Duration>
   }
 
-  /// What somebody says about a member, at an incarnation.
+  /// A gossip message about a member, with an incarnation number.
   package enum Rumour: Sendable {
     case alive(MemberReference, UInt32, elsewhere: Bool)
     case suspect(MemberReference, UInt32, from: MemberReference)
@@ -66,22 +75,23 @@ package struct Scenario: Sendable {
     case unknown
   }
 
+  /// What a run writes to its recorded output.
   package enum Record: Sendable, Hashable {
     case off
     case events
     case packets
   }
 
-  /// Who is not there at the start.
+  /// Which members are not running at the start.
   package enum Late: Sendable, Hashable {
     case nobody
     case half
     case allBut(Int)
   }
 
-  /// Where it comes from, so that it can be had again.
+  /// The source of the scenario, used to print a command that reproduces the run.
   package enum Origin: Sendable, Hashable {
-    /// The command line knows it by its name.
+    /// A built-in scenario, which the command line selects by name.
     case builtIn
     case file(String)
     case inline(String)
@@ -92,10 +102,13 @@ package struct Scenario: Sendable {
   package var profile: Swim.Configuration
   package var steps: [Step]
   package var end: Duration
+  /// Whether all members know each other at the start, instead of joining.
   package var isWarm = false
+  /// Whether the invariant checkers run and a trace is kept.
   package var isChecked = true
   package var late = Late.nobody
-  /// What a file of `Tests/Simulation/Scenarios` with an expected record is run with.
+  /// The default cluster size and seed. Files in `Tests/Simulation/Scenarios` set them so that their expected output is
+  /// reproducible.
   package var members: Int?
   package var seed: UInt64?
 
@@ -107,7 +120,7 @@ package struct Scenario: Sendable {
   }
 }
 
-/// A scenario's text that means nothing.
+/// A syntax error in a scenario's text.
 package struct ScenarioError: Error, Sendable, Equatable, CustomStringConvertible {
   package let line: Int
   package let reason: String

@@ -1,5 +1,5 @@
 extension Scenario {
-  /// The language of a scenario's text, for people who write one.
+  /// Help text that describes the syntax of membership scenarios.
   package static let language = """
     A membership scenario has one step per line; # starts a comment.
       profile local            timing profile: lan, wan or local (default); must come first

@@ -1,5 +1,7 @@
 import Swim
 
+/// Parses the action of one step in a membership scenario. `Scenario.language` documents the syntax. Each function
+/// returns nil for invalid input.
 extension Scenario {
   private static let states: [String: ExpectedState] = [
     "alive": .known(.alive), "suspect": .known(.suspect), "dead": .known(.dead), "left": .known(.left),
@@ -25,7 +27,7 @@ extension Scenario {
     }
   }
 
-  /// What is done to members named.
+  /// Parses an action that applies to specific members, such as `crash 3` or `cut 1 2`.
   private static func deed(_ words: [String]) -> Action? {
     if words[0] == "meta", words.count == 3 { return reference(words[1]).map { .meta($0, words[2]) } }
     let members = words.dropFirst().compactMap { reference($0) }
@@ -52,7 +54,8 @@ extension Scenario {
     return reference(words[0]).map { .expect(observer: $0, subject: subject, state) }
   }
 
-  /// `alive 2 5`, `alive 2 5 elsewhere`, `suspect 2 5 from 3`, `dead 2 5 from 3`.
+  /// Parses a gossip message to inject: `alive 2 5`, `alive 2 5 elsewhere`, `suspect 2 5 from 3` or `dead 2 5 from 3`.
+  /// The numbers are the member, its incarnation, and the accuser.
   private static func rumour(_ words: [String]) -> Rumour? {
     guard let subject = reference(words[1]), let incarnation = UInt32(words[2]) else { return nil }
     switch (words[0], words.count) {
@@ -65,6 +68,7 @@ extension Scenario {
     }
   }
 
+  /// Parses a cluster-wide condition, such as `loss 5%` or `drift 2%`.
   static func condition(_ words: [String]) -> Action? {
     switch (words[0], words.count) {
     case ("loss", 2): return percentage(words[1]).map { .loss($0) }

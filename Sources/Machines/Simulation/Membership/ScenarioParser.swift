@@ -1,7 +1,8 @@
 import Swim
 
+/// Parses the text of a membership scenario. `Scenario.language` documents the syntax.
 extension Scenario {
-  /// Reads a text in the language `language`. Empty lines and what follows `#` do not count.
+  /// Parses `text`, ignoring empty lines and `#` comments.
   package init(name: String, text: String) throws(ScenarioError) {
     self.init(name: name, profile: .local.withNameReclaim, steps: [], end: .zero)
     origin = .inline(text)
@@ -19,6 +20,7 @@ extension Scenario {
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
   }
 
+  /// Adds one line to the scenario. Returns false if the line is invalid.
   private mutating func add(_ words: [String], _ line: Int) throws(ScenarioError) -> Bool {
     switch (words[0], words.count) {
     case ("until", 2):
@@ -41,7 +43,7 @@ extension Scenario {
     "profile", "lifeguard", "warm", "unchecked", "late", "members", "seed",
   ]
 
-  /// How the world is made, rather than what happens in it.
+  /// Applies a line that configures the simulation instead of scheduling a step. Returns false if the line is invalid.
   private mutating func begin(_ words: [String]) -> Bool {
     switch (words[0], words.count) {
     case ("profile", 2):
@@ -66,7 +68,8 @@ extension Scenario {
     return true
   }
 
-  /// False for what is none of `off`, `paper`, `stalls`, `on`.
+  /// Sets the mode of Lifeguard (SWIM's extensions for slow members). Returns false unless `name` is `off`, `paper`,
+  /// `stalls` or `on`.
   package mutating func use(lifeguard name: String) -> Bool {
     guard let lifeguard = Self.lifeguards[name] else { return false }
     profile.lifeguard = lifeguard

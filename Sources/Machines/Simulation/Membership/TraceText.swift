@@ -1,9 +1,10 @@
 import Clockwork
 import Swim
 
-// How a trace tells of what members say and learn.
+// Formats gossip messages and membership events for the trace of the membership simulation.
 
 extension Trace {
+  /// Mixes a datagram into the trace's digest, and records a summary if the scenario records packets.
   mutating func packet(_ time: Instant, _ from: Int, _ to: Int, _ bytes: [UInt8], _ messages: [Message]) {
     fold(UInt64(bitPattern: time.nanoseconds))
     fold(UInt64(from) << 32 | UInt64(truncatingIfNeeded: to))

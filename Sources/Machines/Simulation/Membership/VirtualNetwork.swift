@@ -1,24 +1,31 @@
 import Clockwork
 
-/// What happens to a packet between two members, drawn from one generator.
+/// The simulated network between members: packet loss, duplication, reordering, latency and partitions, all driven by
+/// one seeded generator.
+///
+/// A datagram is a UDP packet, and a stream is a TCP connection. `loss`, `duplicates` and `reordered` are probabilities
+/// per packet.
 struct VirtualNetwork {
   var loss = 0.0
   var duplicates = 0.0
   var reordered = 0.0
   var latency: ClosedRange<Duration> = .microseconds(100) ... .milliseconds(2)
 
+  /// One direction between two members.
   private struct Way: Hashable {
     let from: Int
     let to: Int
   }
 
-  /// On these, packets do not pass; on the others, datagrams do not. Lone cuts and the partition are kept apart, since
-  /// healing the one leaves the other.
+  /// Links that drop all packets. They are stored separately from the partition, because healing the partition does not
+  /// restore them.
   private var cuts: Set<Way> = []
+  /// Links that drop only datagrams.
   private var muted: Set<Way> = []
+  /// The side of the partition that each member is on.
   private var sides: [Bool]
 
-  /// How late a datagram may be that others overtake.
+  /// The maximum extra delay of a reordered datagram.
   private static let longestDelay = Duration.milliseconds(500)
 
   init(members: Int) { sides = Array(repeating: false, count: members) }
@@ -27,13 +34,13 @@ struct VirtualNetwork {
     sides[from] == sides[to] && (cuts.isEmpty || !cuts.contains(Way(from: from, to: to)))
   }
 
-  /// Whether no partition keeps them apart.
+  /// Whether no partition separates the two members.
   func sameSide(_ one: Int, _ other: Int) -> Bool { sides[one] == sides[other] }
 
-  /// The two ends of each lone cut, one-way or of datagrams only.
+  /// The endpoints of each cut or muted link.
   var lamePairs: [(Int, Int)] { cuts.union(muted).map { ($0.from, $0.to) } }
 
-  /// Whether datagrams between them pass in both directions, if none is lost.
+  /// Whether datagrams can pass between the two members in both directions, apart from random loss.
   func isWhole(between one: Int, _ other: Int) -> Bool {
     let ways = [Way(from: one, to: other), Way(from: other, to: one)]
     return sameSide(one, other) && ways.allSatisfy { !cuts.contains($0) && !muted.contains($0) }
@@ -57,7 +64,7 @@ struct VirtualNetwork {
 
   mutating func heal() { sides = Array(repeating: false, count: sides.count) }
 
-  /// When the copies of one datagram arrive, from now: none, one or two.
+  /// Returns the delay of each delivered copy of a datagram: none if it is lost, and two if it is duplicated.
   func deliveries(from: Int, to: Int, using generator: inout SplitMix64) -> [Duration] {
     guard passes(from: from, to: to), muted.isEmpty || !muted.contains(Way(from: from, to: to)),
       !generator.happens(loss)
@@ -69,14 +76,14 @@ struct VirtualNetwork {
     }
   }
 
-  /// When a stream's first bytes arrive, from now: after the handshake's three packets. As on Linux, a lost SYN is sent
-  /// again after 1, 2, 4 … s.
+  /// Returns the delay until a new stream's first bytes arrive, including the three-way handshake. As on Linux, a lost
+  /// SYN is retransmitted after 1, 2, 4 … s.
   func connection(using generator: inout SplitMix64) -> Duration {
     let handshake = delay(using: &generator) + delay(using: &generator)
     return handshake + waiting(first: .seconds(1), packets: 2, &generator) + transfer(using: &generator)
   }
 
-  /// When bytes on a stream arrive, from now: what is lost is sent again after 200, 400, 800 … ms.
+  /// Returns the delay of data on an established stream. Lost data is retransmitted after 200, 400, 800 … ms.
   func transfer(using generator: inout SplitMix64) -> Duration {
     delay(using: &generator) + waiting(first: .milliseconds(200), packets: 1, &generator)
   }
@@ -85,7 +92,8 @@ struct VirtualNetwork {
     latency.lowerBound + generator.jitter(upTo: latency.upperBound - latency.lowerBound)
   }
 
-  /// What is lost for so long that a machine has given up anyhow is not awaited longer.
+  /// Returns the total delay of retransmissions with exponential backoff. Stops when the interval reaches 60 s, because
+  /// the member has timed out by then.
   private func waiting(first: Duration, packets: Int, _ generator: inout SplitMix64) -> Duration {
     var (wait, step) = (Duration.zero, first)
     while step < .seconds(60), (0..<packets).contains(where: { _ in generator.happens(loss) }) {

@@ -1,12 +1,13 @@
 import Clockwork
 import Swim
 
-/// One member's process: the production machine, and whether it runs.
+/// One simulated cluster member: the production `Swim` state machine, and the state of the process that runs it.
 struct VirtualNode {
   enum Condition: Equatable {
+    /// Not started yet.
     case waiting
     case running
-    /// Stopped, as by SIGSTOP: its sockets fill up.
+    /// Stopped as if by SIGSTOP, so its socket buffers fill up.
     case paused
     case crashed
     case left
@@ -17,22 +18,25 @@ struct VirtualNode {
   var machine: Swim
   var clock = VirtualClock()
   var condition = Condition.waiting
-  /// Raised by each start: what was under way for an earlier life is dropped.
+  /// Incremented on each start, so that pending events of an earlier process can be dropped.
   var life = 0
   var wakeAt: Instant?
-  /// What arrived while it was paused, and has not been read since.
+  /// Unread inputs that have accumulated because the member was paused.
   var backlog: [Swim.Input] = []
-  /// Until then others may hold it dead by right: it was paused, cut off, or has only just come back.
+  /// Until this time, others may legitimately declare the member dead, because it was paused, partitioned or recently
+  /// restarted.
   var excusedUntil = Instant.zero
-  /// So cut off, or so alone where packets are lost, that others may take it for dead.
+  /// Whether others may legitimately declare the member dead because of blocked links, or because it has too few peers
+  /// on a lossy network.
   var isHelpless = false
-  /// Some fault has touched it: figures about the healthy leave it out.
+  /// Whether any fault has affected the member. If so, statistics about healthy members exclude it.
   var isAfflicted = false
   var meta: [UInt8] = []
-  /// How often it was started again at another address.
+  /// The number of times that the member has restarted at a new address.
   var moves = 0
 
-  /// What a socket's buffer holds of small datagrams on Linux (212,992 bytes, some 768 for each); the rest is lost.
+  /// The approximate number of small datagrams that fit in a Linux socket buffer (212,992 bytes, at about 768 each).
+  /// Further datagrams are dropped.
   static let backlogDatagrams = 256
 
   init(number: Int, machine: Swim) {
@@ -49,9 +53,11 @@ struct VirtualNode {
 
   var address: Swim.Address { Self.address(number, moves: moves) }
 
-  /// Numbers of members are far below a million; what lies beyond is nobody's address.
+  /// Added to a member number to get an address that no member has. Member numbers are far below a million.
   static let nowhere = 1_000_000
+  /// The distance between a member's successive addresses.
   private static let block = 2_000_000
+  /// The address of member 0, which is 10.0.0.1.
   private static let first = 0x0a00_0001
   static let mostMoves = 1000
 
@@ -59,7 +65,7 @@ struct VirtualNode {
     Swim.Address(version4: UInt32(first + number + moves * block), port: 7946)
   }
 
-  /// Whose address it is or once was.
+  /// Returns the number of the member that has, or once had, the address.
   static func number(of address: Swim.Address) -> Int {
     (Int(address.ipBytes.reduce(UInt32(0)) { $0 << 8 | UInt32($1) }) - first) % block
   }

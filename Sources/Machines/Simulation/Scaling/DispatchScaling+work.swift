@@ -2,7 +2,8 @@ import Batch
 import Clockwork
 import Messages
 
-/// What the coordinator does, measured, and what comes of it.
+/// Runs the coordinator's work in the scaling benchmark, charges its real CPU time to the virtual clock, and performs
+/// the scheduler's effects on the simulated nodes.
 extension DispatchScaling {
   mutating func feed(_ input: Scheduler.Input, at now: Instant, isReport: Bool = false) {
     var effects: [Scheduler.Effect] = []
@@ -11,11 +12,12 @@ extension DispatchScaling {
     let scheduled = processorTime()
     write(effects, at: now)
     let written = processorTime()
-    // Asking for the time takes time, too.
+    // Measure the overhead of reading the clock, in order to subtract it.
     let asking = processorTime() - written
     let (scheduling, writing) = (max(.zero, scheduled - before - asking), max(.zero, written - scheduled - asking))
     busyUntil += scheduling
-    // Where there is much to write a thread does that beside the loop, which waits when that lags behind.
+    // Under load, a separate thread writes the results. The event loop waits only if that thread lags by more than
+    // `writingLag`.
     writtenUntil = max(writtenUntil, busyUntil) + writing
     busyUntil += max(.zero, writtenUntil - busyUntil - Self.writingLag)
     if isMeasuring {
@@ -25,7 +27,7 @@ extension DispatchScaling {
     for effect in effects { perform(effect) }
   }
 
-  /// As `ResultKeeper` and `BatchJournal` write results down.
+  /// Encodes the results of ended tasks as journal records, as `ResultKeeper` and `BatchJournal` do in production.
   private mutating func write(_ effects: [Scheduler.Effect], at now: Instant) {
     var line: [UInt8] = []
     for case .taskEnded(let end) in effects {
@@ -58,12 +60,12 @@ extension DispatchScaling {
 
   private static let value = Array("\"\(String(repeating: "x", count: 98))\"".utf8)[...]
 
-  /// The node's turn: it does the shard's tasks behind all that it has, and tells their ends as they come.
+  /// Simulates the node: it runs the shard's tasks after its queued tasks, and streams each result when it is ready.
   private mutating func run(_ shard: Shard) {
     guard let number = numbers[shard.node] else { preconditionFailure("a shard for \(shard.node)") }
     let arrival = busyUntil + Self.way
     nodes[number].held += shard.entries.count
-    // A small one goes ahead, as the node's lines of starts have it.
+    // A single-task shard skips the queue, modeling a real node's fair queuing.
     let goesAhead = shard.entries.count == 1
     var lines: [(time: Instant, end: AttemptResult)] = []
     for entry in shard.entries {

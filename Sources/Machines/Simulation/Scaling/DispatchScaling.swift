@@ -2,51 +2,58 @@ import Batch
 import Clockwork
 import Messages
 
-/// How far one coordinator goes: the production scheduler and the journal's records beside up to a thousand virtual
-/// nodes. The nodes live in virtual time; what the coordinator does takes as much of it as its processor really took,
-/// so that it falls behind in the virtual world where it would in the real one. Two runs differ as two measurements do.
+/// Measures how far one coordinator scales, by running the production scheduler and journal encoding against up to
+/// 1,000 simulated nodes. The coordinator's real CPU time is charged to the virtual clock, so it falls behind at the
+/// same load as a real coordinator. Results therefore vary between runs, like any benchmark.
 ///
-/// Each node does one task after another, a millisecond of its processor each: a thousand a second.
+/// Each node runs its tasks sequentially, at about 1 ms each. One large batch keeps all nodes busy, while probes
+/// (single-task batches) measure latency.
 package struct DispatchScaling {
   package static let sizes = 1...1_000
   package static let scenario = "scale-dispatch"
-  /// Virtual time of a run, and what of it is not measured: windows find their sizes then.
+  /// The virtual duration of a run.
   static let duration = Duration.seconds(4)
+  /// The initial period that is not measured, during which the scheduler's per-node windows (limits on tasks in flight)
+  /// stabilize.
   static let warmUp = Duration.seconds(1.5)
+  /// The nominal duration of one task.
   static let work = Duration.milliseconds(1)
-  /// One way between the coordinator and a node.
+  /// The one-way latency between the coordinator and a node.
   static let way = Duration.microseconds(250)
   static let capacity = 10_000
   static let probeInterval = Duration.milliseconds(20)
-  /// So far the results that are written may lie behind those that have come.
+  /// How far the writing of results may lag before the coordinator's event loop waits for it.
   static let writingLag = Duration.milliseconds(50)
 
   enum Event {
-    /// Ends of a shard's tasks have come in.
+    /// Results of a shard's tasks have arrived.
     case heard(ShardID)
+    /// The node with this index reports its load.
     case report(Int)
+    /// Submits the large batch.
     case crowd
     case probe
     case wake(Instant)
   }
 
-  /// What a node says on a shard's exchange, and when it arrives. Who is busy meanwhile reads together what has come,
-  /// as from a socket.
+  /// A shard's response stream: the unread results and their arrival times. A busy coordinator reads all results that
+  /// have arrived in the meantime at once, as from a socket.
   struct Exchange {
     let shard: Shard
     var lines: ArraySlice<(time: Instant, end: AttemptResult)>
   }
 
-  /// A node's processor.
+  /// A simulated node with a single CPU. `work` is its time per task.
   struct Node {
     let name: String
     let work: Duration
     var freeAt = Instant.zero
+    /// The number of tasks sent to the node whose results the coordinator has not read.
     var held = 0
   }
 
   let processorTime: () -> Duration
-  /// What the coordinator does for each task besides: its sockets, HTTP and JSON, which are not here.
+  /// The coordinator's additional CPU time per task, for work that is not simulated: sockets, HTTP and JSON.
   let beside: Duration
   var scheduler = Scheduler(seed: 1)
   var generator = SplitMix64(seed: 1)
@@ -54,20 +61,23 @@ package struct DispatchScaling {
   var nodes: [Node] = []
   var numbers: [String: Int] = [:]
   var exchanges: [ShardID: Exchange] = [:]
-  /// The coordinator is busy until then.
+  /// The coordinator's event loop is busy until this time.
   var busyUntil = Instant.zero
-  /// And its thread that writes results until then.
+  /// The thread that writes results is busy until this time.
   var writtenUntil = Instant.zero
   var wakeAt: Instant?
+  /// The submission times of the unfinished probes.
   var probes: [UUIDv7: Instant] = [:]
   var results = RecordWriter()
   var seq = 0
   var isMeasuring = false
   var figures: ScalingFigures
 
+  /// Runs the benchmark.
+  ///
   /// - Parameters:
-  ///   - processorTime: what this thread has used so far.
-  ///   - nodes: one of `sizes`.
+  ///   - processorTime: returns the CPU time that the current thread has used so far.
+  ///   - nodes: the number of nodes, within `sizes`.
   package static func run(
     nodes: Int, beside: Duration, processorTime: @escaping () -> Duration
   ) -> ScalingFigures {
@@ -81,7 +91,7 @@ package struct DispatchScaling {
     (self.beside, self.processorTime) = (beside, processorTime)
     figures = ScalingFigures(nodes: nodes)
     for number in 0..<nodes {
-      // Not all alike, or all would be heard at the same moment.
+      // Vary the nodes' speeds, so that their results do not all arrive at the same instant.
       let work = Self.work * Double.random(in: 0.8...1.25, using: &generator)
       self.nodes.append(Node(name: "n\(number)", work: work))
       numbers["n\(number)"] = number
@@ -99,7 +109,7 @@ package struct DispatchScaling {
       busyUntil = now
       happen(event, at: now)
     }
-    // One that has not ended has taken as long at least.
+    // Count unfinished probes with their latency so far, which is a lower bound.
     for began in probes.values { noteProbe(began, endedAt: .zero + Self.duration) }
     figures.measured = Self.duration - Self.warmUp
     figures.offered = nodes.reduce(0) { $0 + 1 / $1.work.inSeconds }

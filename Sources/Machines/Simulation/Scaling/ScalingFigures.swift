@@ -1,26 +1,30 @@
 import Batch
 
-/// What a coordinator was measured to do beside so many nodes.
+/// The measurements of one run of `DispatchScaling`, which benchmarks one coordinator against `nodes` simulated nodes.
 package struct ScalingFigures: Sendable {
   package let nodes: Int
-  /// Virtual time.
+  /// The length of the measured period, in virtual time.
   package internal(set) var measured = Duration.zero
-  /// Tasks a second that the nodes could do.
+  /// The combined capacity of the nodes, in tasks per second.
   package internal(set) var offered = 0.0
   package internal(set) var tasks = 0
   package internal(set) var shards = 0
-  /// Processor time of the scheduler, of what it does for the nodes' reports, and of the journal's records.
+  /// The scheduler's CPU time, excluding `reports`.
   package internal(set) var scheduling = Duration.zero
+  /// The scheduler's CPU time for handling the nodes' load reports.
   package internal(set) var reports = Duration.zero
+  /// The CPU time for encoding results as journal records.
   package internal(set) var writing = Duration.zero
-  /// Microseconds that something waited for the coordinator.
+  /// How long events waited for the busy coordinator, in microseconds.
   var lag = Histogram()
-  /// Microseconds from the submission of a batch of one task to its end, beside one that keeps all nodes busy.
+  /// The latency of single-task batches from submission to completion, in microseconds, while a large batch keeps all
+  /// nodes busy.
   var probes = Histogram()
 
   init(nodes: Int) { self.nodes = nodes }
 
-  /// What so large a part of them did not exceed, in milliseconds.
+  /// The given quantile (0 to 1) of `lag`, in milliseconds.
   package func lag(_ part: Double) -> Double { Double(lag.quantile(part) ?? 0) / 1e3 }
+  /// The given quantile (0 to 1) of `probes`, in milliseconds.
   package func probe(_ part: Double) -> Double { Double(probes.quantile(part) ?? 0) / 1e3 }
 }

@@ -1,9 +1,10 @@
 import Clockwork
 
-/// What lies ahead in a virtual world, by time; at one time in the order in which it was planned.
+/// A simulation's queue of future events: a binary min-heap ordered by time. Events with equal times are returned in
+/// insertion order.
 ///
-/// A heap as the machine's `TimerQueue`. One generic type for both would have to live in another module, where it is
-/// not specialised: a simulation takes nearly twice as long with it.
+/// This duplicates the heap in `TimerQueue` on purpose. A shared generic type would have to live in another module,
+/// where it is not specialized, which makes simulations nearly twice as slow.
 struct EventHeap<Event> {
   private struct Entry {
     let time: Instant

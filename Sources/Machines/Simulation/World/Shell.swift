@@ -1,4 +1,4 @@
-/// For a shell's command line.
+/// Quotes arguments for a POSIX shell command line.
 enum Shell {
   static func quoted(_ text: String) -> String {
     let plain = text.utf8.allSatisfy {

@@ -1,23 +1,23 @@
-/// What a checker found.
+/// A failure that one of a simulation's invariant checkers detected.
 package struct Finding: Sendable, Hashable {
-  /// Which checker found it.
+  /// The name of the checker.
   package let checker: String
   package let text: String
 }
 
-/// How a simulation ended.
+/// The result of one simulation run.
 package protocol SimulationReport: Sendable {
   var failures: [Finding] { get }
   var trace: [String] { get }
-  /// The number of lines of the trace before the first failure; nil where nothing failed before the end.
+  /// The number of trace lines before the first failure. Nil if nothing failed before the end of the run.
   var firstFailure: Int? { get }
-  /// Equal for two runs in which every byte was the same.
+  /// A hash of the run. Identical runs have equal digests.
   var digest: UInt64 { get }
-  /// False for a run for its figures alone.
+  /// Whether the invariant checkers ran. False for a run that only collects statistics.
   var isChecked: Bool { get }
-  /// Which run it was, and what it measured.
+  /// One line that identifies the run and summarizes its statistics.
   var headline: String { get }
-  /// For a shell.
+  /// A shell command that reproduces the run.
   var repeatCommand: String { get }
 }
 
@@ -28,7 +28,8 @@ private let mostComplaints = 40
 extension SimulationReport {
   package var passed: Bool { failures.isEmpty }
 
-  /// One paragraph if all is well; else the trace around the first failure, the failures and how to repeat it.
+  /// The printable report: a short summary if the run passed. If it failed, the report also has the trace around the
+  /// first failure, the failures, and the command that reproduces the run.
   package var text: String {
     guard !passed else {
       return headline + (isChecked ? ", digest \(String(digest, radix: 16))\nall checkers passed\n" : "\n")
@@ -39,7 +40,8 @@ extension SimulationReport {
       + "repeat with: \(repeatCommand)\n"
   }
 
-  /// The trace around the first failure: what came before it is the cause, what follows is often its consequence.
+  /// The trace around the first failure. The lines before it show the cause, and the lines after it often show
+  /// consequences.
   private var excerpt: String {
     let place = min(firstFailure ?? trace.count, trace.count)
     let before = trace[..<place].suffix(linesBefore)

@@ -1,14 +1,16 @@
 import Clockwork
 
-/// What happened, as lines; and a digest of everything, bytes too, that tells whether two runs were the same.
+/// The log of a simulation run, plus a digest (hash) of its lines and packet bytes that shows whether two runs were
+/// identical.
 struct Trace {
-  /// False for thousands of members: then neither is kept.
+  /// Whether `line` has any effect. False for runs with thousands of members.
   let isKept: Bool
   private(set) var lines: [String] = []
   private(set) var digest: UInt64 = 0xcbf2_9ce4_8422_2325
 
-  /// Which lines also go into the record, which a scenario's file holds word for word.
+  /// Selects what is also written to `record`.
   var recorded = Scenario.Record.off
+  /// The output that is compared verbatim with the expected output in a scenario file.
   private(set) var record: [String] = []
 
   init(isKept: Bool) { self.isKept = isKept }
@@ -21,7 +23,7 @@ struct Trace {
     if recorded != .off { record.append(line) }
   }
 
-  /// Into the record alone, whatever else it holds.
+  /// Appends a line to `record` only, regardless of `recorded`.
   mutating func note(_ time: Instant, _ text: String) { record.append("\(Self.text(time)) \(text)") }
 
   private static func text(_ time: Instant) -> String {
@@ -37,7 +39,7 @@ struct Trace {
 
   mutating func fold(_ bytes: [UInt8]) { bytes.withUnsafeBytes { fold($0) } }
 
-  /// FNV-1a, eight bytes at a time.
+  /// Mixes bytes into the digest with FNV-1a, eight bytes at a time.
   private mutating func fold(_ bytes: UnsafeRawBufferPointer) {
     var place = 0
     while place + 8 <= bytes.count {
@@ -52,7 +54,8 @@ struct Trace {
 
   mutating func fold(_ number: UInt64) {
     digest = (digest ^ number) &* 0x100_0000_01b3
-    // A multiplication carries upward only; without this the high bytes of a number would hardly count.
+    // Multiplication carries only toward the high bits. Without this shift, a number's high bytes would barely affect
+    // the digest.
     digest ^= digest >> 32
   }
 }

@@ -1,15 +1,16 @@
 import Clockwork
 
-/// One member's clock, which may go too fast or too slow. It never goes back.
+/// A simulated process's monotonic clock, which may run faster or slower than world time (the simulation's true time).
 struct VirtualClock {
-  /// What it gains on the world's clock in a million seconds, from `base` on.
+  /// The drift since `base`, in parts per million. Positive if the clock runs fast.
   private var gain: Int64 = 0
+  /// The world time at which the clock started or `gain` last changed.
   private var base = Instant.zero
   private var shownAtBase = Instant.zero
 
   init() {}
 
-  /// Another process on the same machine: its clock goes as wrong as its forerunner's.
+  /// Creates the clock of a process that restarts on the same machine. It keeps the reading and drift of `old`.
   init(startedAt now: Instant, keeping old: VirtualClock) {
     gain = old.gain
     base = now
@@ -22,14 +23,15 @@ struct VirtualClock {
     gain = millionths
   }
 
+  /// Returns the clock's reading at world time `now`.
   func shown(at now: Instant) -> Instant {
     guard gain != 0 else { return shownAtBase + (now - base) }
     let passed = (now - base).inNanoseconds
     return shownAtBase + .nanoseconds(passed + scaled(passed, by: gain, over: 1_000_000))
   }
 
-  /// The world's time at which it shows `time` or a little more; never less, or a member would be woken too early and
-  /// ask again at once, for ever.
+  /// Returns the world time at which this clock reads `time`, rounded up. Rounding down would fire a timer too early,
+  /// and the process would set the same timer again in an endless loop.
   func worldTime(of time: Instant) -> Instant {
     guard gain != 0 else { return base + (time - shownAtBase) }
     let wanted = (time - shownAtBase).inNanoseconds
@@ -38,7 +40,7 @@ struct VirtualClock {
     return found
   }
 
-  /// In parts, since a million times the nanoseconds of an hour is more than 64 bits hold.
+  /// Computes `number * factor / divisor` in two parts, because the full product can overflow 64 bits.
   private func scaled(_ number: Int64, by factor: Int64, over divisor: Int64) -> Int64 {
     number / divisor * factor + number % divisor * factor / divisor
   }

@@ -2,19 +2,25 @@ import Batch
 import Clockwork
 import Messages
 
-/// A coordinator that is started again does not give up what a node says that it runs, whatever the coordinator is
-/// called now.
+/// Checks that a restarted coordinator takes over the attempts that nodes are still running, instead of ending their
+/// tasks with status `unknown`. This must hold even if the coordinator restarts under another name.
+///
+/// A life is a number that identifies one coordinator process, from its start to its exit.
 struct TakeoverChecker {
   private(set) var failures: [Finding] = []
-  /// Tasks that the present process of a coordinator has sent or taken up: what becomes of these it has heard itself.
+  /// By life, the tasks that the process has sent or taken over. They are not checked, because the process has followed
+  /// their attempts itself.
   private var heard: [Int: Set<BatchTask>] = [:]
 
+  /// Records that a coordinator process has sent a shard or taken it over.
   mutating func took(_ shard: Shard, of batch: Int, during life: Int) {
     for entry in shard.entries { heard[life, default: []].insert(BatchTask(batch: batch, index: Int(entry.index))) }
   }
 
-  /// - Parameter runs: whether the node of its last attempt can be reached, and has run it since before that process
-  ///   began.
+  /// Checks the final status of a task.
+  ///
+  /// - Parameter runs: whether the node of the task's last attempt is reachable, and has been running that attempt
+  ///   since before the coordinator process started.
   mutating func ended(_ end: TaskEnd, of batch: Int, during life: Int, runs: Bool, at now: Instant) {
     guard runs, end.status == .unknown, failures.count < 3,
       heard[life]?.contains(BatchTask(batch: batch, index: end.index)) != true

@@ -1,11 +1,13 @@
 import Batch
 import Clockwork
 
-/// The tasks of `work` all succeed, at the scenario's `throughput` from their submission to their last result.
+/// Checks that all tasks that the scenario's `work` steps submit succeed, and that their rate, measured from the first
+/// submission to the last result, is at least the scenario's `throughput`.
 struct ThroughputChecker {
   private(set) var failures: [Finding] = []
   /// Nil until all tasks have ended.
   private(set) var ratePerSecond: Double?
+  /// The required rate in tasks per second. Nil disables the checker.
   private var least: Double?
   private var batches: Set<Int> = []
   private var start: Instant?

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// A task runs only on a node that has its type and the tags that it wants.
+/// Checks placement constraints: a task may run only on a node that supports its type and, if the task requires a site
+/// tag, has that tag.
 struct WishChecker {
   private(set) var failures: [Finding] = []
 

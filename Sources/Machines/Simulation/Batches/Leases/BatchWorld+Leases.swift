@@ -2,15 +2,21 @@ import Clockwork
 import Gate
 import Messages
 
-/// Carries lease polls between the coordinators' brokers and the nodes' gates, over the faulty network.
+/// Simulates the lease protocol over the faulty network. A lease lets one node use the rate and concurrency limits of a
+/// key (such as a host). A coordinator's broker grants leases by long-polling each node, whose gate enforces the
+/// limits.
+///
+/// A life is a number that identifies one process of a coordinator or node, from its start to its exit.
 extension BatchWorld {
   enum LeaseEvent {
     case timer(life: Int, VirtualBroker.Timer)
-    /// `nodeLife` is that of the process which accepted the connection.
+    /// The poll reaches the node. `nodeLife` identifies the node process that accepted the connection.
     case arrives(LeasePoll, nodeLife: Int, sentAt: Instant)
+    /// The response or failure reaches the coordinator.
     case ends(LeasePoll, LeasePoll.Outcome)
     case timesOut(LeasePoll)
 
+    /// The life of the coordinator that the event belongs to.
     var life: Int {
       switch self {
       case .timer(let life, _): life
@@ -20,7 +26,8 @@ extension BatchWorld {
   }
 
   private static let retransmission = Duration.milliseconds(400)
-  /// Longer than a poll's timeout, so a node also gets polls that nobody awaits any more.
+  /// How long a poll is retransmitted. This exceeds the poll timeout, so nodes also receive polls that have already
+  /// timed out.
   private static let longestTransit = Duration.seconds(25)
 
   mutating func happen(_ event: LeaseEvent) {
@@ -40,6 +47,7 @@ extension BatchWorld {
 
   // MARK: The coordinator
 
+  /// Calls `body` with the current coordinator's broker and clock time, then performs the broker's outputs.
   mutating func withBroker(_ body: (inout VirtualBroker, Instant) -> Void) {
     guard let coordinator else { return }
     let time = coordinator.clock.shown(at: now)
@@ -86,6 +94,7 @@ extension BatchWorld {
     happen(.polled(poll), on: poll.node)
   }
 
+  /// Passes a poll to the node's gate, unless a newer process of the same coordinator has already contacted the node.
   mutating func take(_ poll: LeasePoll) {
     let owner = identity(ofLife: poll.life)
     guard poll.life >= workers[poll.node].epochs[owner] ?? 0 else { return end(poll, .failure(isRefused: false)) }
@@ -95,7 +104,9 @@ extension BatchWorld {
     withGate(of: owner, on: poll.node) { $0.take(poll, at: $1) }
   }
 
-  /// - Parameter owner: the identity of a coordinator.
+  /// Calls `body` with the gate that a node has for one coordinator, then performs the gate's outputs.
+  ///
+  /// - Parameter owner: the coordinator's identity, by which nodes recognize it across restarts.
   mutating func withGate<Result>(
     of owner: Int, on node: Int, _ body: (inout VirtualGate, Instant) -> Result
   ) -> Result {
@@ -113,13 +124,14 @@ extension BatchWorld {
     return result
   }
 
+  /// Responds to the poll if the gate is still delaying its response.
   mutating func endIfHeld(_ poll: LeasePoll) {
     withGate(of: identity(ofLife: poll.life), on: poll.node) {
       if $0.poll?.life == poll.life, $0.poll?.id == poll.id { $0.endPoll(at: $1) }
     }
   }
 
-  /// The node's process ends, and its host resets the connections.
+  /// Fails the open polls of a node whose process has exited, as a connection reset would.
   mutating func breakPolls(to node: Int) {
     for owner in workers[node].gates.keys.sorted() {
       if let poll = workers[node].gates[owner]?.poll { end(poll, .failure(isRefused: false)) }
@@ -128,7 +140,8 @@ extension BatchWorld {
 }
 
 extension LeasePoll {
-  /// For a planted fault: its grants say nothing of what earlier holders have spent.
+  /// A copy of the poll whose orders omit how much of each limit the earlier lease holders have used. For the planted
+  /// fault (deliberate bug) `forgetsHandovers`.
   fileprivate var withoutHandovers: LeasePoll {
     var message = message
     message.orders = message.orders.map { order in

@@ -2,8 +2,12 @@ import Clockwork
 import Gate
 import Messages
 
-/// A virtual coordinator's production `LeaseTable`, with what `LeaseBroker` and `LeaseChannel` do around it. Times are
-/// those of the coordinator's clock.
+/// The coordinator's side of the simulated lease protocol. A lease is one node's exclusive right to use the rate and
+/// concurrency limits of a key (such as a host). This type runs the production `LeaseTable`, and imitates `LeaseBroker`
+/// and `LeaseChannel`, which long-poll each node to send orders and receive reports.
+///
+/// A new coordinator process begins with adoption: it collects the leases that nodes already hold before it grants any.
+/// All times are on the coordinator's own clock.
 struct VirtualBroker {
   enum Timer {
     case table
@@ -16,30 +20,39 @@ struct VirtualBroker {
     case set(Timer, Instant)
     /// The node has reported all its leases.
     case synced(node: Int)
-    /// The node was silent for the whole term, and its slots count as free.
+    /// The node did not respond for a full lease duration, so its concurrency slots count as free.
     case expired(node: Int)
-    /// The coordinator begins to grant leases, and knows only those of these nodes.
+    /// Adoption has ended and the coordinator starts granting leases. It knows the existing leases of the `adopted`
+    /// nodes only.
     case granting(adopted: Set<Int>)
   }
 
+  /// The state of the lease session with one node.
   private struct Link {
     var session: LeaseTable.Session
     var sessionID: Int
     var isMember = true
     var stream = LeaseStream<LeaseOrder>()
+    /// The highest `nodeTimestamp` received. Polls echo it to renew the node's leases.
     var stamp = 0
+    /// The IDs of the polls in flight.
     var polls: Set<Int> = []
+    /// Consecutive failed polls.
     var failures = 0
+    /// Consecutive refused connections.
     var refusals = 0
     var hasTimer = false
   }
 
   private static let adoptionWait = Duration.seconds(5)
+  /// After this many consecutive refused connections, the node's process is assumed to have exited.
   private static let refusalsOfEndedProcess = 3
 
+  /// Identifies this coordinator process. Each start of a coordinator gets a new number.
   private let life: Int
   private var table = LeaseTable()
   private var links: [Int: Link] = [:]
+  /// Nodes that adoption need not wait for: they have reported their leases, do not support leases, or have exited.
   private var adopted: Set<Int> = []
   private var hasAdoptionTimer = false
   private var lastID = 0

@@ -2,21 +2,26 @@ import Clockwork
 import Gate
 import Messages
 
-/// One coordinator's production `HostGate` on a virtual node, with what `SharedGate` and `LeaseSession` do around it.
+/// Enforces one coordinator's rate and concurrency limits on a simulated node. It runs the production `HostGate`, and
+/// imitates `SharedGate` and `LeaseSession`, which connect that to the tasks and to the coordinator.
+///
+/// A run (an attempt) makes a claim for a task or request, which is granted in two steps: admission, then start. Limits
+/// apply per key (such as a host), and the node needs the key's lease to grant claims. The coordinator sends lease
+/// orders in long polls, and the node responds with reports.
 struct VirtualGate {
   enum Output {
-    /// A step that the run had to wait for is granted.
+    /// The admission or start that the run was waiting for is granted.
     case granted(run: Int)
     case wake(Instant)
     case respond(LeasePoll, LeaseMessage)
-    /// Call `endPoll` after `GateLimits.poll`.
+    /// The response to this poll is delayed. The caller must call `endPoll` after `GateLimits.poll`.
     case holds(LeasePoll)
   }
 
   private var gate = HostGate()
-  /// The run of each claim that waits.
+  /// The run numbers of the waiting claims, by claim ID.
   private var waiting: [Int: Int] = [:]
-  /// 0 while there is no session.
+  /// The ID of the lease session with the coordinator, or 0 if there is none.
   private var session = 0
   private var stream = LeaseStream<LeaseReport>()
   private var outputs: [Output] = []
@@ -42,7 +47,9 @@ struct VirtualGate {
     return isGranted(claim, for: run, by: effects, at: now)
   }
 
-  /// - Returns: whether the gate excuses a failure.
+  /// Releases a claim and records its outcome.
+  ///
+  /// - Returns: whether the gate excuses the failure, so that it does not count against the task's attempts.
   mutating func leave(_ claim: Claim, _ outcome: HostOutcome, url: Int, at now: Instant) -> Bool {
     waiting[claim.id] = nil
     var isExcused = false
@@ -60,13 +67,14 @@ struct VirtualGate {
 
   mutating func drain(at now: Instant) { update(at: now) { $0.drain(at: now, into: &$1) } }
 
-  /// Ignores a timer that a later request has replaced.
+  /// Handles the gate's timer. Does nothing if the gate has since rescheduled or canceled the wakeup.
   mutating func wake(at now: Instant) {
     if let due = gate.nextWakeup, due <= now { update(at: now) { $0.wake(at: now, into: &$1) } }
   }
 
   // MARK: The lease session
 
+  /// Applies the orders in a poll. Responds at once if there are reports to deliver, and delays the response if not.
   mutating func take(_ poll: LeasePoll, at now: Instant) {
     let message = poll.message
     guard message.session == session || message.nodeTimestamp == 0 else {

@@ -2,14 +2,18 @@ import Batch
 import Clockwork
 import Messages
 
-/// The event loops of a node, which may lag or stall, and the start reports that they send.
+/// Simulates a node's event loops, which may lag or stall, and its start reports, which list the tasks of a shard that
+/// have not started yet.
+///
+/// Some loops execute runs (attempts). The first loop serves the gates, which enforce each coordinator's rate and
+/// concurrency limits, and the long polls by which coordinators lease those limits to the node.
 extension BatchWorld {
   enum LoopEvent {
-    // On the loops that run tasks.
+    // Events on the loops that run tasks.
     case proceeds(run: Int)
     case granted(run: Int, at: Instant)
     case acts(run: Int)
-    // On the first loop.
+    // Events on the first loop.
     case gateWakes(owner: Int)
     case polled(LeasePoll)
     case pollIsDue(LeasePoll)
@@ -22,10 +26,11 @@ extension BatchWorld {
     heap.plan(.loop(node, life: workers[node].life, event), at: time)
   }
 
-  /// How late a timer fires, or one loop hears from another.
+  /// Returns a random delay for a timer, or for a message from one loop to another.
   mutating func lag(of node: Int) -> Duration { generator.jitter(upTo: Self.longestLag * workers[node].slowness) }
 
-  /// In half of the stalls the first loop keeps running, and so grants starts that nobody uses yet.
+  /// Stalls the loops that run tasks. In half of the stalls the first loop keeps running, so its gates permit requests
+  /// to start that the stalled loops cannot send yet.
   mutating func stall(_ node: Int, for length: Duration) {
     workers[node].stalledUntil = max(workers[node].stalledUntil, now + length)
     if Bool.random(using: &generator) { workers[node].firstLoopStalledUntil = workers[node].stalledUntil }
@@ -51,7 +56,9 @@ extension BatchWorld {
 
   // MARK: Start reports
 
-  /// - Parameter change: returns when the next report is due, if that is new.
+  /// Updates a shard's start reporter, and schedules its next report.
+  ///
+  /// - Parameter change: returns the time of the next report if that time has changed, or nil.
   mutating func withStartReporter(
     of shard: UUIDv7, on node: Int, _ change: (inout VirtualStartReporter, Instant) -> Instant?
   ) {

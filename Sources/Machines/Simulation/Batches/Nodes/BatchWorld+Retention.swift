@@ -1,17 +1,21 @@
 import Batch
 import Clockwork
 
-/// What a node does with a shard that nobody reads, as `ShardRun` decides it.
+/// Simulates how a node (`ShardRun` in production) handles a shard whose result stream no coordinator is reading. The
+/// tasks keep running for a grace period. Their results are then retained for a longer period, and finally the shard is
+/// discarded.
 extension BatchWorld {
   private static let grace = Duration.seconds(60)
   private static let retention = Duration.seconds(3_600)
 
+  /// Starts the grace period of a shard that has lost its reader.
   mutating func planLettingGo(of shard: UUIDv7, on node: Int) {
     workers[node].shelf[shard]?.isPastGrace = false
     plan(expiryOf: shard, on: node, after: Self.grace)
   }
 
-  /// At the end of the grace period its tasks stop. A released version forgets the results then, too.
+  /// Handles the end of either period. At the end of the grace period the shard's tasks are stopped. A node that
+  /// simulates an older release (`enforcesLimits` is false) also discards the results at that time.
   mutating func expire(_ shard: UUIDv7, on node: Int) {
     guard let kept = workers[node].shelf[shard], !kept.isPastGrace, workers[node].enforcesLimits,
       fault != .forgetsResults
@@ -29,7 +33,9 @@ extension BatchWorld {
     heap.plan(.letsGo(node, life: workers[node].life, shard, round: round), at: now + wait)
   }
 
-  /// - Parameter isDone: its coordinator has said that it needs nothing of it any more.
+  /// Removes a shard from the node and cancels its attempts.
+  ///
+  /// - Parameter isDone: whether the coordinator has confirmed that it no longer needs the shard.
   mutating func letGo(_ shard: UUIDv7, on node: Int, isDone: Bool) {
     guard let kept = workers[node].shelf.removeValue(forKey: shard) else { return }
     if !isDone { workers[node].knowsSince = max(workers[node].knowsSince, kept.takenAt) }

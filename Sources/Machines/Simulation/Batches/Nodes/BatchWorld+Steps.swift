@@ -3,9 +3,13 @@ import Clockwork
 import Gate
 import Messages
 
-/// Takes an attempt through the gate to its hosts, as `TaskPass`, `HopPermit` and the HTTP client do on a real node.
+/// Advances a run (a simulated attempt) step by step, as `TaskPass`, `HopPermit` and the HTTP client do on a real node.
+///
+/// The node's gate enforces rate and concurrency limits per key (such as a host). A task or request passes the gate in
+/// two steps: admission, then permission to start. A ticket tracks this progress. A run "acts" when it has an external
+/// side effect.
 extension BatchWorld {
-  /// Puts the requests of running tasks before those of any task that has sent nothing.
+  /// Priority increase that puts the follow-up requests of running tasks ahead of all tasks that have sent nothing yet.
   private static let runningBoost = 1_000
   private static let slowLookup = Duration.seconds(3)
   private static let transitToHost = Duration.milliseconds(1)...Duration.milliseconds(5)
@@ -20,13 +24,16 @@ extension BatchWorld {
     plan(.proceeds(run: run.number), on: run.node, at: now + delay)
   }
 
+  /// Resumes a run that was waiting at the gate. `time` is when the gate granted the admission or start.
   mutating func granted(_ run: VirtualRun, at time: Instant) {
     if run.taskTicket?.isStarting == true { run.taskTicket?.startGrantedAt = time }
     if run.requestTicket?.isStarting == true { run.requestTicket?.startGrantedAt = time }
     proceed(run)
   }
 
-  /// - Returns: whether the next step follows at once.
+  /// Performs the run's next step.
+  ///
+  /// - Returns: whether the following step can run immediately.
   private mutating func takeStep(_ run: VirtualRun) -> Bool {
     switch run.step {
     case .admitTask:
@@ -71,7 +78,7 @@ extension BatchWorld {
     return isGranted
   }
 
-  /// Whether the run may act right now. A start that was granted too long ago is asked for again.
+  /// Returns whether the run may act immediately. If its permission to start has expired, the run requests a new one.
   private mutating func start(_ run: VirtualRun, _ path: ReferenceWritableKeyPath<VirtualRun, VirtualRun.Ticket?>)
     -> Bool
   {
@@ -91,7 +98,7 @@ extension BatchWorld {
     return ticket.hasStarted
   }
 
-  /// What is left of a `Retry-After` that holds back the run's first request.
+  /// The remaining time of a `Retry-After` pause that delays the run's first request, or nil if there is none.
   private func remainingPause(_ run: VirtualRun) -> Duration? {
     guard !run.hasBegun, let key = run.task.traits.key, fault != .ignoresRetryAfter,
       let end = workers[run.node].gates[run.owner]?.pausedUntil(key), end > now
@@ -155,7 +162,7 @@ extension BatchWorld {
       return
     }
     let isLast = run.responses == run.task.route.count - 1
-    // Before the request's slot is free, or the next request would slip through.
+    // Pause the key before releasing the request's slot. Otherwise the next request would start despite `Retry-After`.
     if isLast, case .error(let error) = run.ending, let length = error.retryAfter, let key = run.task.traits.key,
       workers[run.node].enforcesLimits
     {
@@ -166,7 +173,7 @@ extension BatchWorld {
     if isLast { run.step = .finish } else { (run.step, run.responses) = (.admitRequest, run.responses + 1) }
   }
 
-  /// A task without requests acts, if ever, at some moment of its run.
+  /// Runs a task that makes no requests. Its side effect, if any, happens at a random time during the run.
   private mutating func work(_ run: VirtualRun) {
     begin(run)
     run.step = .finish
@@ -177,7 +184,7 @@ extension BatchWorld {
     resume(run, after: run.serviceTime)
   }
 
-  // MARK: Giving back
+  // MARK: Releasing resources
 
   /// Frees everything that an attempt holds or waits for, at whatever step it ends.
   mutating func releaseSlots(of run: VirtualRun) {
@@ -186,7 +193,9 @@ extension BatchWorld {
     if let ticket = run.taskTicket.take() { leave(ticket, of: run, .abandoned) }
   }
 
-  /// - Returns: whether the gate excuses a failure.
+  /// Releases the connection and the ticket of the current request.
+  ///
+  /// - Returns: whether the gate excuses the failure, so that it does not count against the task's attempts.
   @discardableResult
   private mutating func endRequest(of run: VirtualRun, _ outcome: HostOutcome) -> Bool {
     release(.connection(host: run.host), of: run)

@@ -2,7 +2,9 @@ import Batch
 import Clockwork
 import Messages
 
-/// What nodes do with their shards.
+/// Simulates how nodes execute shards: queuing a run (an attempt) for each task, choosing its outcome, and reporting
+/// its result. A run "acts" when it has an external side effect. A node whose `enforcesLimits` is false simulates an
+/// older release.
 extension BatchWorld {
   private static let stragglerFactor = 30
   private static let longestAttempt = Duration.seconds(20)
@@ -24,6 +26,7 @@ extension BatchWorld {
     pickUpRuns(on: node)
   }
 
+  /// Checks a concurrency limit for nodes of an older release, for which the coordinator must enforce the limit itself.
   private mutating func checkReleasedLimit(_ run: VirtualRun) {
     guard run.task.limit?.concurrency != nil, let life = coordinator?.life else { return }
     let awaited = workers.filter { !$0.enforcesLimits }.flatMap { worker in
@@ -32,11 +35,12 @@ extension BatchWorld {
     checkers.limits.received(run, among: awaited, at: now)
   }
 
+  /// Starts processing queued runs while the node has capacity.
   private mutating func pickUpRuns(on node: Int) {
     while let run = workers[node].pickUp(fault, at: now) { proceed(run) }
   }
 
-  /// Draws how the attempt will end and how long it takes.
+  /// Begins an attempt, and randomly chooses its outcome and duration.
   mutating func begin(_ run: VirtualRun) {
     let (node, task) = (run.node, run.task)
     (run.ending, run.beganAt) = (ending(of: task, on: node), now)
@@ -91,7 +95,7 @@ extension BatchWorld {
     pickUpRuns(on: run.node)
   }
 
-  /// What became of it outside, whatever anybody is told.
+  /// Informs the checkers of the run's actual side effects, regardless of what the node reports to the coordinator.
   mutating func noteEnd(of run: VirtualRun) {
     checkers.arrivals.ended(run, at: now)
     guard run.hasBegun else { return }
@@ -100,7 +104,8 @@ extension BatchWorld {
     if run.hasActed { checkers.pools.acted(BatchTask(batch: run.batch, index: run.index), at: now) }
   }
 
-  /// What a node has not begun goes back at once: it drains, or was asked for it.
+  /// Immediately returns the matching runs that have not begun to the coordinator, because the node is draining or was
+  /// asked to return them.
   mutating func handBack(on node: Int, where isMeant: (VirtualRun) -> Bool = { _ in true }) {
     let error = AttemptError(
       code: .rejected, json: Array("{\"code\":\"rejected\"}".utf8)[...], isRetryable: true, mayHaveActed: false,

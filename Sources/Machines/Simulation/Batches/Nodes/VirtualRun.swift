@@ -2,9 +2,10 @@ import Clockwork
 import Gate
 import Messages
 
-/// One attempt on a virtual node.
+/// One attempt on a simulated node. The attempt "acts" when it has an external side effect, such as a request that
+/// reaches a host.
 ///
-/// A class, because every step of the attempt changes it.
+/// This is a class because every step of the attempt mutates it.
 final class VirtualRun {
   /// What the attempt does next. The order is that of a real node; the steps from `admitRequest` to `receive` repeat
   /// for each request.
@@ -16,15 +17,15 @@ final class VirtualRun {
     case finish
   }
 
-  /// How an attempt ends if nothing comes between.
+  /// The outcome of the attempt, unless it is interrupted.
   enum Ending {
     case ok
     case error(AttemptError)
-    /// Its first request reaches the host, and times out without a response.
+    /// The first request reaches the host, and times out without a response.
     case hang(AttemptError)
     /// The node finds that it cannot begin the task.
     case unbegun(AttemptError)
-    /// The node's process ends with it.
+    /// The attempt crashes the node's process.
     case nodeDown
 
     var acts: Bool {
@@ -36,38 +37,43 @@ final class VirtualRun {
     }
   }
 
-  /// A claim at the gate, as `GateTicket` keeps it.
+  /// Tracks a task or request at the gate (the node's rate and concurrency limiter), like `GateTicket` in production.
+  /// After admission, the ticket also needs the gate's permission to start.
   struct Ticket {
     let claim: Claim
     var hasStarted = false
+    /// Whether the ticket is waiting for permission to start.
     var isStarting = false
     var startGrantedAt: Instant?
+    /// Multiplies the time for which a permission to start stays valid. Doubles with each permission.
     var leniency = 1
   }
 
   let number: Int
   let node: Int
-  /// By the name under which the node knows it.
+  /// The ID by which the node knows the attempt's shard.
   let shard: UUIDv7
   let batch: Int
-  /// The coordinator that sent it, and that coordinator's identity.
+  /// The index of the coordinator that sent the attempt.
   let seat: Int
+  /// That coordinator's identity, by which nodes recognize it across restarts.
   let owner: Int
   let index: Int
   let task: VirtualTask
   let arrivedAt: Instant
 
   var step = Step.admitTask
+  /// The wait reason that the node reports until the attempt begins.
   var hold = HoldReason.capacity
-  /// When it got a share of the node's capacity.
+  /// When the attempt left the node's queue and started to count against its capacity.
   var pickedUpAt: Instant?
   var beganAt: Instant?
-  /// Nil until it begins.
+  /// Nil until the attempt begins.
   var ending: Ending?
   var hasActed = false
-  /// How long the task works, or each of its responses takes.
+  /// The duration of the task's work or, if the task makes requests, of each response.
   var serviceTime = Duration.zero
-  /// Requests that have a response.
+  /// The number of responses received so far, not counting the final one.
   var responses = 0
   var taskTicket: Ticket?
   var requestTicket: Ticket?
@@ -80,7 +86,7 @@ final class VirtualRun {
   }
 
   var hasBegun: Bool { ending != nil }
-  /// Of its current request.
+  /// The host of the current request.
   var host: UInt32 { task.route[responses] }
 }
 

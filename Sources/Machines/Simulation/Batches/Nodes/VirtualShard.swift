@@ -2,28 +2,35 @@ import Batch
 import Clockwork
 import Messages
 
-/// A shard as its node holds it: what has not ended, and what it has to tell until its coordinator has all of it.
+/// A shard as stored on a simulated node: its unfinished attempts, and the results that the node retains until the
+/// coordinator has received them all.
+///
+/// A life is a number that identifies one coordinator process, from its start to its exit.
 struct VirtualShard {
+  /// The index of the coordinator that sent the shard.
   let seat: Int
-  /// The identity of the coordinator that sent it.
+  /// That coordinator's identity, by which nodes recognize it across restarts.
   let owner: Int
-  /// The life of that coordinator.
+  /// The life of the coordinator process that sent the shard.
   let sentBy: Int
-  /// The coordinator's that asked for it last, and its own name for it.
+  /// The life of the coordinator process that most recently requested the shard's results.
   private(set) var life: Int
+  /// That process's own ID for the shard.
   private(set) var name: ShardID
   let batch: UUIDv7
   let indexes: [Int]
   let takenAt: Instant
-  /// Attempts without an end.
+  /// The task indexes of the unfinished attempts.
   var open: Set<Int>
+  /// The results so far, in the order of the result stream.
   var told: [AttemptResult] = []
-  /// Whether nobody has read it for the whole grace period.
+  /// Whether the shard has had no reader for the entire grace period, after which its tasks are stopped.
   var isPastGrace = false
+  /// Decides when to report the tasks that have not started.
   var starts: VirtualStartReporter
-  /// The request on which they are told.
+  /// The number of the request whose response streams the results, or nil if there is none.
   private(set) var reader: Int?
-  /// Raised with each change of who reads.
+  /// Incremented whenever `reader` is set, so that outdated expiry timers can be ignored.
   private(set) var round = 0
 
   init(_ shard: Shard, seat: Int, owner: Int, life: Int, isRepeatable: Bool, at now: Instant) {
@@ -38,8 +45,9 @@ struct VirtualShard {
     round += 1
   }
 
+  /// Records which coordinator process has attached to the shard.
   mutating func take(up request: VirtualRequest) { (life, name) = (request.life, request.shard) }
 
-  /// Whether nobody has read it since that change.
+  /// Whether the shard has had no reader since `round` had the given value.
   func isForsaken(since round: Int) -> Bool { reader == nil && self.round == round }
 }

@@ -1,11 +1,12 @@
-/// The worker processes and the connections of a virtual node. Runs get them first come, first served.
+/// The worker processes and connections of a simulated node. Each is a slot, and runs (attempts, identified by number)
+/// get slots in FIFO order.
 struct VirtualSlots {
   enum Kind: Hashable {
     case process(type: String)
     case connection(host: UInt32)
   }
 
-  /// The holders, followed by the runs that wait.
+  /// For each kind, the runs that hold a slot, followed by the runs that wait for one.
   private var queues: [Kind: [Int]] = [:]
   private let processes: [String: Int]
   private let connectionsPerHost: Int?
@@ -14,22 +15,25 @@ struct VirtualSlots {
     (self.processes, self.connectionsPerHost) = (processes, connectionsPerHost)
   }
 
-  /// - Returns: false if the run has to wait until a `release` names it.
+  /// Acquires a slot, or queues the run for one.
+  ///
+  /// - Returns: false if the run must wait until a call to `release` returns its number.
   mutating func take(_ kind: Kind, for run: Int) -> Bool {
     guard let count = count(of: kind) else { return true }
     queues[kind, default: []].append(run)
     return queues[kind, default: []].count <= count
   }
 
-  /// Ends the run's hold on a slot, or its wait for one.
+  /// Releases the run's slot, or removes the run from the queue.
   ///
-  /// - Returns: the run that gets the slot.
+  /// - Returns: the waiting run that gets the freed slot, if any.
   mutating func release(_ kind: Kind, of run: Int) -> Int? {
     guard let count = count(of: kind), let position = queues[kind]?.firstIndex(of: run) else { return nil }
     queues[kind]?.remove(at: position)
     return position < count ? queues[kind]?.dropFirst(count - 1).first : nil
   }
 
+  /// The number of slots, or nil if unlimited.
   private func count(of kind: Kind) -> Int? {
     switch kind {
     case .process(let type): processes[type]

@@ -1,25 +1,31 @@
 import Clockwork
 import Messages
 
-/// Decides when a virtual shard reports which of its tasks have not begun, by the rules of a node's `StartReporter`.
+/// Decides when a simulated node sends a shard's start report, which lists the tasks that have not started yet. Follows
+/// the rules of the production `StartReporter`.
 struct VirtualStartReporter {
   private static let urgentDelay = Duration.milliseconds(10)
   private static let interval = Duration.milliseconds(500)
 
-  /// The shard has non-repeatable tasks.
+  /// Whether the shard has non-repeatable tasks (unsafe to run twice), whose starts are reported sooner.
   private let isUrgent: Bool
-  /// What the coordinator believes; nil until it has the first report.
+  /// The unstarted tasks as known to the coordinator. Nil until the first report.
   private var reported: [HeldTask]?
   private var due = Instant.distantFuture
 
   init(isUrgent: Bool) { self.isUrgent = isUrgent }
 
-  /// The shard has a new reader. Like the methods below, it returns when to call `report`, if that time is new.
+  /// Restarts reporting when a coordinator attaches to the shard's result stream.
+  ///
+  /// - Returns: the time at which to call `report`, or nil if that time is unchanged.
   mutating func begin(at now: Instant) -> Instant? {
     (reported, due) = (nil, .distantFuture)
     return schedule(now)
   }
 
+  /// Schedules an early report if the shard is urgent.
+  ///
+  /// - Returns: the time at which to call `report`, or nil if that time is unchanged.
   mutating func taskBegan(at now: Instant) -> Instant? {
     isUrgent && reported?.isEmpty == false ? schedule(now + Self.urgentDelay) : nil
   }
@@ -28,7 +34,9 @@ struct VirtualStartReporter {
 
   func isDue(at now: Instant) -> Bool { due <= now }
 
-  /// - Returns: whether the list is news to the coordinator, and when to look again.
+  /// Records `held` as the current list of unstarted tasks.
+  ///
+  /// - Returns: whether the list has changed and must be sent, and when to call this method again.
   mutating func report(_ held: [HeldTask], at now: Instant) -> (isNews: Bool, next: Instant?) {
     due = .distantFuture
     return (exchange(&reported, with: held) != held, held.isEmpty ? nil : schedule(now + Self.interval))

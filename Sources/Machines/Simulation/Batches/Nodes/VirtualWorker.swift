@@ -2,7 +2,10 @@ import Batch
 import Clockwork
 import Messages
 
-/// One node's process, as far as a coordinator has to do with it.
+/// A simulated node, reduced to the behavior that a coordinator can observe.
+///
+/// A run is an attempt. A gate enforces one coordinator's rate and concurrency limits. A coordinator has a seat (its
+/// index in the simulation) and an identity (by which nodes recognize it across restarts).
 struct VirtualWorker {
   private static let storeTags = [NodeTag.store(VirtualTask.store).name: ""]
 
@@ -10,52 +13,55 @@ struct VirtualWorker {
   let name: String
   let capacity: Int
   let types: [String]
-  /// Of types of which it runs fewer at once than it has places: a worker has so many processes.
+  /// The number of worker processes by task type, for types whose concurrency is limited separately from `capacity`.
   let places: [String: Int]
-  /// Connections that it has to one host; nil for as many as it likes.
+  /// The maximum number of connections to one host, or nil for no limit.
   let toHost: Int?
-  /// The value of its one tag.
+  /// The value of the node's site tag, which tasks can require.
   let site: String?
-  /// False for a released version, which knows neither leases nor start reports.
+  /// False simulates an older release, which does not enforce limits or report which tasks have started.
   var enforcesLimits = true
   var isUp = true
-  /// Not only the process is down: nothing answers.
+  /// Whether the entire machine is down, so that connections time out instead of being refused.
   var isHostGone = false
-  /// Raised by each start: what was under way for an earlier process is dropped.
+  /// Identifies the current process. Incremented when the process exits, so that its pending events are dropped.
   var life = 1
-  /// Cut off from the coordinator.
+  /// Whether the node is partitioned from the coordinator.
   var isCut = false
-  /// Raised by each cut and each healing.
+  /// Incremented whenever a partition starts or heals.
   var cutRound = 0
-  /// Takes no shards: 503.
+  /// Whether the node rejects all shards with status 503.
   var isRefusing = false
   var defect: BatchScenario.Defect?
   var isDraining = false
-  /// So many times as long as others.
+  /// The factor by which this node's tasks and event loop delays take longer than normal.
   var slowness = 1
-  /// The loops that run tasks do nothing until then.
+  /// The event loops that run tasks are stalled until this time.
   var stalledUntil = Instant.zero
-  /// The loop that has the gates' timers, the lease sessions and the start reports.
+  /// The first event loop is stalled until this time. That loop serves the gates and reports which tasks have started.
   var firstLoopStalledUntil = Instant.zero
-  /// By identity: shards of an older life of a coordinator are refused.
+  /// The newest process number seen for each coordinator identity. Shards from older processes are rejected.
   var epochs: [Int: Int] = [:]
 
+  /// The shards that the node currently stores, by ID.
   var shelf: [UUIDv7: VirtualShard] = [:]
-  /// Every shard that was taken since is there, or its coordinator let it go.
+  /// Every shard accepted since this time is still in `shelf`, unless its coordinator has released it.
   var knowsSince = Instant.zero
-  /// Shards that a coordinator was told to be unknown: they must not begin any more.
+  /// Shards that the node has reported as unknown to a coordinator. They must not start if they arrive later.
   var denied: Set<UUIDv7> = []
   var history = ShardHistory(id: 1)
-  /// Every shard that this process has taken, for the checkers.
+  /// Every shard that this process has accepted. Used by the checkers.
   var taken: Set<UUIDv7> = []
-  /// By the identity of the coordinator.
+  /// The gates, by coordinator identity.
   var gates: [Int: VirtualGate] = [:]
   var slots: VirtualSlots
   private(set) var runs: [Int: VirtualRun] = [:]
-  /// By coordinator, what waits for capacity; they take turns.
+  /// The numbers of the runs that wait for capacity, by seat. The queues are served round-robin.
   private var lines: [Int: [Int]] = [:]
+  /// The seat whose queue is served next.
   private var turn = 0
-  /// Runs that use capacity, including those that wait at the gate or for a slot.
+  /// The number of runs that use capacity, including those that wait at the gate, for a worker process or for a
+  /// connection.
   private var pickedUp = 0
 
   init(
@@ -70,9 +76,10 @@ struct VirtualWorker {
 
   static func name(_ number: Int) -> String { "n\(number)" }
 
+  /// Returns a node with a random configuration.
   static func drawn(_ number: Int, using generator: inout SplitMix64) -> VirtualWorker {
     let capacity = [1, 4, 16, 100].randomElement(using: &generator)!
-    // Every type has a node.
+    // Node 0 supports all types, so that every task can run somewhere.
     let rare = number == 0 ? 3 : Int.random(in: 1...3, using: &generator)
     let places = Bool.random(using: &generator) ? ["echo": Int.random(in: 1...4, using: &generator)] : [:]
     return VirtualWorker(
@@ -83,10 +90,10 @@ struct VirtualWorker {
 
   var load: Int { runs.count }
   var isReachable: Bool { isUp && !isCut }
-  /// More than this it does not take.
+  /// The node rejects a shard that would raise `load` above this limit.
   var mostHeld: Int { capacity * 4 + 64 }
 
-  /// In the order of their arrival.
+  /// The runs in order of arrival.
   var sortedRuns: [VirtualRun] { runs.values.sorted { $0.number < $1.number } }
 
   mutating func add(_ run: VirtualRun) {
@@ -94,7 +101,7 @@ struct VirtualWorker {
     lines[run.seat, default: []].append(run.number)
   }
 
-  /// Gives the next attempt its share of the capacity.
+  /// Dequeues the next run and counts it against the capacity. Returns nil if the node is full or no run is queued.
   mutating func pickUp(_ fault: PlantedBatchFault?, at now: Instant) -> VirtualRun? {
     guard pickedUp < capacity else { return nil }
     let waiting = lines.filter { !$0.value.isEmpty }.keys.sorted()
@@ -105,7 +112,7 @@ struct VirtualWorker {
     return runs[number]
   }
 
-  /// How its defect ends an attempt of the task; nil if it does not affect that.
+  /// The outcome that the node's `defect` forces on an attempt of the task, or nil if the task is unaffected.
   func defectEnding(of task: VirtualTask, _ fault: PlantedBatchFault?) -> VirtualRun.Ending? {
     guard let defect, task.route.isEmpty == (defect == .failsWork) else { return nil }
     switch defect {
@@ -120,7 +127,7 @@ struct VirtualWorker {
     }
   }
 
-  /// The tasks of a shard that have not begun, by index.
+  /// The tasks of a shard that have not begun, sorted by index, each with the reason why it waits.
   func held(of shard: UUIDv7, at now: Instant) -> [HeldTask] {
     runs.values.filter { $0.shard == shard && !$0.hasBegun }.sorted { $0.index < $1.index }.map { run in
       guard enforcesLimits else { return HeldTask(index: run.index) }
@@ -131,13 +138,13 @@ struct VirtualWorker {
     }
   }
 
-  /// Takes an attempt out, at whatever step it is.
+  /// Removes a run, whether it is queued or in progress.
   mutating func remove(_ run: VirtualRun) {
     runs[run.number] = nil
     if run.pickedUpAt == nil { lines[run.seat]?.removeAll { $0 == run.number } } else { pickedUp -= 1 }
   }
 
-  /// The process is gone, and everything in it.
+  /// Simulates the exit of the process, which loses all in-memory state.
   mutating func die() {
     (isUp, isDraining, isRefusing) = (false, false, false)
     (runs, lines, pickedUp, gates) = ([:], [:], 0, [:])
@@ -148,7 +155,7 @@ struct VirtualWorker {
     (history, taken) = (ShardHistory(id: UInt64(life)), [])
   }
 
-  /// What it says to a coordinator.
+  /// The status report that the node sends to the coordinator in `seat`.
   func report(_ availability: NodeReport.Availability, to seat: Int, _ fault: PlantedBatchFault?) -> NodeReport {
     let prefers = fault == .takesSides && seat == 0
     var report = NodeReport(

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Nobody who runs and can be reached is taken for dead.
+/// Checks the failure detector's accuracy: no running, reachable member is declared dead. Members that a fault has
+/// recently affected (`excusedUntil`) or still isolates (`isHelpless`) are exempt.
 struct AccuracyChecker {
   private(set) var failures: [Finding] = []
 

@@ -1,7 +1,7 @@
 import Clockwork
 import Swim
 
-/// Everybody who watches a virtual cluster.
+/// All invariant checkers of the membership (SWIM gossip) simulation.
 struct Checkers {
   var accuracy = AccuracyChecker()
   var completeness = CompletenessChecker()
@@ -10,7 +10,7 @@ struct Checkers {
   var packetSizes = PacketSizeChecker()
   var load: LoadChecker
   var memory: MemoryChecker
-  /// What a scenario said should be seen, and was not.
+  /// The scenario's assertions that failed.
   var unmet: [Finding] = []
 
   init(_ profile: Swim.Configuration, members: Int) {
@@ -19,7 +19,7 @@ struct Checkers {
     memory = MemoryChecker(members: members)
   }
 
-  /// What is looked at every few seconds.
+  /// Runs the periodic checks. Called every few seconds of simulated time.
   mutating func sample(_ nodes: [VirtualNode], over interval: Duration, at now: Instant) {
     for node in nodes where node.condition == .running {
       for member in node.machine.members(at: node.clock.shown(at: now)).dropFirst() {
@@ -30,7 +30,7 @@ struct Checkers {
     load.endWindow(of: interval, nodes, at: now)
   }
 
-  /// Cheap enough to be asked after every event.
+  /// Whether any check has failed. Cheap enough to call after every event.
   var haveFailed: Bool {
     !(accuracy.failures.isEmpty && completeness.failures.isEmpty && convergence.failures.isEmpty
       && incarnations.failures.isEmpty && packetSizes.failures.isEmpty && load.failures.isEmpty

@@ -1,13 +1,16 @@
 import Clockwork
 import Swim
 
-/// Whoever crashed or left is known to be gone by everybody within the profile's bound.
+/// Checks the failure detector's completeness: every member notices a crash or leave within the time bound of the
+/// timing profile. Observers that a fault has recently affected (`excusedUntil`) are exempt.
 struct CompletenessChecker {
   private(set) var failures: [Finding] = []
+  /// How many times an observer was checked for having detected a crash.
   private(set) var crashChecks = 0
 
-  /// The contract's bounds: 10 s on one machine, 30 s in a building. A suspect's time grows with the logarithm of a
-  /// larger cluster, and whose turn it is to be probed is left to chance.
+  /// Returns the documented detection time: 10 s for the `local` profile, and 30 s for `lan`. Larger clusters get more
+  /// time, because the suspicion timeout grows with the logarithm of the cluster size, and members are probed in random
+  /// order.
   static func bound(_ profile: Swim.Configuration, members: Int, isLeave: Bool) -> Duration {
     if isLeave { return profile.probeInterval * 3 }
     let isLocal = profile.suspicionMultiplier == Swim.Configuration.local.suspicionMultiplier

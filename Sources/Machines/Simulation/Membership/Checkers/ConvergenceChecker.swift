@@ -1,6 +1,7 @@
 import Swim
 
-/// In the end all that run hold exactly each other alive, at the same address, incarnation and meta.
+/// Checks that the cluster has converged at the end of a run. Every running member must see exactly the running members
+/// as alive, each with its current address, incarnation and metadata.
 struct ConvergenceChecker {
   private(set) var failures: [Finding] = []
 

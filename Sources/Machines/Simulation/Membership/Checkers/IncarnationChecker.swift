@@ -1,11 +1,13 @@
 import Clockwork
 import Swim
 
-/// No member's view of another's incarnation goes back. Only a name begins again that was gone for so long that the
-/// protocol has forgotten it, or that may be taken over from another address.
+/// Checks that the incarnation number (SWIM's per-member version) that one member sees for another never decreases. It
+/// may start over only if the member was gone long enough to be forgotten, or if a member at another address may
+/// reclaim its name.
 struct IncarnationChecker {
   private struct Key: Hashable {
     let observer: Int
+    /// Distinguishes the observer's processes across restarts.
     let life: Int
     let subject: String
   }

@@ -1,25 +1,29 @@
 import Clockwork
 import Swim
 
-/// What a member sends by itself is bounded by its profile and by the news there is, whatever the size of the cluster;
-/// beyond it, it only answers what it is asked.
+/// Checks that no member sends too many datagrams. Apart from responses, a member's traffic must be bounded by its
+/// timing profile and by the number of updates that it has to gossip, regardless of the cluster size.
 struct LoadChecker {
-  /// Some seconds of one member.
+  /// One member's traffic during one sampling interval.
   private struct Window {
     var sent = 0
-    /// Answers that it owes.
+    /// The number of datagrams that the member may send in response to the messages that it received.
     var asked = 0
+    /// The number of leave messages that the member may send.
     var goodByes = 0
-    /// At the window's beginning: whose life it was, what lay in its queue, and what had ever been put there.
+    /// This and the following properties are sampled at the start of the window. `life` changes when the member
+    /// restarts.
     var life = 0
+    /// The number of broadcasts in the gossip queue.
     var queued = 0
+    /// The number of broadcasts ever queued.
     var newsEver = 0
     var transmitLimit = 0
   }
 
-  /// A leaving member tells so many others itself.
+  /// The maximum number of members that a leaving member notifies directly.
   private static let goodByes = 64
-  /// A clock may go too fast, and a window may cut an interval in two.
+  /// A margin for clocks that run fast, and for protocol intervals that straddle two windows.
   private static let clockShare = 1.1
 
   private let profile: Swim.Configuration
@@ -35,8 +39,8 @@ struct LoadChecker {
 
   mutating func leaves(_ number: Int) { windows[number].goodByes = Self.goodByes }
 
-  /// A ping asks for an answer; a ping on behalf of another for itself, a nack and an answer that comes after all; an
-  /// accusation for what refutes it.
+  /// Raises a member's allowance for the messages that it received. A ping allows an ack. An indirect ping allows the
+  /// relayed ping, a nack and a late ack. A suspect or dead message about the member itself allows a refutation.
   mutating func heard(_ messages: [Message], _ number: Int) {
     for message in messages {
       switch message {
@@ -68,15 +72,16 @@ struct LoadChecker {
 
   private func probes(_ interval: Duration) -> Int {
     let begun = Int(interval / profile.probeInterval * Self.clockShare) + 1
-    // A ping, those who are asked, and a word to the accused.
+    // Each probe may send a ping, the indirect ping requests, and a suspect message to the target.
     return begun * (2 + profile.indirectChecks)
   }
 
-  /// Each datagram of gossip holds some news, and each piece of news is sent so many times at most.
+  /// The maximum number of gossip datagrams in a window. Each carries at least one broadcast, and each broadcast is
+  /// sent at most `transmitLimit` times.
   private func gossip(_ window: Window, _ node: VirtualNode, _ interval: Duration) -> Int {
     let rounds = Int(interval / profile.gossipInterval * Self.clockShare) + 1
     let share = rounds * profile.gossipNodes
-    // What an earlier life had to say is not known any more.
+    // The member has restarted, so the broadcast count of its earlier process is lost.
     guard window.life == node.life else { return share }
     let news = window.queued + node.machine.totalBroadcasts - window.newsEver
     return min(share, news * max(window.transmitLimit, node.machine.transmitLimit))

@@ -1,7 +1,7 @@
 import Clockwork
 import Swim
 
-/// What a machine holds is bounded by the number of members that there are.
+/// Checks that the memory use of each member's `Swim` state machine is bounded by the cluster size.
 struct MemoryChecker {
   private let members: Int
   private(set) var failures: [Finding] = []
@@ -10,10 +10,11 @@ struct MemoryChecker {
 
   mutating func check(_ node: VirtualNode, at now: Instant) {
     let held = node.machine.resourceCounts
-    // The table never holds this member itself, and a name is either in it or departed.
+    // The member table excludes the member itself, and a name is either in the table or a tombstone, never both.
     expect(held.members + held.tombstones, atMost: members - 1, "members", node, now)
     expect(held.broadcasts, atMost: members, "broadcasts", node, now)
-    // Each member may be suspected and dialled, with a few timers for each; each asks for a few relays at a time.
+    // Each peer may be suspected and connected to, which takes a few timers. Each peer may also request a few relays
+    // (indirect probes) at a time.
     expect(held.timers, atMost: 64 + 32 * members, "timers", node, now)
     expect(held.relays, atMost: 32 + 8 * members, "relays", node, now)
     expect(held.exchanges, atMost: 32 + members, "exchanges", node, now)

@@ -1,11 +1,11 @@
 import Swim
 
-/// Every datagram has at most 1,400 bytes, holds no more parts than old members can read, and says after decoding what
-/// it said before.
+/// Checks that every gossip datagram has at most 1,400 bytes, contains no more messages than older versions can read,
+/// and decodes to the messages that were encoded.
 struct PacketSizeChecker {
   private(set) var failures: [Finding] = []
 
-  /// Whatever the configuration says: this is what peers and networks were promised.
+  /// The size limit that peers and networks rely on. It is deliberately independent of the configuration.
   private static let mostBytes = 1400
 
   mutating func sent(_ messages: [Message], as bytes: [UInt8], by name: String) {
