@@ -1,29 +1,37 @@
 package import JSON
 internal import Substitution
 
-/// A task that a flow adds to its batch.
+/// A task that a flow (a task that runs a scripted sequence of HTTP requests) adds to its batch.
 package struct FlowChild: Sendable {
-  /// A task object; for `again`, the changes to the flow's own task.
+  /// The task as a JSON object. For an `again` step, only the changes to the flow's own task.
   package let task: JSONValue
+  /// Whether the task comes from an `again` step.
   package let isAgain: Bool
+  /// The deduplication key. A batch accepts only the first task with a given key.
   package let once: String?
 }
 
-/// `add` or `again`.
+/// A flow step that adds a task to the batch. `add` adds any task, and `again` adds the same flow with other values for
+/// its variables.
 struct AddStep: Sendable {
+  /// The template for one member of the added task's `args`, by how its placeholders are filled in.
   enum Argument: Sendable {
     case value(Template)
     case url(Template)
-    /// The `vars` of a flow, which must not take data from a response for placeholders.
+    /// The `vars` of an added flow. They are escaped, so that the flow does not interpret response data as
+    /// placeholders.
     case variables(Template)
   }
 
   let isAgain: Bool
-  /// The task's fields, without `args` if that is written as an object.
+  /// The task's fields. They exclude `args` if `arguments` is set.
   var fields: [(name: String, value: Template)] = []
+  /// The members of `args`, for an added flow or `http` task.
   var arguments: [(name: String, value: Argument)]?
+  /// The template of the deduplication key.
   var once: [Template.Piece]?
 
+  /// Fills in the templates and returns the task to add.
   func child(_ variables: inout Variables) throws(FlowFailure) -> FlowChild {
     let task: JSONValue = try .object { task throws(FlowFailure) in
       for (name, template) in fields {
@@ -55,7 +63,7 @@ struct AddStep: Sendable {
       try variables.write(template, into: &writer, isURL: true, hasSideEffects: FlowPath.hasSideEffects(method?.string))
     case .variables(let template):
       let values = try variables.render(template)
-      // The child would refuse it, and escaping walks each level.
+      // The added flow would reject such a value, and escaping recurses once per nesting level.
       guard !values.isNested(deeperThan: FlowLimits.nesting) else {
         throw FlowFailure(.tooLarge, "the vars of the added flow are nested deeper than \(FlowLimits.nesting)")
       }

@@ -1,9 +1,10 @@
 package import JSON
 
-/// What an answer is, in the words of a message: whoever reads it shall not look for a field in a login page.
+/// Describes an HTTP response in error messages. For example, a user who expected a JSON field learns that the server
+/// sent a login page instead.
 package struct AnswerKind: Sendable {
   let status: Int
-  /// Without parameters; empty where the server names none.
+  /// The media type without parameters. Empty if the response has no `Content-Type`.
   let mediaType: String
 
   private static let longestType = 60
@@ -13,7 +14,9 @@ package struct AnswerKind: Sendable {
     (self.status, mediaType) = (status, type.filter { $0 != " " }.lowercased())
   }
 
-  /// `an HTML page (text/html, 200, 'Please log in')`
+  /// Returns a description such as `an HTML page (text/html, 200, 'Please log in')`.
+  ///
+  /// - Parameter sized: whether to include the size of an HTML page.
   func text(of body: [UInt8], sized: Bool = false) -> String {
     let facts = mediaType.isEmpty ? "\(status)" : "\(mediaType), \(status)"
     if body.isEmpty { return "an empty body (\(facts))" }
@@ -22,7 +25,8 @@ package struct AnswerKind: Sendable {
     return "an HTML page\(sized ? " of \(body.count) bytes" : "") (\(facts)\(words.isEmpty ? "" : ", '\(words)'"))"
   }
 
-  /// `an HTML page (text/html, 200, 'Please log in') where JSON was expected`
+  /// Returns a message for a body that is not valid JSON, such as `an HTML page (text/html, 200, 'Please log in') where
+  /// JSON was expected`.
   package func insteadOfJSON(_ body: [UInt8], _ error: JSONError) -> String {
     let start = body.first { $0 > 0x20 }
     let isMeantAsJSON = start == UInt8(ascii: "{") || start == UInt8(ascii: "[")

@@ -2,12 +2,13 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
-/// What `until` waits for and `assert` checks.
+/// A condition in an `if`, `until` or `assert` of a flow (a task that runs a scripted sequence of HTTP requests).
+/// Evaluation is charged to the flow's work budget, which limits how much the flow computes without yielding.
 indirect enum Condition: Sendable {
   case all([Condition])
   case any([Condition])
   case not(Condition)
-  /// All the tests must hold for what the reference finds.
+  /// True if the referenced value passes all the tests.
   case holds(Reference, [Test])
 
   enum Test: Sendable {
@@ -21,10 +22,10 @@ indirect enum Condition: Sendable {
 }
 
 extension Condition {
-  /// Of a comparison, however little is compared.
+  /// The fixed cost of a comparison, charged to the work budget regardless of the size of the values.
   private static let work = 16
 
-  /// - Throws: when it takes more work than a flow may do in one go, or an operand is not there.
+  /// - Throws: if the work budget is exhausted or an operand is missing.
   func holds(_ variables: inout Variables) throws(FlowFailure) -> Bool {
     switch self {
     case .all(let parts):
@@ -42,7 +43,7 @@ extension Condition {
     }
   }
 
-  /// What does not hold, as it was found: `item.json/ready was false`.
+  /// Describes why the condition is false, using the actual value: `item.json/ready was false`.
   func unmet(_ variables: inout Variables) -> String {
     switch self {
     case .all(let parts):
@@ -57,7 +58,7 @@ extension Condition {
     }
   }
 
-  /// In words, without any value but those of the flow's author.
+  /// The condition in words. The text includes only values that the flow's author wrote, and no response data.
   var text: String {
     switch self {
     case .all(let parts): "all of (\(parts.map(\.text).joined(separator: "; ")))"
@@ -100,7 +101,7 @@ extension Condition.Test {
 }
 
 extension Template {
-  /// As it was written, for messages.
+  /// The template as the user wrote it, for error messages.
   var text: String {
     switch self {
     case .constant(let value): value.text

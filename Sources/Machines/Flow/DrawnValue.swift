@@ -1,6 +1,7 @@
-/// A value that nobody sets and each place gets anew.
+/// A built-in variable of a flow (a task that runs a scripted sequence of HTTP requests). Each placeholder that refers
+/// to a built-in variable gets a newly generated value.
 enum DrawnValue: String, CaseIterable {
   case uuid = "$uuid"
-  /// RFC 3339, in UTC with milliseconds.
+  /// The current time in RFC 3339 format, in UTC with milliseconds.
   case now = "$now"
 }

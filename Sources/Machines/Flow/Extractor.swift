@@ -4,11 +4,15 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
-/// Performs the extractions of consecutive steps, which share a parsed page.
+/// Runs the `extract` steps of a flow (a task that runs a scripted sequence of HTTP requests). Each extraction sets a
+/// variable by a JSON pointer, regular expression or CSS selector. Consecutive steps share the parsed page.
+///
+/// `variables.spend` charges the flow's work budget, which limits how much the flow computes without yielding.
 struct Extractor {
-  /// For each match, beside its bytes.
+  /// The fixed cost of each match, in addition to the cost of copying its bytes.
   private static let matchWork = 20
 
+  /// The most recently parsed page.
   private var parsed: (text: [UInt8], isXML: Bool, trees: PageTrees)?
 
   mutating func extract(_ extraction: Extraction, _ variables: inout Variables) throws(FlowFailure) {
@@ -66,7 +70,7 @@ struct Extractor {
       try variables.spend(matchWork)
       start = whole.upperBound
       guard whole.isEmpty else { continue }
-      // On to the next character, or an empty match would be found for ever.
+      // Advance by one character, or the same empty match would be found forever.
       repeat { start += 1 } while start < text.count && UTF8.isContinuation(text[start])
     }
     return matches

@@ -2,38 +2,40 @@ package import Clockwork
 package import HTML
 package import JSON
 
-/// A request that a flow wants made.
+/// An HTTP request that a flow (a task that runs a scripted sequence of requests) asks its shell to send.
 package struct FlowRequest: Sendable {
-  /// The fields of the `http` task type, with everything filled in.
+  /// The arguments of the `http` task type, with all placeholders filled in.
   package let arguments: JSONValue
-  /// When whoever waits for the answer gives up, besides what the arguments say.
+  /// When to stop waiting for the response. Timeouts in `arguments` also apply.
   package let deadline: Instant?
-  /// Where the fields stand in the flow's arguments, as `/steps/2/poll`.
+  /// The JSON pointer of the request within the flow's arguments, such as `/steps/2/poll`.
   package let place: String
+  /// The HTTP method in lower case, as the step spells it.
   package let verb: String
-  /// Whether the flow refers to the response's body as text, and as JSON.
+  /// Whether the flow needs the response body as text (`needsText`) and as JSON (`needsJSON`).
   package let needsText: Bool
   package let needsJSON: Bool
-  /// A poll repeats its own request after a failure.
+  /// Whether the request belongs to a `poll` step. A poll retries after a failure, so the shell must not.
   package var isPoll = false
-  /// Whether it is a later round of the poll that sent the previous request.
+  /// Whether the request repeats the previous request of the same `poll` step.
   package var isRepetition = false
 }
 
-/// The answer to a request of a flow.
+/// The response to a `FlowRequest`.
 package struct FlowResponse: Sendable {
-  /// An object with `status`, `url`, `http_version`, `headers`, `bytes` and `timing_ms`, as far as `want` named them.
+  /// A JSON object with `url`, `http_version`, and whichever of `status`, `headers`, `bytes` and `timing_ms` the
+  /// request's `want` argument selected.
   package let members: JSONValue
-  /// In UTF-8, where it is a text.
+  /// The body, converted to UTF-8 if it is text.
   package let body: [UInt8]
-  /// The body as JSON is read, where that is not the same.
+  /// The body decoded for JSON parsing, if that differs from `body`.
   let jsonText: [UInt8]?
-  /// For messages, whatever `want` named.
+  /// The status and media type for error messages, available regardless of `want`.
   let kind: AnswerKind
 
   /// - Parameters:
-  ///   - json: the body as JSON is read, whose charsets are others than a page's; nil: the same.
-  ///   - contentType: the header field; nil where there is none.
+  ///   - json: the body decoded by JSON's charset rules, which differ from HTML's; nil if it equals `body`.
+  ///   - contentType: the `Content-Type` header, if any.
   package init(
     members: JSONValue, body: [UInt8], json: [UInt8]? = nil, status: Int = 200, contentType: String? = nil
   ) {
@@ -41,7 +43,7 @@ package struct FlowResponse: Sendable {
     kind = AnswerKind(status: status, contentType: contentType)
   }
 
-  /// A byte order mark before it is none of its own.
+  /// The body parsed as JSON, ignoring a leading byte order mark.
   var json: JSONValue {
     get throws(JSONError) {
       let mark: [UInt8] = [0xef, 0xbb, 0xbf]
@@ -51,15 +53,15 @@ package struct FlowResponse: Sendable {
   }
 }
 
-/// What an answer's variable has: `{{login.status}}`.
+/// A member of a flow variable that holds a response, such as `status` in `{{login.status}}`.
 enum ResponseMember: String, CaseIterable, Sendable {
   case status, url, headers, body, json, bytes
   case httpVersion = "http_version"
   case timing = "timing_ms"
-  /// Of a request with `save`.
+  /// Present only for a request that writes its response to a file with `save`.
   case path, sha256
 
-  /// How `want` names it; nil for what is always there.
+  /// The name that selects this member in a request's `want` list. Nil if the member need not be selected.
   var want: String? {
     switch self {
     case .url, .httpVersion, .path, .sha256: nil
@@ -69,13 +71,14 @@ enum ResponseMember: String, CaseIterable, Sendable {
   }
 }
 
-/// What a request's fields must be: the rules of the `http` task type, which its owner hands in.
+/// The validation rules of the `http` task type, which also apply to a flow's requests. The caller supplies them.
 package struct RequestRules {
   /// The names of the fields.
   package let fields: [String]
-  /// What is wrong with these fields: the pointer of the one at fault, and a text that begins with it.
+  /// Validates a request's fields. Returns the JSON pointer of the invalid field and a message that begins with that
+  /// pointer, or nil if all fields are valid.
   package let problem: (JSONValue) -> (pointer: String, message: String)?
-  /// Compiles a CSS selector. The owner may substitute a cache.
+  /// Compiles a CSS selector. The caller may substitute a cache.
   package var selector: (String) throws(SelectorError) -> Selector = Selector.init
 
   package init(

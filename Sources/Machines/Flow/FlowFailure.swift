@@ -1,6 +1,6 @@
-/// Why a flow ended before its end.
+/// The failure of a running flow (a task that runs a scripted sequence of HTTP requests), or of one of its requests.
 package struct FlowFailure: Error, Equatable, Sendable {
-  /// The contract's error codes that a flow can end with.
+  /// The public API's error codes that a flow can fail with.
   package enum Code: String, Sendable, CaseIterable {
     case timeout, lost, connect, dns, tls, assertion, rejected, `internal`
     case badArguments = "bad_arguments"
@@ -10,19 +10,19 @@ package struct FlowFailure: Error, Equatable, Sendable {
 
   package var code: Code
   package var message: String
-  /// The step that failed, from the flow's arguments; set by the machine.
+  /// The JSON pointer of the failed step within the flow's arguments. `FlowMachine` sets it.
   package var pointer = ""
-  /// nil: as the code suggests.
+  /// If nil, `code` determines whether the failure is retryable.
   package var isRetryable: Bool?
-  /// Of a request that failed: whether it may have been heeded. Of a flow that failed: whether any of its steps may
-  /// have had an effect, so that a second run could have it twice.
+  /// For a failed request, whether the server may have processed it. For a failed flow, whether any step may have had a
+  /// side effect that a retry would repeat.
   package var mayHaveTakenEffect: Bool
 
-  /// `rejected` by this side's own rules about targets.
+  /// Whether the code is `rejected` because the cluster's own rules forbid the target address.
   package var isForbiddenTarget = false
-  /// How long the server wants to be left alone.
+  /// The delay from the server's `Retry-After` header.
   package var retryAfter: Duration?
-  /// The unexpected one, where a server gave it.
+  /// The response with the unexpected status, if the server sent one.
   package var answer: Answer?
 
   package struct Answer: Equatable, Sendable {

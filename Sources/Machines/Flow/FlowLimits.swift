@@ -1,31 +1,37 @@
-/// Every bound of a flow in one place.
+/// The limits and defaults of a flow (a task that runs a scripted sequence of HTTP requests).
 package enum FlowLimits {
-  /// Of a whole flow, at any depth.
+  /// The maximum number of steps in a flow, including nested steps.
   package static let steps = 1000
-  /// `if`, `for_each`, `repeat` and added flows inside each other.
+  /// The maximum nesting depth of `if`, `for_each`, `repeat` and added flows.
   package static let blockNesting = 8
-  /// The rounds of one loop, and the matches of one extraction.
+  /// The maximum number of iterations of one loop, and of matches of one extraction.
   package static let elements = 100_000
-  /// Of a variable's value. A loop can deepen it without end, and comparing recurses.
+  /// The maximum nesting depth of a variable's value. A loop could otherwise nest a value without bound, and comparison
+  /// is recursive.
   package static let valueDepth = 400
+  /// The default iteration limit of a `repeat` loop.
   package static let defaultRounds = 100
-  /// Concurrent rounds of a `for_each`, each of which may hold `variableBytes`.
+  /// The maximum number of concurrent iterations of a `for_each`. Each iteration may hold `variableBytes`.
   package static let atOnce = 64
-  /// Conditions inside conditions, and lists and objects inside what is rendered.
+  /// The maximum nesting depth of conditions, and of lists and objects in a template.
   package static let nesting = 64
-  /// What all variables of a flow hold together, answers included; and one rendered value.
+  /// The maximum total size of a flow's variables, including responses. Also the maximum size of one rendered template.
   package static let variableBytes = 16 << 20
-  /// Of a message that a flow renders.
+  /// The length at which a flow's error message is truncated.
   package static let messageBytes = 1000
-  /// Of all patterns of a flow together, equal ones counted once: instructions after every `{m,n}` was written out,
-  /// and ranges of classes. Each takes a dozen bytes.
+  /// The maximum total size of a flow's compiled regular expressions, with duplicates counted once. The size counts
+  /// instructions (after expanding every `{m,n}`) and character class ranges, which take about 12 bytes each.
   package static let patternSize = 100_000
-  /// Between two rounds of a poll at least; a poll ends by its time, not by a count of its rounds.
+  /// The minimum interval between the requests of a `poll` step. A poll is limited by time, not by a request count.
   package static let shortestPause = Duration.milliseconds(10)
   package static let pause = Duration.seconds(1)
+  /// The maximum of `sleep_s`, `every_s` and `for_s`: 30 days.
   package static let longestWait = Duration.seconds(30 * 86_400)
-  /// What a flow may compute in one go, in steps of a pattern's search and bytes rendered, copied or compared. Each
-  /// takes 25 ns of a core at the worst that was found: a quarter of a second. A step that needs more fails; a flow
-  /// that needs more lets others run between its steps. What is filled in before it runs may take as much once more.
+  /// The work budget: how much a flow may compute without yielding. A unit is one step of a regular expression search,
+  /// or one byte rendered, copied or compared. The worst measured cost of a unit is 25 ns of CPU time, so the budget is
+  /// at most a quarter of a second.
+  ///
+  /// A single step that needs more fails. A flow that needs more yields between its steps. Validating a flow before it
+  /// runs has a separate budget of the same size.
   package static let work = 10_000_000
 }

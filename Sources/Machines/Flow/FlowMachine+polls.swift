@@ -1,19 +1,22 @@
 internal import Clockwork
 
+/// The `poll` step of a flow (a task that runs a scripted sequence of HTTP requests). A poll repeats a request until a
+/// condition holds. One request and the check of its response are a round.
 extension FlowMachine {
+  /// The state of a running poll.
   struct Poll: Sendable {
     let request: RequestStep
     let until: Condition
     let every: Duration
-    /// When it gives up, and after how long that is.
+    /// When the poll times out, and the timeout's length for error messages.
     let deadline: (at: Instant, after: Duration)?
     var roundBegan: Instant
     var rounds = 0
-    /// The server has answered, whatever it was.
+    /// Whether the server has sent any response, even an error.
     var isReached = false
-    /// Why the last round whose end was seen came to nothing; nil when its condition did not hold.
+    /// The error message of the last completed round. Nil if the condition was merely false.
     var trouble: String?
-    /// Until when the server last asked to be left alone.
+    /// The end of the delay that the server's last `Retry-After` header requested.
     var pausedUntil: Instant?
 
     func pauseLeft(at now: Instant) -> Duration? { pausedUntil.flatMap { $0 > now ? $0 - now : nil } }
@@ -34,26 +37,28 @@ extension FlowMachine {
       try keep(response, of: poll.request)
       holds = try poll.until.holds(&variables)
     } catch {
-      // A page may be another one for a moment, and a price a dash.
+      // The error may be temporary. For example, the server may briefly serve another page, or a dash instead of a
+      // price.
       guard error.code == .assertion else { throw error }
       poll.trouble = error.message
     }
     return holds ? try advance(past: place, now) : try rest(poll, now)
   }
 
-  /// What may be better soon costs the poll one round.
+  /// Schedules another round after a transient failure, and rethrows any other failure.
   mutating func roundFailed(_ poll: Poll, _ failure: FlowFailure, _ now: Instant) throws(FlowFailure) -> Effect {
     guard failure.isHiccup(ofKnownServer: poll.isReached) else { throw failure }
     var poll = poll
     if failure.code == .httpStatus { poll.isReached = true }
-    // The last request is cut off by the poll's own end: what was seen before says more.
+    // If the poll's own deadline interrupted the request, the previous round's outcome is more informative.
     let isCutOff = failure.code == .timeout && poll.deadline.map { now + FlowLimits.shortestPause >= $0.at } ?? false
     if !isCutOff || poll.rounds == 1 { poll.trouble = failure.message }
     poll.pausedUntil = failure.retryAfter.map { now + $0 }
     return try rest(poll, now)
   }
 
-  /// Rounds begin `every` after one another, never before the last one's answer is there, nor sooner than that asks.
+  /// Schedules the next round, or throws if it would start after the deadline. Rounds start `every` apart, but never
+  /// before the previous response has arrived and its `Retry-After` delay has passed.
   private mutating func rest(_ poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
     let retryAfter = poll.pauseLeft(at: now)
     let next = max(now + (retryAfter ?? .zero), poll.roundBegan + poll.every)
@@ -69,7 +74,7 @@ extension FlowMachine {
     return .sleep(until: next)
   }
 
-  /// What the last round saw, as the end of a sentence.
+  /// Describes the outcome of the last round, as a suffix for an error message.
   mutating func seen(by poll: Poll) -> String {
     if let trouble = poll.trouble { return ": \(trouble)" }
     guard poll.isReached else { return "" }
@@ -78,7 +83,8 @@ extension FlowMachine {
 }
 
 extension FlowFailure {
-  /// Whether the same request may come to something soon. A name or a certificate that was good a moment ago is.
+  /// Whether the same request may succeed soon. DNS and TLS errors are transient only if the server has responded
+  /// before.
   fileprivate func isHiccup(ofKnownServer isKnown: Bool) -> Bool {
     switch code {
     case .connect, .lost, .timeout: true

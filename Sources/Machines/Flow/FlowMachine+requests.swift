@@ -2,8 +2,11 @@ internal import Clockwork
 internal import JSON
 internal import Substitution
 
+/// Builds the requests of a flow (a task that runs a scripted sequence of HTTP requests), and stores their responses in
+/// the flow's variables.
 extension FlowMachine {
-  /// The request with everything filled in. Of its answer it wants only what the flow refers to.
+  /// Fills in the request's placeholders and returns the effect that sends it. The request's `want` argument selects
+  /// only the parts of the response that the flow refers to.
   mutating func send(_ request: RequestStep, _ poll: Poll?) throws(FlowFailure) -> Effect {
     let needs = needed(request)
     let needed = needs.compactMap { $0 == .body || $0 == .json ? nil : $0.want }
@@ -30,12 +33,13 @@ extension FlowMachine {
     return request.wanted.map(needed.intersection) ?? needed
   }
 
-  /// Keeps of an answer what the flow refers to.
+  /// Stores the parts of the response that the flow refers to, under the request's variable name.
   mutating func keep(_ response: FlowResponse, of request: RequestStep) throws(FlowFailure) {
     let needed = needed(request)
     var answer = KeptAnswer(
       kind: response.kind, members: response.members, hasJSONApart: response.jsonText != nil)
     if needed.contains(.json) || request.mustBeJSON {
+      // Charge the parsing to the work budget, which limits how much the flow computes without yielding.
       try variables.spend(response.body.count / 16)
       do throws(JSONError) { answer.json = try response.json } catch {
         let instead = answer.kind.insteadOfJSON(response.body, error)

@@ -2,6 +2,8 @@ internal import Clockwork
 internal import JSON
 internal import Substitution
 
+/// Executes the steps of a flow (a task that runs a scripted sequence of HTTP requests). Computation is charged to a
+/// work budget, `variables.workLeft`, so that a flow cannot block its event loop. A round is one iteration of a loop.
 extension FlowMachine {
   static let timeRequirement = "must be an RFC 3339 time with its offset, such as 2027-01-31T12:00:00+01:00"
 
@@ -10,12 +12,13 @@ extension FlowMachine {
     return try advance(now)
   }
 
-  /// Does steps until one needs the world.
+  /// Executes steps until one needs the shell to perform an effect, or the flow ends.
   mutating func advance(_ now: Instant) throws(FlowFailure) -> Effect {
     state = .before
     var extractor = Extractor()
     while place < branch?.step.end ?? plan.steps.count {
-      // Others on the loop have a turn before the next step that may be as long.
+      // Yield to other tasks on the event loop once half the budget is spent, because the next step may be as
+      // expensive.
       if variables.workLeft < FlowLimits.work / 2 { return .sleep(until: now) }
       switch plan.steps[place].action {
       case .request(let request): return try send(request, nil)
@@ -64,7 +67,8 @@ extension FlowMachine {
     return .done(value)
   }
 
-  /// Also a constant costs something, or a loop of assignments would never let other tasks run.
+  /// Renders the value of an assignment. Even a constant is charged to the work budget, or a loop of assignments would
+  /// never yield.
   private mutating func assigned(_ template: Template) throws(FlowFailure) -> JSONValue {
     let value = try variables.render(template)
     try variables.spend(20 + (template.isConstant ? value.bytes.count / 16 : 0))
@@ -83,6 +87,7 @@ extension FlowMachine {
 
   // MARK: Concurrent rounds
 
+  /// Starts a concurrent `for_each`. Each round runs in its own copy of this machine.
   private mutating func fork(_ step: RoundsStep) throws(FlowFailure) -> Effect {
     let elements = try Loops.elements(of: try variables.render(step.list))
     var template = self
@@ -91,6 +96,7 @@ extension FlowMachine {
     return .rounds(FlowRounds(step, over: elements, template: template, seed: variables.generator.next()))
   }
 
+  /// Appends the values that the concurrent rounds collected to the flow's lists, and continues at step `end`.
   mutating func join(_ rounds: FlowRounds, end: Int, _ now: Instant) throws(FlowFailure) -> Effect {
     if let failure = rounds.failure { throw failure }
     for (name, list) in rounds.collected.lists.sorted(by: { $0.key < $1.key }) {
@@ -99,6 +105,7 @@ extension FlowMachine {
     return try advance(past: end - 1, now)
   }
 
+  /// Appends a value to a list. A concurrent round buffers its additions to the flow's shared lists until `join`.
   private mutating func collect(_ template: Template, into name: String) throws(FlowFailure) {
     let (value, source) = (try assigned(template), variables.provenance(of: template))
     guard branch?.step.locals.contains(name) == false else {
@@ -115,7 +122,8 @@ extension FlowMachine {
     var text = "does not hold: \(condition.text)"
     if case .holds(let reference, _) = condition { text += "; it is \(variables.glimpse(of: reference))" }
     if let message {
-      // What the message would fill in may be just what is missing: then its text stands as it was written.
+      // The message may refer to the very value that is missing. In that case, use the message with its placeholders
+      // unfilled.
       text = "\((try? variables.text(message)) ?? Template.text(message).text) (\(text))"
     }
     throw FlowFailure(.assertion, text)

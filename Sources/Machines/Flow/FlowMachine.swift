@@ -1,49 +1,59 @@
 package import Clockwork
 package import JSON
 
-/// Runs a flow: says what to do next, and takes what came of it. It does no I/O and owns no clock.
+/// The state machine that runs a flow (a task that runs a scripted sequence of HTTP requests). It does no I/O and reads
+/// no clock. Its shell performs each returned effect and passes the outcome back as the next input.
 ///
-/// The first input is `start`; after that, each effect but the last two is answered by one input of its kind:
-/// `request` by `answered` or `failed`, `add` by `woke` or `failed`, `sleep` and `waitUntil` by `woke`, `rounds` by
-/// `joined`; `outOfTime` may stand in for any but the last. `done` and `failed` end it.
+/// The first input is `start`. The effects `done` and `failed` end the flow. Every other effect expects one input:
+/// - `request` expects `answered` or `failed`.
+/// - `add` expects `woke` or `failed`.
+/// - `sleep` and `waitUntil` expect `woke`.
+/// - `rounds` expects `joined`.
+///
+/// `outOfTime` may replace any of these inputs except `joined`.
 package struct FlowMachine: Sendable {
   package enum Input: Sendable {
     case start
     case answered(FlowResponse)
-    /// The request came to nothing, or its answer is no success.
+    /// The request failed or got an unsuccessful response, or the task could not be added.
     case failed(FlowFailure)
+    /// The wait has ended, or the task was added.
     case woke
+    /// All concurrent rounds have ended.
     indirect case joined(FlowRounds)
-    /// Whoever runs the flow has no more time for it; the text says why.
+    /// The flow has timed out. The string is the error message.
     case outOfTime(String)
   }
 
   package enum Effect: Sendable {
     case request(FlowRequest)
     case sleep(until: Instant)
-    /// `woke` may come early, with this as its date, if the next effect is then held back until this time.
+    /// Wait until a wall-clock time. The shell may send `woke` early, with this time as the date, provided that it
+    /// delays the next effect until this time.
     case waitUntil(Timestamp)
+    /// Add a task to the flow's batch.
     case add(FlowChild)
+    /// Run the rounds (iterations) of a `for_each` concurrently.
     indirect case rounds(FlowRounds)
     case done(JSONValue)
     case failed(FlowFailure)
   }
 
   enum State: Sendable {
-    /// The step at `place` has not begun.
+    /// The step at `place` has not started.
     case before
-    /// Its request is out; as a round of a poll, if it is one.
+    /// A request is in flight. The poll is set if the request belongs to a `poll` step.
     case requesting(RequestStep, Poll?)
-    /// Between two rounds.
+    /// A `poll` step is waiting to repeat its request.
     case resting(Poll)
     /// In a `sleep_s`, `wait_until`, `add` or `again`.
     case waiting
-    /// Other machines run the rounds of its loop, which ends before this step.
+    /// Other machines are running the rounds of a concurrent `for_each`. `end` is the index of the step after the loop.
     case joining(end: Int)
     case over
   }
 
-  /// The state of a machine that runs one concurrent round of another.
+  /// The state of a machine that runs one round of another machine's concurrent `for_each`.
   struct Branch: Sendable {
     let step: RoundsStep
     var collected = CollectedLists()
@@ -51,22 +61,23 @@ package struct FlowMachine: Sendable {
 
   let plan: FlowPlan
   var state = State.before
-  /// The step that runs; behind the last one it is `return`'s turn.
+  /// The index of the current step. After the last step, the machine evaluates the flow's `return` value.
   var place = 0
   var variables: Variables
   var loops = Loops()
   var branch: Branch?
-  /// Something was sent that asks for more than an answer: a second run could have its effect a second time.
+  /// Whether a request with an unsafe HTTP method may have reached its server, so that a retry could repeat a side
+  /// effect.
   package private(set) var mayHaveActed = false
 
-  /// - Parameter seed: of what the flow leaves to chance.
+  /// - Parameter seed: seeds the flow's random values, such as `{{$uuid}}`.
   package init(_ plan: FlowPlan, seed: UInt64 = 0) {
     self.plan = plan
     variables = plan.variables
     variables.generator = SplitMix64(seed: seed)
   }
 
-  /// - Parameter date: what the calendar says now, for those who read it.
+  /// - Parameter date: the wall-clock time, for `{{$now}}` and `{{$uuid}}`.
   package mutating func handle(
     _ input: Input, at now: Instant, date: Timestamp = Timestamp(milliseconds: 0)
   ) -> Effect {
@@ -91,13 +102,13 @@ package struct FlowMachine: Sendable {
         try keep(response, of: request)
         return try advance(past: place, now)
       case (.requesting(_, let poll?), .answered(let response)): return try roundEnded(poll, response, now)
-      // The input itself is not printed: an answer may hold secrets.
+      // The input is not printed, because a response may contain secrets.
       default: preconditionFailure("a flow was given an input that does not fit its step \(place)")
       }
     } catch { return end(error) }
   }
 
-  /// The ledger: did a request that is not safe go out, or may it have? One that surely failed before that did not.
+  /// Updates `mayHaveActed`. A request that is known to have failed before it could take effect does not count.
   private mutating func note(_ input: Input) {
     if case .joined(let rounds) = input { mayHaveActed = mayHaveActed || rounds.mayHaveActed }
     guard case .requesting(let request, _) = state, !request.verb.isSafe else { return }

@@ -1,24 +1,26 @@
 package import JSON
 internal import Substitution
 
-/// A flow as data, checked wholly: every verb, field, name, pattern and pointer, before anything is sent.
+/// A parsed and validated flow (a task that runs a scripted sequence of HTTP requests). Every step, field, variable
+/// name, regular expression and JSON pointer is checked before any request is sent.
 package struct FlowPlan: Sendable {
   let steps: [Step]
-  /// Filled in already, but for what only the running flow has.
+  /// The initial variables, except those whose values are known only at run time.
   let variables: Variables
+  /// The template of the flow's `return` value.
   let value: Template?
-  /// By variable: the parts of its answer that something refers to, so that nothing else is kept.
+  /// The parts of each response that the flow refers to, by variable name. Only these parts are stored.
   let needs: [String: Set<ResponseMember>]
 
-  /// The machine ignores `overrides`, which its shell applies to each request.
+  /// The members of a flow's arguments. `FlowMachine` ignores `overrides`, which its shell applies to each request.
   static let fields = ["vars", "steps", "return", "overrides"]
 
-  /// Of what may stand behind a name: `{{name|url}}`.
+  /// The names of the functions that a placeholder can apply, such as `url` in `{{name|url}}`.
   package static let functions = TextFunction.allCases.map(\.rawValue)
 
   /// Reads a flow's arguments: `{"vars":{…},"steps":[…],"return":…}`.
   ///
-  /// - Throws: `FlowRefusal` with the pointer of the step at fault.
+  /// - Throws: `FlowRefusal` with the JSON pointer of the invalid step.
   package init(_ arguments: JSONValue, rules: RequestRules) throws(FlowRefusal) {
     var reader = PlanReader(rules: rules)
     let fields = try reader.fields(
@@ -41,11 +43,12 @@ package struct FlowPlan: Sendable {
     needs = reader.needs
   }
 
-  /// May it run again when nobody knows how far it came? If each of its requests may be made again.
+  /// Whether the flow can safely run again after an attempt with an unknown outcome. True if all its requests are
+  /// idempotent.
   package var isRepeatable: Bool { steps.allSatisfy { $0.request?.verb.isIdempotent ?? true } }
 
   package var stepCount: Int { steps.count }
 
-  /// Whether it has a step that needs a batch.
+  /// Whether the flow has an `add` or `again` step, which adds tasks to its batch.
   package var addsTasks: Bool { steps.contains { if case .add = $0.action { true } else { false } } }
 }

@@ -1,10 +1,11 @@
 internal import Clockwork
 internal import JSON
 
-/// Schedules the concurrent rounds of a `for_each` with `at_once`, each of which is a machine of its own.
+/// Schedules the concurrent rounds (iterations) of a `for_each` step with `at_once` in a flow (a task that runs a
+/// scripted sequence of HTTP requests). Each round runs in its own `FlowMachine`.
 ///
-/// The shell runs up to `concurrency` rounds at a time, and passes each to `finish` once its machine has ended. When
-/// none runs and `next` has no more, it gives this value back to the flow as `Input.joined`.
+/// The shell runs up to `concurrency` rounds at a time, and passes each to `finish` once its machine has ended. When no
+/// round is running and `next` returns nil, the shell passes this value back to the flow as `Input.joined`.
 package struct FlowRounds: Sendable {
   package struct Round: Sendable {
     let index: Int
@@ -13,19 +14,22 @@ package struct FlowRounds: Sendable {
 
   package let concurrency: Int
   private let template: FlowMachine
+  /// The name of the loop variable.
   private let name: String
   private let elements: [JSONValue]
+  /// The server that the list of elements came from, if any.
   private let source: Provenance
   private var generator: SplitMix64
   private var started = 0
-  /// So many rounds are in `collected`, which keeps the order of the list.
+  /// The number of rounds merged into `collected`. Rounds are merged in the order of `elements`.
   private var merged = 0
-  /// What later rounds have collected, by their index.
+  /// The values collected by rounds that finished out of order, by round index.
   private var unmerged: [Int: CollectedLists] = [:]
   private var collectedBytes = 0
   private(set) var collected = CollectedLists()
-  /// The first one. No round starts after it, and the shell cancels those that run.
+  /// The first failure. No round starts after it, and the shell cancels the running rounds.
   package private(set) var failure: FlowFailure?
+  /// Whether a finished round may have sent a request with side effects.
   private(set) var mayHaveActed = false
 
   /// - Parameter template: the machine at the first step of a round.
@@ -47,7 +51,7 @@ package struct FlowRounds: Sendable {
     return Round(index: started - 1, machine: machine)
   }
 
-  /// - Parameter failure: what its machine ended with; nil if that was `done`.
+  /// - Parameter failure: the round's failure, or nil if the round succeeded.
   package mutating func finish(_ round: Round, failure: FlowFailure?) {
     mayHaveActed = mayHaveActed || round.machine.mayHaveActed
     self.failure = self.failure ?? failure
@@ -65,11 +69,11 @@ package struct FlowRounds: Sendable {
   }
 }
 
-/// What concurrent rounds append to the flow's lists.
+/// The values that the `collect` steps of concurrent rounds append to the flow's lists.
 struct CollectedLists: Sendable {
   static let tooLarge = FlowFailure(.tooLarge, "the rounds collect more than \(FlowLimits.variableBytes) bytes")
 
-  /// The elements are JSON values with commas between them.
+  /// The lists by variable name. `elements` holds comma-separated JSON values.
   private(set) var lists: [String: (elements: [UInt8], source: Provenance)] = [:]
   private(set) var byteCount = 0
 

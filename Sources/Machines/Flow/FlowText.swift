@@ -1,6 +1,7 @@
 package import JSON
 
-/// Escapes data that goes into a flow's arguments, so that the flow reads `{{` in it as text.
+/// Escapes data that is inserted into the arguments of a flow (a task that runs a scripted sequence of HTTP requests),
+/// so that the flow treats `{{` in the data as literal text and not as a placeholder.
 package enum FlowText {
   private static let brace = UInt8(ascii: "{")
 
@@ -15,7 +16,8 @@ package enum FlowText {
     return escaped.isEmpty ? text : escaped + rest
   }
 
-  /// Escapes every string in the value. A flow fills in no member names.
+  /// Escapes every string in the value. Member names are unchanged, because a flow does not expand placeholders in
+  /// them.
   package static func escaped(_ value: JSONValue) -> JSONValue {
     // A JSON escape may hide a brace.
     let mayHaveBraces = [[brace, brace], Array("\\u".utf8)].contains { value.bytes.firstMatch(of: $0) != nil }

@@ -1,18 +1,20 @@
 internal import JSON
 
-/// What a flow keeps of an answer.
+/// The parts of a response that a flow (a task that runs a scripted sequence of HTTP requests) stores in a variable.
 struct KeptAnswer: Sendable {
   let kind: AnswerKind
+  /// A JSON object with the response's metadata, such as `status`, `url` and `headers`.
   let members: JSONValue
-  /// As it came; nil when nobody asks for it.
+  /// The unparsed body. Nil if the flow does not refer to it.
   var body: [UInt8]?
-  /// Nil when nobody asks for it, or when the body is no JSON.
+  /// The parsed body. Nil if the flow does not need it, or if the body is not valid JSON.
   var json: JSONValue?
-  /// Else it is a slice of the body.
+  /// Whether `json` has its own storage. If false, `json` is a slice of the body.
   var hasJSONApart = false
-  /// What it is instead, for messages.
+  /// If the body is not valid JSON, an error message that describes the body.
   var insteadOfJSON: String?
 
+  /// The size in bytes, which counts toward the limit on the flow's variables.
   var size: Int {
     let (text, json) = (body?.count ?? 0, json?.bytes.count ?? 0)
     return members.bytes.count + (hasJSONApart ? text + json : max(text, json))

@@ -3,11 +3,13 @@ internal import HTTP
 internal import JSON
 internal import Substitution
 
+/// Runs the `links` step of a flow (a task that runs a scripted sequence of HTTP requests), which lists the links of an
+/// HTML response. `variables.spend` charges the work budget, which limits how much the flow computes without yielding.
 extension LinksStep {
-  /// For each link, beside its bytes.
+  /// The fixed cost of each link, in addition to the cost of its bytes.
   private static let linkWork = 100
 
-  /// The page's HTTP links in order: absolute, without credentials or fragment, each once.
+  /// Returns the page's distinct HTTP links in document order, as absolute URLs without credentials or fragments.
   func resolve(_ variables: inout Variables) throws(FlowFailure) -> JSONValue {
     guard let page = try variables.find(body), let address = try variables.find(url)?.searchable,
       var base = ParsedURL(address)

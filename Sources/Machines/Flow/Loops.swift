@@ -1,22 +1,29 @@
 internal import JSON
 internal import Substitution
 
-/// The loops that a flow is in, and where its control steps lead.
+/// The stack of active loops in a flow (a task that runs a scripted sequence of HTTP requests). It also executes
+/// control steps, which are the jumps that `if`, `for_each` and `repeat` compile to. A round is one iteration of a
+/// loop.
 struct Loops: Sendable {
   private struct Loop {
     var elements: [JSONValue] = []
+    /// The server that `elements` came from, if any.
     var source = Provenance.other
+    /// The memory that `elements` occupies.
     var bytes = 0
     var rounds = 0
   }
 
-  /// Charged for each control step, so that a loop without requests lets other tasks run.
+  /// Charged to the flow's work budget for each control step, so that a loop without requests still yields to other
+  /// tasks.
   private static let stepWork = 500
 
-  /// The innermost last.
+  /// The active loops, innermost last.
   private var open: [Loop] = []
 
-  /// - Returns: the index of the next step; nil for the one that follows.
+  /// Executes a control step.
+  ///
+  /// - Returns: the index of the step to jump to, or nil to continue with the following step.
   mutating func follow(_ control: Control, _ variables: inout Variables) throws(FlowFailure) -> Int? {
     try variables.spend(Self.stepWork)
     switch control {

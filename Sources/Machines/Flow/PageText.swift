@@ -1,12 +1,13 @@
 internal import Substitution
 
-/// The words that a visitor of a page reads first: its title, or what comes first where it has none.
+/// Makes a short excerpt of a response body for error messages: an HTML page's title, the first words of a page without
+/// a title, or the start of a JSON document.
 package enum PageText {
   private static let longestPage = 16_384
   private static let longestText = 60
-  /// An API's message often follows a code and other members.
+  /// JSON excerpts are longer, because an API's error message often follows a code and other members.
   private static let longestJSON = 120
-  /// A longer word may be a key.
+  /// A longer word is replaced with an ellipsis, because it may be a secret such as an API key.
   private static let longestWord = 24
 
   package static func beginning(of page: [UInt8]) -> String {
@@ -15,7 +16,7 @@ package enum PageText {
       return excerpt(of: Array(rest.prefix(10 * longestJSON)), length: longestJSON)
     }
     var text: [UInt8] = []
-    // An entity takes up to ten bytes.
+    // An HTML entity takes up to ten bytes for one character.
     while !rest.isEmpty, text.count < 10 * longestText {
       let end = rest.firstIndex(of: UInt8(ascii: "<")) ?? rest.endIndex
       text += rest[..<end]
@@ -28,14 +29,14 @@ package enum PageText {
     return words(text)
   }
 
-  /// `script`, `/title`, `!--`
+  /// Returns the name of the tag at the start of the slice, such as `script`, `/title` or `!--`.
   private static func name(of tag: ArraySlice<UInt8>) -> String {
     if tag.starts(with: "<!--".utf8) { return "!--" }
     let name = tag.dropFirst().prefix(8).prefix { $0 > 0x20 && $0 != UInt8(ascii: ">") }
     return String(decoding: name, as: UTF8.self).lowercased()
   }
 
-  /// What follows the tag, and what it says only to programs.
+  /// Returns the bytes after the tag. Also skips the content of comments and of invisible elements such as `script`.
   private static func behind(_ tag: String, _ rest: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     let end =
       switch tag {

@@ -1,7 +1,8 @@
 internal import JSON
 internal import Substitution
 
-/// `add` and `again`.
+/// Parses the steps by which a flow (a task that runs a scripted sequence of HTTP requests) adds tasks to its batch.
+/// `add` adds any task, and `again` adds the same flow with other values for its `vars`.
 extension PlanReader {
   mutating func again(_ field: Field) throws(FlowRefusal) -> Step.Action {
     let fields = try fields(of: field, known: ["again", "once"])
@@ -18,7 +19,8 @@ extension PlanReader {
     let fields = try fields(of: field, known: ["add", "once"])
     guard let task = fields["add"] else { throw refused(field, "needs a task for add") }
     let members = try members(of: task)
-    // A response must not be able to choose the type: only a flow's arguments are escaped.
+    // A response must not be able to choose the task type, because data is escaped only if the type is known to be
+    // `flow`.
     guard let type = task.value["task"]?.string, !type.utf8.contains(UInt8(ascii: "{")) else {
       throw refused(task, "needs task: the name of a task type, such as \"http\", without placeholders")
     }
@@ -37,11 +39,13 @@ extension PlanReader {
     return .add(step)
   }
 
+  /// Parses the step's `once` field, which is the added task's deduplication key.
   private mutating func once(_ fields: [String: Field]) throws(FlowRefusal) -> [Template.Piece]? {
     try fields["once"].map { text throws(FlowRefusal) in try pieces(text) }
   }
 
-  /// Only `vars` is filled in. The placeholders in `steps` and `return` are those of the added flow.
+  /// Parses the arguments of an added flow. Only `vars` is filled in, because the placeholders in `steps` and `return`
+  /// belong to the added flow.
   private mutating func flowArguments(_ field: Field) throws(FlowRefusal) -> [(String, AddStep.Argument)] {
     let fields = try fields(of: field, known: FlowPlan.fields)
     guard let steps = fields["steps"] else { throw refused(field, "needs steps") }

@@ -1,7 +1,8 @@
 internal import JSON
 internal import Substitution
 
-/// `if`, `for_each` and `repeat`, as jumps around their steps.
+/// Parses the `if`, `for_each` and `repeat` steps of a flow (a task that runs a scripted sequence of HTTP requests),
+/// and compiles them to jumps in a flat list of steps. A round is one iteration of a loop.
 extension PlanReader {
   mutating func readIf(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
     let fields = try fields(of: field, known: ["if", "do", "else"])
@@ -10,7 +11,7 @@ extension PlanReader {
     }
     func step(_ control: Control) -> Step { Step(pointer: field.place, verb: "if", action: .control(control)) }
     let (condition, branch) = (try condition(test), steps.count)
-    // A jump gets its target once the steps before that are read.
+    // Append a temporary jump, and replace it below once the index of its target is known.
     steps.append(step(.jump(to: branch)))
     try inBlock(body) { reader throws(FlowRefusal) in try reader.readSteps(body, into: &steps) }
     let bodyEnd = steps.count
@@ -46,6 +47,7 @@ extension PlanReader {
     steps[start] = step(.nextElement(as: name, exit: steps.count))
   }
 
+  /// Parses `at_once`, the number of rounds that may run concurrently.
   private func atOnce(_ field: Field?) throws(FlowRefusal) -> Int {
     guard let field else { return 1 }
     guard let count = field.value.int, (1...FlowLimits.atOnce).contains(count) else {
@@ -62,7 +64,7 @@ extension PlanReader {
     }
   }
 
-  /// - Returns: the names that the round sets, which end with it.
+  /// - Returns: the names of the variables that the round sets, which are local to the round.
   private mutating func readConcurrentRound(
     _ body: Field, element: String, into steps: inout [Step]
   ) throws(FlowRefusal) -> Set<String> {

@@ -2,6 +2,8 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
+/// Parses the conditions, variable references and regular expressions of a flow (a task that runs a scripted sequence
+/// of HTTP requests).
 extension PlanReader {
   private static let tests = ["equals", "not_equals", "matches", "exists", "less_than", "greater_than"]
 
@@ -48,7 +50,7 @@ extension PlanReader {
     return template
   }
 
-  /// `from`, with `pointer` where it goes on.
+  /// Parses the variable reference in `from`, and appends the optional JSON pointer in `pointer`.
   mutating func source(_ fields: [String: Field], of field: Field) throws(FlowRefusal) -> Reference {
     guard let from = fields["from"] else { throw refused(field, "needs from: the variable to read") }
     var reference = try unresolved(try string(from), in: from)
@@ -67,8 +69,8 @@ extension PlanReader {
     }
   }
 
-  /// Equal patterns are compiled once; what all of them take has a bound, for a flow is small beside what `{m,n}` makes
-  /// of it.
+  /// Compiles a regular expression. Equal patterns are compiled once. The total compiled size is limited, because
+  /// `{m,n}` can expand a short pattern into a very large program.
   mutating func pattern(_ field: Field) throws(FlowRefusal) -> Pattern {
     let text = try string(field)
     let key = Array(text.utf8)

@@ -1,8 +1,10 @@
 internal import JSON
 internal import Substitution
 
+/// Parses and validates the request steps of a flow (a task that runs a scripted sequence of HTTP requests).
 extension PlanReader {
-  /// A request's step, or what a poll repeats: a verb with the URL, `as`, and the fields of `http`.
+  /// Parses a request step, or the request of a `poll` step. A request has an HTTP method as the key of its URL, an
+  /// optional variable name for the response in `as`, and the fields of the `http` task type.
   mutating func request(_ field: Field) throws(FlowRefusal) -> RequestStep {
     let verbs = RequestStep.Verb.allCases
     let known = verbs.map(\.rawValue) + ["as"] + rules.fields.filter { $0 != "url" && $0 != "method" }
@@ -12,7 +14,7 @@ extension PlanReader {
       throw refused(field, "needs one of \(verbs.map(\.rawValue).joined(separator: ", ")) with a URL")
     }
     var templates = [(name: "url", value: try template(url))]
-    // In the order in which they stand, for the first of several faults to be named.
+    // Read the fields in document order, so that the first of several errors is reported.
     for (name, member) in try members(of: field) where rules.fields.contains(name) && named[name] != nil {
       templates.append((name, try template(member)))
     }
@@ -23,6 +25,7 @@ extension PlanReader {
     return RequestStep(verb: verb, name: name, fields: templates, wanted: wanted, place: field.place)
   }
 
+  /// Parses `want`, the list of the response's parts that the flow may refer to.
   private func wanted(_ field: Field) throws(FlowRefusal) -> Set<ResponseMember> {
     var wanted: Set<ResponseMember> = [.url, .httpVersion, .path, .sha256]
     for element in try elements(of: field) {
@@ -36,7 +39,7 @@ extension PlanReader {
     return wanted
   }
 
-  /// Holds the fields against the rules of `http`, as far as they are known before the flow runs.
+  /// Validates the fields by the rules of the `http` task type, as far as their values are known before the flow runs.
   private mutating func check(
     _ templates: [(name: String, value: Template)], _ verb: RequestStep.Verb, at field: Field
   ) throws(FlowRefusal) {
@@ -55,13 +58,14 @@ extension PlanReader {
       pointer: step, message: FlowRequest.translated(message, pointer, place: field.place, verb: verb.rawValue))
   }
 
-  /// nil leaves the field out: its type is not known yet.
+  /// Returns a value to validate the field with, using dummy data for unknown placeholders. Returns nil, which omits
+  /// the field, if the value's type is not known yet.
   private mutating func sample(of template: Template, for name: String) throws(FlowFailure) -> JSONValue? {
     if constants.know(template) { return try constants.value(of: template, isURL: name == "url") }
     switch (name, template) {
     case ("url", .singlePlaceholder): return .string("http://1/")
     case ("url", .text(let pieces)):
-      // Where the scheme or the host is not known, nothing of the URL can be checked.
+      // If the scheme or host is unknown, no part of the URL can be checked.
       if case .reference(let reference)? = pieces.first, !constants.variables.knows(reference.name) {
         return .string("http://1/")
       }
@@ -76,8 +80,8 @@ extension PlanReader {
 }
 
 extension FlowRequest {
-  /// A fault in the fields of `http`, told as one in the flow's: `/form/token` stands at `/steps/3/form/token`, and
-  /// `/url` is the verb's value.
+  /// Rewrites an error message about the fields of `http` so that it points into the flow's arguments. For example,
+  /// `/form/token` becomes `/steps/3/form/token`, and `/url` becomes `/steps/3/get`.
   package static func translated(_ message: String, _ pointer: String, place: String, verb: String) -> String {
     let there = place + (pointer.hasPrefix("/url") ? "/\(verb)\(pointer.dropFirst(4))" : pointer)
     if !pointer.isEmpty, message.hasPrefix(pointer) { return there + message.dropFirst(pointer.count) }

@@ -4,16 +4,18 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
+/// Parses the variables and steps of a flow (a task that runs a scripted sequence of HTTP requests). A step's verb is
+/// the JSON key that determines its kind, such as `get` or `extract`.
 extension PlanReader {
-  /// Those that need nodes of message version 6.
+  /// The verbs that require nodes with message version 6 or later.
   static let scrapingVerbs = ["if", "for_each", "repeat", "links", "collect", "add", "again"]
   static let verbs =
     RequestStep.Verb.allCases.map(\.rawValue) + ["extract", "poll", "sleep_s", "wait_until", "assert", "set"]
     + scrapingVerbs
 
-  /// In order, each may refer to those before it.
+  /// Parses `vars` in order. Each variable may refer to earlier ones.
   ///
-  /// - Returns: a step that sets those whose values only the running flow has; nil where there are none.
+  /// - Returns: a step that sets the variables whose values are known only at run time, or nil if there are none.
   mutating func readVariables(_ field: Field) throws(FlowRefusal) -> Step? {
     step = field.place
     let assignments = try assignments(field)
@@ -22,7 +24,7 @@ extension PlanReader {
     return drawn.isEmpty ? nil : Step(pointer: field.place, verb: "set", action: .set(drawn))
   }
 
-  /// Appends them to `steps`, whose indexes the jumps name.
+  /// Parses a list of steps and appends them to `steps`. Jump targets are indexes into `steps`.
   mutating func readSteps(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
     step = field.place
     let elements = try elements(of: field)
@@ -70,6 +72,7 @@ extension PlanReader {
     return Step(pointer: field.place, verb: verb, action: action)
   }
 
+  /// Returns the field `name` of a step that may have no other field.
   private func only(_ name: String, of field: Field) throws(FlowRefusal) -> Field {
     guard let found = try fields(of: field, known: [name])[name] else {
       throw refused(field, "needs a value for \(name)")

@@ -2,6 +2,8 @@ internal import Clockwork
 internal import JSON
 internal import Substitution
 
+/// Parses the templates (JSON values with `{{name}}` placeholders) and wait times of a flow (a task that runs a
+/// scripted sequence of HTTP requests).
 extension PlanReader {
   mutating func template(_ field: Field, depth: Int = 0) throws(FlowRefusal) -> Template {
     guard depth <= FlowLimits.nesting else { throw refused(field, "is nested deeper than \(FlowLimits.nesting)") }
@@ -40,14 +42,15 @@ extension PlanReader {
     return pieces
   }
 
-  /// Rendered once and for all, with the escapes of its braces taken away.
+  /// Renders a template without placeholders in advance, which also unescapes its braces.
   private func constant(_ template: Template) -> Template {
     var variables = Variables()
     guard let value = try? variables.render(template) else { return template }
     return .constant(value)
   }
 
-  /// What the template becomes, where that is known; what can never be filled in is refused now.
+  /// Returns the template's value, or nil if the value is known only at run time. Throws if the template can never be
+  /// rendered.
   mutating func known(_ template: Template, in field: Field) throws(FlowRefusal) -> JSONValue? {
     do throws(FlowFailure) { return try constants.value(of: template) } catch {
       throw refused(field, "cannot be rendered: \(error.message)")
@@ -70,7 +73,7 @@ extension PlanReader {
 }
 
 extension WaitTime {
-  /// nil when the value is no number of seconds, or not one that is allowed.
+  /// Returns nil if the value is not a number of seconds within `range`.
   func duration(_ value: JSONValue) -> Duration? {
     guard let seconds = Found.value(value).number, seconds >= 0, seconds <= range.upperBound.inSeconds else {
       return nil
@@ -79,12 +82,13 @@ extension WaitTime {
     return range.contains(duration) ? duration : nil
   }
 
+  /// The error message for an invalid value.
   var complaint: String {
     "must be a number of seconds from \(range.lowerBound.secondsText) to \(range.upperBound.secondsText)"
   }
 }
 
 extension Duration {
-  /// As JSON writes it: `0.2`, `600`.
+  /// The number of seconds formatted as JSON, such as `0.2` or `600`.
   var secondsText: String { JSONValue.double(inSeconds).text }
 }

@@ -2,55 +2,65 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
-/// Reads a flow in the order in which it will run, and knows at every place which names are defined there.
+/// Parses and validates a flow (a task that runs a scripted sequence of HTTP requests). It reads the steps in execution
+/// order, and tracks which variables are defined at each step.
+///
+/// A block is the body of an `if`, `for_each` or `repeat`, and a round is one iteration of a loop. `workLeft` is a
+/// budget that limits the computation spent on validation.
 struct PlanReader {
-  /// A value in the arguments and its pointer from their root.
+  /// A value in the flow's arguments, with its JSON pointer.
   struct Field {
     let value: JSONValue
     let place: String
   }
 
-  /// What a name stands for.
+  /// The kind of value that a variable holds.
   enum Meaning {
     case value
-    /// With the parts that its step's `want` named; nil: all.
+    /// A response, with the parts that the request's `want` field selects. Nil means all parts.
     case response(Set<ResponseMember>?)
 
     var isResponse: Bool { if case .response = self { true } else { false } }
   }
 
-  /// The names in a `for_each` with `at_once`, whose rounds cannot change the flow's variables.
+  /// The variable scope of a concurrent `for_each` (one with `at_once`), whose rounds cannot change outer variables.
   struct RoundScope {
     let outerNames: [String: Meaning]
     var locals: Set<String> = []
   }
 
   let rules: RequestRules
-  /// The step, or `/vars` or `/return`, that is being read: what a refusal points at.
+  /// The JSON pointer of the step being read, or `/vars` or `/return`. Validation errors report it.
   var step = ""
+  /// The variables that are defined at the current step.
   var names: [String: Meaning] = [:]
   /// The variables whose values are known already.
   var constants = Constants()
-  /// By their text's UTF-8: Strings that are equal as Unicode sees it may be two patterns.
+  /// The compiled regular expressions, keyed by their UTF-8 bytes, because strings that are canonically equivalent in
+  /// Unicode may be different patterns.
   var patterns: [[UInt8]: Pattern] = [:]
   var patternSizeLeft = FlowLimits.patternSize
-  /// Lists that `collect` begins. They are empty from the start, for a loop may have no round.
+  /// The lists that `collect` steps create. They exist as empty lists from the start, because a loop may run zero
+  /// times.
   var lists: Set<String> = []
   var stepsLeft = FlowLimits.steps
   /// The names in `vars`.
   var parameters: [String] = []
+  /// Set while the body of a concurrent `for_each` is read.
   var round: RoundScope?
-  /// The blocks and flows around an added flow.
+  /// For a flow that another flow adds as a task, the number of enclosing blocks and flows.
   private var outerDepth = 0
-  /// What is known outside each open block, the innermost last.
+  /// The constants outside each open block, innermost last.
   private var outerConstants: [Constants] = []
+  /// The parts of each response that the flow refers to, by variable name.
   private(set) var needs: [String: Set<ResponseMember>] = [:]
 
   init(rules: RequestRules) { self.rules = rules }
 
   // MARK: Fields
 
-  /// The members of an object by name; null counts as absent where a field has no meaning for it.
+  /// Returns an object's members by name, and rejects unknown members. A null member counts as absent unless it is in
+  /// `nullable`.
   func fields(
     of field: Field, known: [String], nullable: Set<String> = ["json", "return"]
   ) throws(FlowRefusal) -> [String: Field] {
@@ -64,7 +74,7 @@ struct PlanReader {
     return fields
   }
 
-  /// In order. A name that comes twice is refused: which one was meant?
+  /// Returns an object's members in order. Rejects duplicate names, because they are ambiguous.
   func members(of field: Field) throws(FlowRefusal) -> [(name: String, field: Field)] {
     guard let members = field.value.members else { throw refused(field, "must be an object") }
     var found: [(name: String, field: Field)] = []
@@ -94,7 +104,7 @@ struct PlanReader {
 
   // MARK: Names
 
-  /// A name that a step gives to what it brings.
+  /// Validates the name of a variable that a step defines.
   func newName(_ name: String, at field: Field) throws(FlowRefusal) -> String {
     guard Reference.isName(name.utf8) else {
       throw refused(field, "gives the name '\(name)'; a name is a letter or _, then letters, digits, _ and -")
@@ -118,7 +128,8 @@ struct PlanReader {
   }
 
   private mutating func record(_ name: String, as meaning: Meaning, value: JSONValue?) throws(FlowRefusal) {
-    // Which parts of a response are kept depends on knowing, at each use, that the name is one.
+    // Each use must know whether the variable is a response, because that determines which parts of the response are
+    // stored.
     if !outerConstants.isEmpty, let before = names[name], before.isResponse != meaning.isResponse {
       throw FlowRefusal(
         pointer: step, message: "\(step) uses '\(name)' for both a response and a value; give one another name")
@@ -130,7 +141,8 @@ struct PlanReader {
     }
   }
 
-  /// Reads what may run never or many times. Values from outside check nothing in it, and it leaves none known.
+  /// Reads a block, which may run zero or many times. Constants from outside are not used to validate the block, and
+  /// variables that the block sets are not constant afterward.
   mutating func inBlock<Value>(
     _ field: Field, _ read: (inout PlanReader) throws(FlowRefusal) -> Value
   ) throws(FlowRefusal) -> Value {
@@ -146,7 +158,8 @@ struct PlanReader {
     return try read(&self)
   }
 
-  /// Reads a flow that this one adds. It has its own names, and counts toward this one's limits.
+  /// Reads a flow that this flow adds as a task. The added flow has its own variables, but counts toward this flow's
+  /// limits.
   mutating func inAddedFlow(_ field: Field, _ read: (inout PlanReader) throws(FlowRefusal) -> Void) throws(FlowRefusal)
   {
     try checkDepth(field)
@@ -176,7 +189,8 @@ struct PlanReader {
     }
   }
 
-  /// The reference, if it leads to something that is defined here.
+  /// Checks that the reference is defined at this step, and returns it in normalized form. Records which parts of a
+  /// response the reference needs.
   mutating func resolved(_ reference: Reference, in field: Field) throws(FlowRefusal) -> Reference {
     if reference.name.hasPrefix("$") {
       guard DrawnValue(rawValue: reference.name) != nil, reference.tokens.isEmpty else {
@@ -202,7 +216,7 @@ struct PlanReader {
       return reference
     }
     guard let member = ResponseMember(rawValue: first) else {
-      // No part of an answer has a | in its name: what stands behind it was meant as a function.
+      // No member of a response has a `|` in its name, so the text after the `|` is an unknown function.
       if let word = first.split(separator: "|").last, first.contains("|") {
         throw refused(field, Template.errorMessage(.unknownFunction(String(word)), about: reference.text))
       }
@@ -217,13 +231,13 @@ struct PlanReader {
   }
 }
 
-/// The variables whose values are known before the flow runs, to check with them what can be checked.
+/// The variables whose values are known before the flow runs, which allow validating templates in advance.
 struct Constants {
   private(set) var variables: Variables
 
   init(variables: Variables = Variables()) { self.variables = variables }
 
-  /// nil: it will be known when the flow runs.
+  /// A nil `value` means that the value is known only at run time.
   mutating func define(_ name: String, _ value: JSONValue?) throws(FlowFailure) {
     guard let value else { return variables.forget(name) }
     try variables.set(name, to: value)
@@ -236,18 +250,19 @@ struct Constants {
 
   mutating func forget(_ name: String) { variables.forget(name) }
 
+  /// Whether all variables that the template refers to are known.
   func know(_ template: Template) -> Bool {
     var all = true
     template.forEachReference { all = all && variables.knows($0.name) }
     return all
   }
 
-  /// - Returns: nil when it is not known yet.
+  /// - Returns: nil if the value is known only at run time.
   mutating func value(of template: Template, isURL: Bool = false) throws(FlowFailure) -> JSONValue? {
     know(template) ? try variables.render(template, isURL: isURL) : nil
   }
 
-  /// The value with `1` for everything that is not known yet.
+  /// Renders the template with `1` for every variable that is not known yet.
   mutating func sample(of template: Template, isURL: Bool = false) throws(FlowFailure) -> JSONValue {
     variables.sample = "1"
     defer { variables.sample = nil }

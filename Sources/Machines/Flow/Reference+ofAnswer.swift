@@ -1,8 +1,8 @@
 internal import Substitution
 
 extension Reference {
-  /// As it is meant where the variable is an answer. Header fields' names have no case and stand there in lower case; a
-  /// part of a body is a part of its JSON.
+  /// This placeholder reference, normalized for a variable that holds an HTTP response. A header name is lowercased,
+  /// because headers are stored in lower case. A path into `body` becomes a path into `json`, the parsed body.
   var ofAnswer: Reference {
     guard tokens.count > 1 else { return self }
     var reference = self

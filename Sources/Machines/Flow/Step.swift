@@ -3,32 +3,37 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
-/// One step of a flow, checked.
+/// One validated step of a flow (a task that runs a scripted sequence of HTTP requests). A `Template` is a JSON value
+/// with `{{name}}` placeholders, and a round is one iteration of a loop.
 struct Step: Sendable {
   enum Action: Sendable {
     case request(RequestStep)
-    /// Requests until the condition holds: every so often, for so long (nil: as long as the attempt lasts).
+    /// Repeats the request at the interval `every` until the condition holds. `within` is the timeout; if it is nil,
+    /// only the attempt's timeout applies.
     case poll(RequestStep, until: Condition, every: WaitTime, within: WaitTime?)
     case extract([Extraction])
     case set([(name: String, value: Template)])
     case sleep(WaitTime)
-    /// Until an RFC 3339 time.
+    /// Waits until an RFC 3339 time.
     case waitUntil(Template)
     case assert(Condition, message: [Template.Piece]?)
     case links(LinksStep)
+    /// Appends each value to the named list.
     case collect([(name: String, value: Template)])
+    /// Adds a task to the flow's batch.
     case add(AddStep)
-    /// A `for_each` with `at_once`. The steps of a round follow it.
+    /// A concurrent `for_each` (one with `at_once`). The steps of the loop body follow this step.
     case rounds(RoundsStep)
     case control(Control)
   }
 
-  /// From the flow's arguments, as `/steps/3`.
+  /// The JSON pointer of the step within the flow's arguments, such as `/steps/3`.
   let pointer: String
+  /// The JSON key that determines the step's kind, such as `get` or `extract`.
   let verb: String
   let action: Action
 
-  /// The request that it makes, once or often.
+  /// The request that the step sends or polls, if any.
   var request: RequestStep? {
     switch action {
     case .request(let request), .poll(let request, _, _, _): request
@@ -37,62 +42,70 @@ struct Step: Sendable {
   }
 }
 
-/// A request with places to fill in, and the name that its answer gets.
+/// An HTTP request with placeholders to fill in.
 struct RequestStep: Sendable {
   enum Verb: String, CaseIterable, Sendable {
     case get, post, put, patch, delete, head
 
-    /// RFC 9110, section 9.2.1: asks for nothing but an answer.
+    /// Whether the method is read-only (RFC 9110, section 9.2.1).
     var isSafe: Bool { self == .get || self == .head }
-    /// RFC 9110, section 9.2.2: once or several times has the effect of once.
+    /// Whether repeating the request has the same effect as sending it once (RFC 9110, section 9.2.2).
     var isIdempotent: Bool { self != .post && self != .patch }
   }
 
   let verb: Verb
+  /// The variable that stores the response, if any.
   let name: String?
-  /// Of `http`, the URL first.
+  /// The arguments of the `http` task type, starting with the URL.
   let fields: [(name: String, value: Template)]
-  /// What `want` names; nil: whatever the flow refers to.
+  /// The parts of the response that the step's `want` field selects. If nil, the flow may refer to any part.
   let wanted: Set<ResponseMember>?
-  /// `/steps/3`, or `/steps/3/poll`.
+  /// The JSON pointer of the request, such as `/steps/3` or `/steps/3/poll`.
   let place: String
 
-  /// Whether an answer that is no JSON is none.
+  /// Whether the step fails if the response body is not valid JSON.
   var mustBeJSON: Bool { wanted?.contains(.json) ?? false }
 }
 
-/// What `if`, `for_each` and `repeat` become. Their steps lie flat between these, and a target is an index of a step.
+/// The jumps that `if`, `for_each` and `repeat` compile to. All steps are in one flat list, and a jump target is an
+/// index into that list.
 enum Control: Sendable {
   case jump(to: Int)
   case jumpUnless(Condition, to: Int)
-  /// Starts a loop over the list, or one without a list.
+  /// Starts a `for_each` over the list, or a `repeat` if the list is nil.
   case enter(Template?)
+  /// Assigns the next element to the loop variable, or jumps to `exit` after the last element.
   case nextElement(as: String, exit: Int)
+  /// Jumps back to `start` unless the condition holds. Fails when the maximum number of rounds is reached.
   case repeatUnless(Condition, most: Int, start: Int)
 }
 
+/// A `for_each` whose rounds run concurrently.
 struct RoundsStep: Sendable {
   let list: Template
+  /// The name of the loop variable.
   let name: String
+  /// The maximum number of concurrent rounds.
   let atOnce: Int
   /// The index of the step after the loop.
   let end: Int
-  /// The variables that each round has for itself. Any other list that it collects into is the flow's.
+  /// The variables that are local to each round. Any other list that a round appends to belongs to the flow.
   let locals: Set<String>
 }
 
+/// A step that stores the links of an HTML response in the variable `name`.
 struct LinksStep: Sendable {
   let name: String
   let body: Reference
   let url: Reference
-  /// A prefix of the links that are wanted.
+  /// If set, only links with this prefix are included.
   let within: [Template.Piece]?
 }
 
-/// A value taken out of a variable. A JSON pointer is part of the reference.
+/// Extracts a value from a variable into the variable `name`. An optional JSON pointer is part of `reference`.
 struct Extraction: Sendable {
   enum Search: Sendable {
-    /// Its first group, or the whole match of a pattern without groups.
+    /// Extracts the first capture group, or the whole match if the pattern has no groups.
     case regex(Pattern)
     /// `page` is the URL that `::url()` resolves against.
     case css(Selector, text: String, page: Reference?)
@@ -101,14 +114,14 @@ struct Extraction: Sendable {
   let name: String
   let reference: Reference
   let search: Search?
-  /// It gives the list of all matches, which may be empty.
+  /// Whether the result is the list of all matches, which may be empty, instead of the first match.
   let takesAll: Bool
 }
 
-/// A number of seconds, known or to be filled in.
+/// A duration in seconds, which may be a constant or a placeholder.
 struct WaitTime: Sendable {
   let template: Template
   let range: ClosedRange<Duration>
-  /// For messages: `sleep_s`.
+  /// The field's name for error messages, such as `sleep_s`.
   let field: String
 }

@@ -1,12 +1,14 @@
 internal import JSON
 internal import Substitution
 
+/// Describes values, and the reason why a value is missing, for the error messages of a flow (a task that runs a
+/// scripted sequence of HTTP requests).
 extension Variables {
   private static let namesShown = 12
   private static let longestName = 40
 
-  /// What a reference finds, for messages: a text's length alone, for it may be a secret, and what is there instead
-  /// where it finds nothing.
+  /// Describes the referenced value. A string is described only by its length, because it may be a secret. For a
+  /// missing value, describes what exists instead.
   mutating func glimpse(of reference: Reference) -> String {
     do throws(FlowFailure) {
       switch try find(reference) {
@@ -22,7 +24,7 @@ extension Variables {
     } catch { return "unknown: \(error.message)" }
   }
 
-  /// What a text is in which nothing was found.
+  /// Describes a text in which a search found no match.
   func kind(of reference: Reference, _ text: [UInt8]) -> String {
     kind(ofBody: reference)?.text(of: text, sized: true) ?? "a string of \(text.count) bytes"
   }
@@ -34,7 +36,7 @@ extension Variables {
     return answer.kind
   }
 
-  /// Why a reference finds nothing: the names that are there, or what came where JSON was expected.
+  /// Explains why a reference has no value, by listing the members that exist or by describing a body that is not JSON.
   mutating func absence(of reference: Reference) -> String {
     switch variables[reference.name] {
     case nil: return "\(reference.name) has no value"
@@ -48,7 +50,7 @@ extension Variables {
     }
   }
 
-  /// Goes as far as the tokens lead.
+  /// Follows the path in `tokens` as far as it exists, and describes the value there.
   private mutating func names(in value: JSONValue, called name: String, _ tokens: ArraySlice<String>) -> String {
     var (value, path) = (value, name)
     for token in tokens {

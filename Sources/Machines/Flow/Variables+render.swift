@@ -1,11 +1,13 @@
 internal import JSON
 internal import Substitution
 
+/// Renders the templates (JSON values with `{{name}}` placeholders) of a flow (a task that runs a scripted sequence of
+/// HTTP requests). `spend` charges the work budget, which limits how much the flow computes without yielding.
 extension Variables {
-  /// The value with everything filled in.
+  /// Returns the template with all placeholders filled in.
   ///
-  /// - Parameter isURL: placeholders are filled by the rules of `URLSlot`.
-  /// - Throws: `assertion` when something is not there, `tooLarge` when it becomes too much.
+  /// - Parameter isURL: whether the template is a URL, whose values `URLSlot` encodes and validates.
+  /// - Throws: `assertion` if a value is missing, and `tooLarge` if a size limit or the work budget is exceeded.
   mutating func render(_ template: Template, isURL: Bool = false) throws(FlowFailure) -> JSONValue {
     if case .constant(let value) = template { return value }
     var writer = JSONWriter()
@@ -40,7 +42,7 @@ extension Variables {
     try checkRendered(writer.bytes.count)
   }
 
-  /// Substitutes into a text: a string gives its text, anything else its JSON.
+  /// Renders a text template. A string value is inserted as its text, and any other value as JSON.
   mutating func text(
     _ pieces: [Template.Piece], isURL: Bool = false, hasSideEffects: Bool = false
   ) throws(FlowFailure) -> String {

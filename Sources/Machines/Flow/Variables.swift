@@ -3,13 +3,13 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
-/// What a reference leads to.
+/// The value that a variable reference resolves to.
 enum Found: Sendable {
   case value(JSONValue)
-  /// An answer's body: text that was never written as JSON.
+  /// A response body, as raw bytes that are not JSON-encoded.
   case text([UInt8])
 
-  /// As JSON; a body that is no UTF-8 has U+FFFD where it is none.
+  /// The value as JSON. Invalid UTF-8 in a body is replaced with U+FFFD.
   var json: JSONValue {
     switch self {
     case .value(let value): value
@@ -17,7 +17,7 @@ enum Found: Sendable {
     }
   }
 
-  /// What a pattern searches: a string's text, anything else as its JSON.
+  /// The bytes that a regular expression searches: the text of a string, or the JSON of any other value.
   var searchable: [UInt8] {
     switch self {
     case .value(let value): value.string.map { Array($0.utf8) } ?? Array(value.bytes)
@@ -25,7 +25,7 @@ enum Found: Sendable {
     }
   }
 
-  /// About as many bytes as it has.
+  /// The approximate size in bytes.
   var size: Int {
     switch self {
     case .value(let value): value.bytes.count
@@ -33,7 +33,7 @@ enum Found: Sendable {
     }
   }
 
-  /// A number, or a text that is one and nothing else.
+  /// The numeric value of a JSON number, or of a string that contains only a number.
   var number: Double? {
     guard case .value(let value) = self else { return nil }
     if let text = value.string { return (try? JSONValue.parse(text))?.double }
@@ -41,7 +41,8 @@ enum Found: Sendable {
   }
 }
 
-/// A flow's variables, and what may still be computed with them in one go.
+/// The variables of a flow (a task that runs a scripted sequence of HTTP requests), and the flow's work budget, which
+/// limits how much the flow computes without yielding its event loop.
 struct Variables: Sendable {
   enum Variable: Sendable {
     case value(JSONValue)
@@ -59,13 +60,14 @@ struct Variables: Sendable {
   /// By name, the origin of each variable that was derived from a response.
   private var provenances: [String: Provenance] = [:]
   private var size = 0
-  /// Everything that walks over bytes takes from it.
+  /// The remaining work budget. Every operation that scans or copies bytes is charged to it.
   var workLeft: Int
-  /// Before a flow runs: what is not known yet counts as found, and is this text.
+  /// If set, unknown variables resolve to this text. Used to validate a flow before it runs.
   var sample: String?
-  /// While a request is written: of a body that is no text, only a function's text can be sent.
+  /// True while a request is being rendered. A body that is not valid UTF-8 can then be inserted only through a
+  /// function such as `base64`.
   var isSending = false
-  /// For the values that nobody sets: chance, and what the calendar says.
+  /// The random generator and the wall-clock time for the built-in variables `$uuid` and `$now`.
   var generator = SplitMix64(seed: 0)
   var date = Timestamp(milliseconds: 0)
 
@@ -97,7 +99,7 @@ struct Variables: Sendable {
     try checkSize(name)
   }
 
-  /// In place, so that a list of n elements takes time in proportion to n.
+  /// Appends to a list without copying it, so that building a list takes linear time.
   ///
   /// - Parameter elements: one or more JSON values, with commas between them.
   mutating func append(_ elements: ArraySlice<UInt8>, to name: String, from source: Provenance) throws(FlowFailure) {
@@ -132,9 +134,10 @@ struct Variables: Sendable {
     }
   }
 
-  /// To read a text's escapes or to write them, and to copy it.
+  /// Charges the work budget for copying a text, including escaping or unescaping it.
   mutating func spendOnCopy(of bytes: Int) throws(FlowFailure) { try spend(bytes / 4) }
 
+  /// Charges the work budget, and throws if the budget is exhausted.
   mutating func spend(_ work: Int) throws(FlowFailure) {
     workLeft -= work
     guard workLeft >= 0 else {
@@ -144,7 +147,8 @@ struct Variables: Sendable {
 }
 
 extension Variables {
-  /// With its functions applied; nil when the variable has no such part.
+  /// Returns the referenced value with the reference's functions (such as `|trim`) applied, or nil if the value does
+  /// not exist.
   mutating func find(_ reference: Reference) throws(FlowFailure) -> Found? {
     let found: Found? =
       switch variables[reference.name] {
@@ -180,7 +184,7 @@ extension Variables {
 
   private mutating func part(of value: JSONValue, at tokens: ArraySlice<String>) throws(FlowFailure) -> Found? {
     guard !tokens.isEmpty else { return .value(value) }
-    // A look-up walks over a fraction of what it looks into; it does so quickly.
+    // A lookup scans only part of the value and is fast, so it is charged at a reduced rate.
     try spend(1 + tokens.count * value.bytes.count / 16)
     return value.at(JSONPointer(tokens: Array(tokens))).map { .value($0) }
   }
@@ -193,7 +197,7 @@ extension Variables {
     }
   }
 
-  /// What a pattern searches.
+  /// Returns `found.searchable`, and charges the work budget for the conversion.
   mutating func text(of found: Found) throws(FlowFailure) -> [UInt8] {
     if case .value = found { try spendOnCopy(of: found.size) }
     return found.searchable
@@ -204,7 +208,7 @@ extension Variables {
     return found.json
   }
 
-  /// Its JSON, which keeps nothing else alive.
+  /// Returns the value as JSON in its own storage, so that it does not retain a larger buffer.
   mutating func copy(of found: Found) throws(FlowFailure) -> JSONValue {
     try spendOnCopy(of: found.size)
     return found.json.detached
@@ -225,12 +229,12 @@ extension Variables {
     guard let found else { return false }
     try spend(found.size + wanted.bytes.count)
     if case .text(let bytes) = found, let text = wanted.string { return bytes.elementsEqual(text.utf8) }
-    // Members are looked up by their names, numbers and escapes are read: a byte of JSON costs more than one of text.
+    // Charge twice, because comparing JSON also looks up members and parses numbers and escapes.
     try spend(found.size + wanted.bytes.count)
     return found.json == wanted
   }
 
-  /// nil unless both are numbers.
+  /// Returns both values as numbers, or nil if either is not a number.
   mutating func numbers(_ found: Found?, _ operand: Template) throws(FlowFailure) -> (Double, Double)? {
     let bound = Found.value(try render(operand))
     try spend((found?.size ?? 0) + bound.size)

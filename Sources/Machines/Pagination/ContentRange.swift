@@ -2,11 +2,11 @@ import HTTP
 
 /// A `Content-Range` header that counts rows, as PostgREST's `0-99/250` or `items 0-99/250` does.
 struct ContentRange: Equatable {
-  /// The offset of the page's first row, from 0 or 1; nil for `*/250`.
+  /// The offset of the page's first row, which servers count from 0 or from 1. Nil for `*/250`.
   let start: Int?
   let total: Int
 
-  /// Nil if it counts bytes, or has no total.
+  /// Returns nil if the header counts bytes or has no total.
   init?(_ text: String) {
     let unit = text.utf8.prefix { ($0 | 0x20) &- 0x61 < 26 || $0 == UInt8(ascii: "_") || $0 == UInt8(ascii: "-") }
     let parts = text[unit.endIndex...].drop { $0 == " " || $0 == "=" }.split(separator: "/")
@@ -22,7 +22,8 @@ struct ContentRange: Equatable {
   /// Whether earlier rows precede the page.
   var isMidway: Bool { start ?? 0 > 1 }
 
-  /// Whether a request lets the server take the total from its query planner, which may be far off.
+  /// Whether the request's `Prefer` header lets the server estimate the total with its query planner, which may be very
+  /// inaccurate.
   static func isEstimated(by headers: HTTPHeaders) -> Bool {
     headers.values("prefer").flatMap { $0.lowercased().split(whereSeparator: ",;".contains) }.contains {
       ["count=planned", "count=estimated"].contains($0.filter { $0 != " " && $0 != "\"" })

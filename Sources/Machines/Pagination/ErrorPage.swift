@@ -1,21 +1,24 @@
 package import JSON
 
-/// Recognizes a response that has a successful status, but an error in place of its rows.
+/// A response from a paginated API that has a successful status, but contains an error instead of rows.
 package struct ErrorPage {
   private static let shownCharacters = 200
-  /// A first page with more members and no array is more likely a record that has an `error` field.
+  /// A first page that has no array and more members than this is probably a record with an `error` field, not an
+  /// error.
   private static let envelopeMembers = 3
   private static let errorNames = ["error", "errors", "error_message"]
+  /// Phrases that show that the server rejected the request.
   private static let refusals = ["rate limit", "too many", "quota", "throttl", "unauth", "expired", "try again"]
-  /// Next to a failure flag, any message is an error message, unless it announces the end.
+  /// Prefixes of messages that announce the end of the rows. Any other message counts as an error if the response has a
+  /// failure flag, such as `"ok":false`.
   private static let endings = ["no more", "no data ", "no record", "no result", "end of"]
 
-  /// The evidence, with what the response says.
+  /// Why the response counts as an error, including the server's own text.
   let cause: String
-  /// It has no error message, only a flag that some APIs also set after their last row.
+  /// Whether the response has no error message but only a failure flag, which some APIs also set after their last row.
   let isOnlyFlagged: Bool
 
-  /// Nil for a page, even an empty one.
+  /// Returns nil for a normal page, even an empty one.
   init?(_ response: PageResponse, _ content: PageContent, _ argument: NextArgument) {
     let hadRows = argument.state.rowCount != nil
     guard let document = response.document else {
@@ -29,7 +32,8 @@ package struct ErrorPage {
         || lacksRows && argument.rows == nil && argument.pageNumber == 1
           && document.fields.count <= Self.envelopeMembers
     else { return nil }
-    // A counter may pass the end and get a polite message. A page that the server named has to exist.
+    // A page or offset counter may run past the last page and get a harmless message. A page that the server itself
+    // linked to must exist, so a message there is an error.
     let message = Self.text(at: ["message", "detail"], in: document)
     let isRefusal = Self.refusals.contains { message?.lowercased().contains($0) == true }
     let isMessageError = hadRows && lacksRows && (isRefusal || !argument.rule.isCounter)
@@ -53,7 +57,7 @@ package struct ErrorPage {
       .first { !["", "null", "false", "0", "ok", "success"].contains($0.lowercased()) }
   }
 
-  /// The member by which a document says that its request has failed, as JSON text.
+  /// Returns, as JSON text, the member that shows that the request failed. Nil if there is no such member.
   package static func signOfFailure(in document: JSONValue) -> String? {
     failureFlag(in: document) ?? errorNames.first { text(at: [$0], in: document) != nil }.map { "\"\($0)\"" }
   }

@@ -1,7 +1,8 @@
 import HTTP
 import Messages
 
-/// The first page's URL, whose origin alone may receive the request's credentials.
+/// The URL of the first page of a paginated request. Only this URL's origin may receive the request's credentials, so
+/// the URLs of later pages are checked against it.
 struct FirstPageURL {
   private let url: ParsedURL
 
@@ -10,9 +11,10 @@ struct FirstPageURL {
     self.url = url
   }
 
-  /// A next URL as the next task stores it: without userinfo and fragment, and on the first origin without that too.
+  /// Converts a next page's URL to the form that is stored in that page's task. The stored form has no userinfo or
+  /// fragment, and omits the origin if it is the first page's origin.
   ///
-  /// - Parameter base: the URL of the response that has the reference.
+  /// - Parameter base: the URL of the response that contains the reference.
   func stored(_ reference: String, base: String, isSecret: (String) -> Bool) throws(PagingError) -> String {
     guard let next = ParsedURL(reference, base: ParsedURL(base) ?? url), next.isHTTP else {
       throw PagingError("the previous page's next URL is not a valid http or https URL")
@@ -21,7 +23,7 @@ struct FirstPageURL {
     let isOwn = next.hasSameOrigin(as: url) || Self.differInTLS(plain: next, secure: url)
     var pairs = Self.pairs(of: next)
     if isOwn || isTrusted(next) {
-      // Some APIs repeat the key in their next URLs, and others expect the client to add it.
+      // Some APIs repeat the API key in their next URLs, and others expect the client to add it.
       let names = Set(pairs.map(Self.name))
       pairs += Self.pairs(of: url).filter { isSecret($0) && !names.contains(Self.name(of: $0)) }
     } else {
@@ -33,9 +35,10 @@ struct FirstPageURL {
     return (isOwn ? "" : next.origin) + next.path + (pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&"))
   }
 
-  /// The inverse of `stored`.
+  /// The inverse of `stored`. `isForeign` is true if the URL must not receive the credentials.
   func resolved(_ stored: String) throws(PagingError) -> (url: String, isForeign: Bool) {
-    // Not as a relative reference: a path that begins with two slashes would become a host.
+    // Concatenate instead of resolving a relative reference, because a path that begins with two slashes would become a
+    // host.
     let start = stored.utf8.first == UInt8(ascii: "/") ? (ParsedURL("/", base: url)?.text ?? "").dropLast() : ""
     guard let next = ParsedURL(start + stored), next.isHTTP else { throw PagingError("the next URL is not valid") }
     return (next.text, !isTrusted(next))

@@ -1,9 +1,9 @@
-/// The `Link` header field (RFC 8288, section 3), read as leniently as its appendix B does.
+/// Parses the `Link` header field (RFC 8288, section 3), as leniently as the algorithm in the RFC's appendix B.
 package enum LinkHeader {
   package struct Link: Equatable, Sendable {
     /// A URI reference, as written.
     package let target: String
-    /// In lower case.
+    /// The relation types in `rel`, in lower case.
     package let relations: [String]
     /// The resource that the link belongs to, if it is not the response.
     package let anchor: String?
@@ -14,7 +14,7 @@ package enum LinkHeader {
     links(in: field).first { $0.relations.contains(relation) && $0.anchor?.isEmpty != false }?.target
   }
 
-  /// Malformed elements are skipped.
+  /// Returns all links in the field, skipping malformed elements.
   package static func links(in field: String) -> [Link] {
     var (links, rest) = ([Link](), Array(field.utf8)[...])
     while !rest.isEmpty {
@@ -32,7 +32,7 @@ package enum LinkHeader {
     return links
   }
 
-  /// The first of each name counts.
+  /// Parses a link's parameters. If a name repeats, the first value wins.
   private static func parameters(_ rest: inout ArraySlice<UInt8>) -> [String: String] {
     var parameters: [String: String] = [:]
     while skip(";", in: &rest) {
@@ -44,7 +44,7 @@ package enum LinkHeader {
     return parameters
   }
 
-  /// A quoted string, or the text before the next delimiter.
+  /// Reads a quoted string, or the text before the next delimiter.
   private static func value(_ rest: inout ArraySlice<UInt8>, until delimiters: String) -> String {
     guard skip("\"", in: &rest) else { return text(read(&rest) { !delimiters.utf8.contains($0) }) }
     var value: [UInt8] = []

@@ -1,21 +1,27 @@
 import JSON
 import Messages
 
-/// Decides whether a listing that cannot continue is complete.
+/// Decides whether a listing (the sequence of pages fetched from a paginated API) is complete once pagination has
+/// stopped.
+///
+/// The user configures pagination with a rule that leads to the next page (a URL, a cursor, or a page or offset
+/// counter), and optionally with a condition for continuing (`--next-while`). A flag is a Boolean in a response, such
+/// as `has_more`.
 struct ListingEnd {
-  /// A check's evidence that rows are missing, with the fix.
+  /// Evidence that rows are missing. `check` names the check that found it, and `text` includes a suggested fix.
   struct Finding {
     let check: Check
     let text: String
-    /// Stronger evidence says that the listing is complete.
+    /// Whether stronger evidence shows that the listing is complete, which reduces the finding to a warning.
     var isOverruled = false
   }
 
   enum Verdict {
     case complete
-    /// The user's own condition ended it before the server did.
+    /// The user's condition stopped the listing although the server has more pages.
     case bounded
     case incomplete([Finding])
+    /// Rows may be missing, but nothing proves it. The string is a warning.
     case suspect(String)
   }
 
@@ -23,12 +29,14 @@ struct ListingEnd {
   let argument: NextArgument
   let response: PageResponse
   let content: PageContent
+  /// The totals, flags and next page that the response announces.
   let claims: PageClaims
-  /// Includes this page, unless it lies beyond the last one.
+  /// The running totals. They include this page, unless it is beyond the last page.
   let tally: ListingTally
-  /// What the first page lacks.
+  /// A message that the first page lacks a value that the user's options refer to.
   let note: String?
-  /// That has a check of its own, and explains why a page that was announced has no rows.
+  /// Whether the response has an error instead of rows. A separate check reports the error, and here it explains why an
+  /// announced page has no rows.
   let isErrorPage: Bool
 
   var verdict: Verdict {
@@ -59,7 +67,7 @@ struct ListingEnd {
     switch end {
     case .repeated, .cycle: return .suspect("rows may be missing: \(cause)")
     case .empty, .pastEnd:
-      // Not evidence, because many last pages name a next one too.
+      // This is only a suspicion, because many last pages also name a next page.
       guard argument.pageNumber == 2, let next = tally.unfollowed else { return .complete }
       return .suspect("rows may be missing: page 2 has none, but \(next) of page 1 names another page; check --next")
     case .last, .maxPages, .emptyPages: return .complete
@@ -80,7 +88,8 @@ struct ListingEnd {
       check: .unmetTotal, text: "\(text); --next-total none ignores an inexact total", isOverruled: endOverrulesTotal)
   }
 
-  /// The user's total outranks the user's condition, then come a header, the server's flag, and a total in the body.
+  /// Whether an explicit end outweighs an unmet total. In order of precedence: a total that the user points to, the
+  /// user's condition, a total in a header, the server's flag, and a total in the body.
   private var endOverrulesTotal: Bool {
     guard argument.total == .detected else { return false }
     if argument.condition?.isDenied(in: response) == true { return true }
@@ -96,13 +105,15 @@ struct ListingEnd {
     argument.state.rowCount != nil || !content.isEmpty || content.rowCount != nil || !tally.hasNoRows
   }
 
+  /// Whether the listing was stopped by a limit of the user's own choosing, as opposed to a standard end flag.
   private var isUsersBound: Bool {
     guard end == .last, note == nil, let condition = argument.condition else { return false }
     return condition.holds(in: response) == false && !PageClaims.isFlag(condition.pointer)
   }
 
+  /// Describes the flag that announces more pages, if there is one.
   private var flag: String? {
-    // Beyond the end, a flag that is computed as `page != last` is true again.
+    // Beyond the last page, a flag that the server computes as `page != last` becomes true again.
     guard tally.expectsMore != false, !isErrorPage else { return nil }
     if let condition = argument.condition, condition.holds(in: response) == true,
       response.value(at: .body(condition.pointer))?.kind == .bool, !condition.pointer.isInsideArray
@@ -113,7 +124,8 @@ struct ListingEnd {
     return tally.expectsMore == true && content.rowCount == nil ? "the previous page says that more follows" : nil
   }
 
-  /// A next URL or cursor is evidence only if the rule never followed one: many last pages have one too.
+  /// Describes a next URL or cursor in the response. It is evidence of missing rows only if the rule never followed
+  /// one, because many last pages also have one.
   private var nextPage: String? {
     guard tally.expectsMore != false, claims.more?.value != false, content.rowCount != 0 else { return nil }
     let isIgnored = end == .repeated && (argument.rule.isCounter || argument.pageNumber == 2)
@@ -125,6 +137,7 @@ struct ListingEnd {
     return "the response names a next page"
   }
 
+  /// Explains why pagination stopped.
   private var cause: String {
     if let note { return note }
     let page = "page \(argument.pageNumber)"

@@ -1,8 +1,13 @@
 import HTTP
 import JSON
 
-/// What a listing has delivered so far, compared with what its pages announced.
+/// Counts the rows and pages of a listing (the sequence of pages fetched from a paginated API), and compares them with
+/// the totals that the server announced. Each page's task passes the tally to the next page's task as JSON.
+///
+/// `PageClaims` holds a response's totals and flags (Booleans such as `has_more`). A counter is a page number or offset
+/// that is incremented to request the next page.
 struct ListingTally: Sendable {
+  // The names of query parameters that select a page. They show whether a listing starts in the middle.
   private static let offsetNames: Set = ["offset", "skip", "start", "startat", "startindex", "from", "pageoffset"]
   private static let pageNames: Set = ["page", "p", "pagenumber", "pageno", "pagenum", "paged"]
   private static let cursorNames: Set = [
@@ -10,36 +15,38 @@ struct ListingTally: Sendable {
     "sinceid",
   ]
 
-  /// Just as often filters, mostly by date.
+  /// Parameter names that are just as often filters, usually by date.
   private static let ambiguousNames: Set = ["start", "from", "after", "p"]
 
-  /// Both are nil if the listing began in the middle, or a node of an earlier version ran one of its pages.
+  /// The numbers of rows and pages so far. Both are nil if the listing started in the middle, or if a node of an
+  /// earlier version fetched one of its pages.
   private var rows: Int?
   private var pages: Int?
-  /// Among `rows`.
+  /// The duplicates that are included in `rows`.
   private(set) var repeats = RecentIDs.Repeats()
-  /// Nil if ids do not identify the rows.
+  /// The latest row IDs, for detecting duplicates. Nil if IDs do not identify the rows.
   private var ids: RecentIDs? = RecentIDs()
-  /// A page was requested without the credentials, so the server may have listed only public rows.
+  /// Whether a page was requested without the credentials, so that the server may have listed only public rows.
   var hasAnonymousPage = false
-  /// The lowest that any page announced, because rows may be added or deleted meanwhile.
+  /// The lowest total that any page announced, because rows may be added or deleted during the listing.
   private var total: Int?
   private var totalPages: Int?
-  /// Whether the latest page said that more follows, by a flag or by meeting its total.
+  /// Whether more pages follow, according to the latest page's flag or total. Nil if unknown.
   private(set) var expectsMore: Bool?
-  /// A flag of the latest page with rows said that it was the last.
+  /// Whether the latest nonempty page had a flag that marks it as the last page.
   private(set) var hasExplicitEnd = false
+  /// Whether a total came from a response header.
   private(set) var hasTotalHeader = false
-  /// The rows so far are exactly as many as the server announced.
+  /// Whether the number of rows so far equals the announced total.
   private(set) var meetsTotal = false
-  /// A counter's step passed over rows.
+  /// Whether rows were skipped because the counter's step exceeded a page's row count.
   var hasGap = false
-  /// Where the first page named a next one that the counter does not reach.
+  /// The location, in the first page, of a next URL or cursor that does not use the counter's parameter.
   private(set) var unfollowed: String?
 
   init() {}
 
-  /// - Parameter position: the first request's cursor or count.
+  /// - Parameter position: the first request's cursor or counter value.
   init(startingAt position: String?, of url: String, rule: NextRule, hasPrevious: Bool) {
     func isStart(_ text: String) -> Bool { ["", "0", "*", "-1"].contains(text) }
     var isMidway = hasPrevious || position.map { !isStart($0) && $0 != "1" } == true
@@ -99,7 +106,7 @@ struct ListingTally: Sendable {
     if !query.items.contains(where: { $0.name == parameter.name }) { unfollowed = claims.next }
   }
 
-  /// Rows that are added or deleted shift the others across page boundaries.
+  /// Returns a warning if the total has changed, because added or deleted rows shift other rows across page boundaries.
   func change(_ content: PageContent, _ claims: PageClaims) -> String? {
     guard let old = total, let new = claims.total, new != old, !content.isEmpty, new > content.rowCount ?? new else {
       return nil
@@ -115,7 +122,8 @@ struct ListingTally: Sendable {
     return "it has \(rows - repeats.rows) of the \(total) rows that the server announced"
   }
 
-  /// Describes a total that is unmet if the id is a key. A row may have changed before it was repeated.
+  /// Describes a total that is unmet if IDs are unique. Comparing IDs also detects a row that changed before it was
+  /// repeated.
   var missingIDs: String? {
     guard let rows, let total, repeats.ids > 0, rows - repeats.ids < total else { return nil }
     return "its \(rows) rows have only \(rows - repeats.ids) different ids"

@@ -1,8 +1,9 @@
 package import JSON
 
-/// The argument `next` of `http`: a rule, or an object with the rule as `by` and with options.
+/// The `next` argument of an `http` task, which configures pagination. It is either a rule for finding the next page,
+/// such as `"link"`, or an object with the rule in `by` and further options.
 package struct NextArgument: Sendable {
-  /// Where a page has the number of all rows.
+  /// Where a page reports the total number of rows. `detected` looks under commonly used names.
   package enum Total: Equatable, Sendable {
     case detected, ignored
     case at(PagePointer)
@@ -12,17 +13,18 @@ package struct NextArgument: Sendable {
 
   package static let defaultMaxPages = 100_000
   package static let maxPagesRange = 1...100_000_000
-  /// The default of `max_body_bytes` for pages of rows, many of which exceed the usual 1 MiB.
+  /// The default of `max_body_bytes` for paginated requests, because many pages exceed the usual 1 MiB.
   package static let defaultBodyBytes = 32 << 20
   private static let names = ["by", "rows", "while", "total", "max_pages", "state"]
 
   package let rule: NextRule
-  /// Where a page has its rows; nil takes all arrays near the top.
+  /// The location of a page's rows. If nil, all arrays near the top of the document count as rows.
   private(set) var rows: PagePointer?
   /// Pagination continues only while this is true.
   private(set) var condition: PageCondition?
   private(set) var total = Total.detected
   private(set) var maxPages: Int?
+  /// The progress that the previous page's task passed on.
   private(set) var state = PageState()
   private let ruleText: String
 
@@ -51,13 +53,13 @@ package struct NextArgument: Sendable {
     }
   }
 
-  /// From 1.
+  /// The number of this page, starting at 1.
   package var pageNumber: Int { state.number }
 
-  /// Identifies the listing; nil on its first page.
+  /// The ID of the listing, which is the sequence of pages that follow from one first page. Nil on the first page.
   package var listing: UInt64? { state.number > 1 ? state.listing : nil }
 
-  /// Whether the rule follows previous pages, so that a next page is one that the listing already has.
+  /// Whether the rule pages backward, so that the server's "next" page is one that was already fetched.
   var runsBackward: Bool {
     let text = ruleText.lowercased()
     return text.contains("prev") || text.hasSuffix("startcursor") || text.hasSuffix("/before")
@@ -68,7 +70,7 @@ package struct NextArgument: Sendable {
     if case .body = rule.source { true } else { rows != nil || condition != nil }
   }
 
-  /// The changes that make this task the one for another page.
+  /// Returns the patch that turns this task into the task for another page.
   func changes(for state: PageState) -> JSONValue {
     .object { task in
       task.object("args") { args in

@@ -1,17 +1,20 @@
 import HTTP
 
-/// How a response leads to the next page: the text of `--next`.
+/// The pagination rule given by `--next`, which derives the next page's request from a response.
 package enum NextRule: Equatable, Sendable {
-  /// Where a response has the next URL or cursor.
+  /// The location of the next URL or cursor in a response.
   package enum Source: Equatable, Sendable {
+    /// The `Link` header's `rel="next"` target.
     case link
     case header(String)
     case body(PagePointer)
   }
 
+  /// Requests the URL found in the response.
   case url(Source)
+  /// Copies a cursor from the response into a request parameter.
   case cursor(PageParameter, Source)
-  /// A step of nil is the number of rows on the page.
+  /// Increments a request parameter by `step`, or by the page's number of rows if `step` is nil.
   case counter(PageParameter, step: Int?)
 
   private static let headerPrefix = "header:"
@@ -43,6 +46,7 @@ package enum NextRule: Equatable, Sendable {
     }
   }
 
+  /// Whether the rule increments a page number, as opposed to a row offset.
   var countsPages: Bool {
     guard case .counter(let parameter, 1) = self else { return false }
     return !["offset", "skip", "start", "from"].contains(parameter.name.lowercased())

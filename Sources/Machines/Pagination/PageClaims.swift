@@ -1,13 +1,15 @@
 import HTTP
 import JSON
 
-/// What a response says about the rest of its listing, under the names that APIs commonly use.
+/// The pagination metadata that a response announces: totals, whether more pages follow, and the next URL or cursor. It
+/// is detected under the names that APIs commonly use.
 ///
-/// Only the objects around the rows and their metadata count: `/user/total` is not about `/orders`.
+/// Only the objects that enclose the rows, and their metadata objects, are searched. For example, `/user/total` does
+/// not describe the rows in `/orders`.
 struct PageClaims {
   private typealias Field = (name: String, path: [String], value: JSONValue)
 
-  // All names are as `normalized` returns them.
+  // All names are in the form that `normalized` returns.
   private static let moreNames: Set = [
     "hasmore", "hasnext", "hasnextpage", "hasmorepages", "more", "moreresults", "morerecords", "istruncated",
   ]
@@ -20,7 +22,7 @@ struct PageClaims {
     "totalcount", "totalresults", "totalitems", "totalelements", "totalrecords", "totalentries", "numfound",
     "odatacount", "filteredtablerowscount",
   ]
-  /// Some APIs count the rows of one page under these.
+  /// Some APIs use these names for the row count of a single page.
   private static let vagueTotalNames = ["total", "count"]
   private static let containerNames: Set = [
     "meta", "metadata", "responsemetadata", "paging", "pagination", "page", "pages", "pageinfo", "info", "links",
@@ -30,18 +32,19 @@ struct PageClaims {
 
   /// Whether more pages follow, and the flag that says so.
   private(set) var more: (value: Bool, source: String)?
-  /// Where the response has a next URL or cursor.
+  /// The location of the response's next URL or cursor, for messages.
   private(set) var next: String?
-  /// That URL or cursor.
+  /// The next URL or cursor itself.
   private(set) var nextText = ""
   private(set) var hasPrevious = false
   private(set) var total: Int?
+  /// Whether `total` may count only this page, because it came from one of `vagueTotalNames`.
   private(set) var isTotalVague = false
   private(set) var pageCount: Int?
-  /// A header has the total or the page count, which therefore is not a field of the data, such as an invoice's total.
+  /// Whether the total or page count came from a header, and so cannot be a data field such as an invoice's total.
   private(set) var hasTotalHeader = false
 
-  /// - Parameter range: the response's, if it counts the whole listing exactly.
+  /// - Parameter range: the response's `Content-Range`, if it has an exact count of the rows on all pages.
   init(_ response: PageResponse, rows: PagePointer?, _ argument: NextArgument, range: ContentRange? = nil) {
     let fields = Self.fields(around: rows?.tokens ?? [], in: response.document)
     if !argument.runsBackward { readDirections(fields, response.headers["link"] ?? "") }
@@ -49,18 +52,19 @@ struct PageClaims {
     case .ignored: break
     case .at(let pointer): total = response.value(at: .body(pointer)).flatMap(Self.count)
     case .detected:
-      // A total counts neither the rows inside one row nor sideloaded ones.
+      // A total does not apply to an array nested in one row, or to sideloaded records such as JSON:API's `included`.
       guard rows?.tokens.contains(where: { Int($0) != nil || $0.hasPrefix("include") }) != true else { break }
       readTotals(fields, response.headers, range)
     }
   }
 
-  /// Whether the pointer is at a flag by which servers mark the end, and so is no bound of the user's own.
+  /// Whether the pointer refers to a field that servers commonly use to mark the last page. A condition on such a field
+  /// is not a limit of the user's own choosing.
   static func isFlag(_ pointer: PagePointer) -> Bool {
     moreNames.union(endNames).union(nextNames).contains(normalized(pointer.tokens.last ?? ""))
   }
 
-  /// In lower case, and with letters only: `has_more` and `hasMore` are one name.
+  /// Lowercases a name and keeps only `a` to `z`, so that `has_more` and `hasMore` compare equal.
   static func normalized(_ name: String) -> String {
     String(decoding: name.utf8.prefix(40).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 }, as: UTF8.self)
   }
@@ -70,7 +74,7 @@ struct PageClaims {
     hasPrevious = LinkHeader.target(of: "prev", in: links) != nil
     for (name, path, value) in fields {
       if let flag = value.bool {
-        // Datasette has `"truncated":false` on every page of a table, so only true says anything.
+        // Datasette has `"truncated":false` on every page of a table, so only true is meaningful.
         let meansMore = Self.moreNames.contains(name) || name == "truncated" && flag
         guard more == nil, meansMore || Self.endNames.contains(name) else { continue }
         more = (value: flag == meansMore, source: "\(JSONPointer(tokens: path)) is \(flag)")
@@ -112,12 +116,12 @@ struct PageClaims {
   }
 
   private static func count(_ value: JSONValue) -> Int? {
-    // Elasticsearch says whether its total is exact.
+    // Elasticsearch reports whether its total is exact.
     let number = value["relation"]?.isString("eq") == true ? value["value"] ?? .null : value
     return Int(number.string ?? number.text).flatMap { PageState.counts.contains($0) ? $0 : nil }
   }
 
-  /// Those nearest to the rows come first.
+  /// Returns the fields that may hold pagination metadata. The fields nearest to the rows come first.
   private static func fields(around rows: [String], in document: JSONValue?) -> [Field] {
     var (fields, budget) = ([Field](), fieldLimit)
     func visit(_ object: JSONValue, at path: [String]) {

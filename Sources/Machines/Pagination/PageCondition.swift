@@ -1,6 +1,7 @@
 import JSON
 
-/// `while`: a pointer at a value that is true while more pages follow, or after a `!`, false.
+/// The `while` option of pagination: a JSON pointer to a value that is true while more pages follow. A leading `!`
+/// negates the condition.
 package struct PageCondition: Sendable, CustomStringConvertible {
   let pointer: PagePointer
   let isNegated: Bool
@@ -18,7 +19,8 @@ package struct PageCondition: Sendable, CustomStringConvertible {
     return holds(in: response) == false
   }
 
-  /// Nil if a negated value is absent: only the last page may have it, or the pointer may be wrong.
+  /// Evaluates the condition. Returns nil if it is negated and the value is absent, because either only the last page
+  /// has the value or the pointer is wrong.
   func holds(in response: PageResponse) -> Bool? {
     guard let value = response.value(at: .body(pointer)), !value.isNull else { return isNegated ? nil : false }
     return ["false", "null", "0", ""].contains(value.string ?? value.text) == isNegated

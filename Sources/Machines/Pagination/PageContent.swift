@@ -1,24 +1,24 @@
 import JSON
 import Messages
 
-/// A page's rows, as far as they decide where pagination ends.
+/// A summary of the rows in one page of a paginated API, used to decide where pagination ends.
 struct PageContent {
-  /// Arrays under these names describe the page, and differ even between empty ones.
+  /// Arrays under these names hold metadata, not rows, and differ even between empty pages.
   private static let metadata: Set = ["links", "_links", "meta", "metadata", "paging", "pagination"]
 
-  /// Nil if the page has no array.
+  /// The number of rows. Nil if the page has no array.
   let rowCount: Int?
-  /// Nil if the rows may be in any of several arrays.
+  /// The array of rows. Nil if there is no array, or if the rows may be in any of several arrays.
   let rows: JSONValue?
-  /// Where the rows are, or else the largest array.
+  /// The configured location of the rows, or else the location of the largest array.
   let pointer: PagePointer?
   let isEmpty: Bool
-  /// Leaves out what surrounds the rows, such as timestamps and request ids.
+  /// A hash for detecting repeated pages. It excludes the data around the rows, such as timestamps and request IDs.
   let hash: UInt64
 
   /// - Parameters:
-  ///   - rows: nil takes all arrays near the top of the document.
-  ///   - hadRows: the previous page had an array, so that a page without one is empty.
+  ///   - rows: the location of the rows; if nil, all arrays near the top of the document count as rows.
+  ///   - hadRows: whether the previous page had an array, in which case a page without an array is empty.
   init(body: [UInt8], document: JSONValue?, rows: PagePointer?, hadRows: Bool) {
     let arrays = rows == nil ? document.map(Self.arrays) ?? [] : []
     let parts: [JSONValue] =
@@ -41,7 +41,7 @@ struct PageContent {
     }
     let others = arrays.filter { $0.pointer.tokens != ["errors"] }
     guard others.isEmpty, !arrays.isEmpty else { return others }
-    // An API may list errors, but not in GraphQL's envelope.
+    // `errors` may be the rows of an API that lists errors, unless the document is a GraphQL response envelope.
     return Set(document.fields.keys).isSubset(of: ["errors", "data", "extensions"]) ? [] : arrays
   }
 

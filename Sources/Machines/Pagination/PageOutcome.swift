@@ -1,43 +1,49 @@
 package import JSON
 package import Messages
 
-/// What follows from one page.
+/// The result of evaluating one page of a listing (the sequence of pages fetched from a paginated API): the task for
+/// the next page, or the reason why the listing ends.
 package struct PageOutcome: Sendable {
-  /// Why no page follows: `page_end` in the value.
+  /// Why no page follows. The task's result reports it as `page_end`.
   package enum End: String, Sendable {
     case last, empty
-    /// A counter has passed the end, and the server says so by its status.
+    /// The page or offset counter has passed the last page, and the server responded with an error.
     case pastEnd = "past_end"
-    /// The page has the content of the previous or the first one.
+    /// The page has the same content as the previous page or the first page.
     case repeated
     /// The next URL or cursor was used before.
     case cycle
     case maxPages = "max_pages"
+    /// Too many consecutive pages were empty.
     case emptyPages = "empty_pages"
 
-    /// Whether the response is not a page of its own, so that the value has no body.
+    /// Whether the response is not a real page, so that the task's result omits the body.
     var isBeyondLastPage: Bool { self == .pastEnd || self == .repeated }
   }
 
+  /// The page number, starting at 1.
   package let number: Int
+  /// The ID that all pages of the listing share.
   package let listing: UInt64
   package internal(set) var end: End?
-  /// For a first page that lacks what the arguments point at.
+  /// A message that the first page lacks a value that the pagination options refer to.
   package internal(set) var note: String?
   /// Set for a response that has no new rows and is not the end either.
   package internal(set) var failure: (message: String, isRetryable: Bool)?
   /// Why the listing may be incomplete, although nothing proves it.
   package internal(set) var warnings: [(code: TaskWarnings.Code, message: String)] = []
+  /// The task to add to the batch for the next page.
   package internal(set) var child: ChildTask?
   /// Reasons why pages or rows may be missing, for the batch's summary.
   package internal(set) var skipped: [String] = []
-  /// Whether the response's body belongs in the value.
+  /// Whether the task's result includes the response body.
   package internal(set) var hasBody = true
 
-  /// The members that the page's value gets.
+  /// The members that pagination adds to the task's result.
   package static let fieldNames = ["page", "listing", "page_end", "page_note"]
 
-  /// Makes the batch count a reason once for this listing. A batch counts a key only under its first reason.
+  /// Returns a deduplication key that makes the batch count a reason once per listing. The key includes the reason,
+  /// because a batch counts each key only under the first reason that it is reported with.
   package func skipKey(for reason: String) -> OnceKey {
     OnceKey(hash: TaskKey.mix(listing ^ TaskKey(reason.utf8).hash))
   }

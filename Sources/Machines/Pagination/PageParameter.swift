@@ -1,17 +1,17 @@
 import HTTP
 import JSON
 
-/// The request parameter that takes a cursor or counter.
+/// The request parameter that pagination sets to a cursor, page number or offset.
 ///
-/// A plain name is looked up in the query, and otherwise belongs to a JSON or form body, if the request has one.
-/// `?name` is always in the query, and a JSON pointer is always in the body.
+/// A plain name refers to the query if the query has that parameter. Otherwise it refers to the JSON or form body, if
+/// the request has one. `?name` always refers to the query, and a JSON pointer always refers to the body.
 package struct PageParameter: Equatable, Sendable {
   private enum Location {
     case query, form
     case json(JSONValue, path: [String])
   }
 
-  /// Each level of a path is one level of recursion.
+  /// The maximum length of `path`. Setting the value recurses once per level.
   private static let depthLimit = 32
 
   let name: String
@@ -27,7 +27,7 @@ package struct PageParameter: Equatable, Sendable {
     }
   }
 
-  /// Nil if the request does not have it.
+  /// Returns the parameter's value, or nil if the request does not have the parameter.
   func value(in request: PageRequest) throws(PagingError) -> JSONValue? {
     switch try location(in: request) {
     case .query: Query(Self.split(request.url).query.utf8)[name].map(JSONValue.string)
@@ -36,7 +36,7 @@ package struct PageParameter: Equatable, Sendable {
     }
   }
 
-  /// Replaces or adds it. All other parameters keep their bytes and their order.
+  /// Replaces or adds the parameter. All other parameters keep their bytes and their order.
   func set(_ value: JSONValue, in request: inout PageRequest) throws(PagingError) {
     switch try location(in: request) {
     case .query:
@@ -57,7 +57,7 @@ package struct PageParameter: Equatable, Sendable {
     return request.contentType.hasPrefix("application/x-www-form-urlencoded") ? .form : .query
   }
 
-  /// Drops the fragment.
+  /// Splits a URL at its query, and drops the fragment.
   private static func split(_ url: String) -> (start: String, query: Substring) {
     let address = url.prefix { $0 != "#" }
     let start = address.prefix { $0 != "?" }

@@ -1,6 +1,7 @@
 package import JSON
 
-/// A JSON pointer into a page. Beyond RFC 6901, `/` is the whole page and the index `-1` is an array's last element.
+/// A JSON pointer into a page of a paginated API. It extends RFC 6901 in two ways: `/` is the whole page, and the index
+/// `-1` is an array's last element.
 package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
   private static let searchDepth = 3
   private static let searchedMembers = 200
@@ -32,7 +33,7 @@ package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
     return value
   }
 
-  /// The page itself and the members of its objects, a few levels deep. It does not look into arrays.
+  /// Returns the page itself and the members of its nested objects, a few levels deep. Does not descend into arrays.
   package static func outline(of page: JSONValue) -> [(pointer: PagePointer, value: JSONValue)] {
     var found = [(pointer: PagePointer(tokens: []), value: page)]
     var index = 0

@@ -1,11 +1,11 @@
 package import HTTP
 
-/// The parts of a request that differ from page to page.
+/// The parts of an HTTP request that pagination reads, or changes from page to page.
 package struct PageRequest: Equatable, Sendable {
   package var url: String
   package var body: [UInt8]
   package let contentType: String
-  /// The URL has another origin than the first page, so the request must not carry credentials.
+  /// Whether the URL has a different origin from the first page, so that the request must not carry credentials.
   package var isForeign = false
   /// Whether the first page's request may be authenticated, by its headers or its client certificate.
   package var hasCredentials = false

@@ -1,16 +1,16 @@
 package import HTTP
 package import JSON
 
-/// What pagination reads of a response.
+/// The parts of an HTTP response that pagination reads.
 package struct PageResponse: Sendable {
   let status: Int
-  /// After redirects.
+  /// The final URL, after redirects.
   let url: String
   let headers: HTTPHeaders
   let body: [UInt8]
-  /// What pointers refer to: the parsed body, or the fields extracted from it.
+  /// The JSON that pagination's pointers refer to: the parsed body, or the fields extracted from the body.
   let document: JSONValue?
-  /// For a link that was extracted from a page that is not in UTF-8: puts its query into that charset.
+  /// Encodes a link's query in the page's charset. Set for links that are extracted from a page that is not in UTF-8.
   package var encodingQuery: (@Sendable (String) -> String)?
   /// Whether the response, or a redirect before it, has set a cookie.
   package var hasCookies = false
@@ -19,7 +19,8 @@ package struct PageResponse: Sendable {
     (self.status, self.url, self.headers, self.body, self.document) = (status, url, headers, body, document)
   }
 
-  /// Nil if the response does not have it; null if it says that nothing follows.
+  /// Returns the value at `source`. Nil if the response lacks it, and JSON null if the response states that no page
+  /// follows.
   func value(at source: NextRule.Source) -> JSONValue? {
     switch source {
     case .link: headers["link"].map { LinkHeader.target(of: "next", in: $0).map(JSONValue.string) ?? .null }
@@ -28,7 +29,7 @@ package struct PageResponse: Sendable {
     }
   }
 
-  /// For a first page that lacks `source`: says so, and names what looks like a way to the next page.
+  /// Returns a message that the first page lacks `source`, with suggestions for `--next` based on the response.
   func note(lacking source: NextRule.Source) -> String {
     let what =
       switch source {

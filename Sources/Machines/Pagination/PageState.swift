@@ -1,30 +1,33 @@
 import JSON
 
-/// What a page's task knows of the pages before it: `next.state` in its arguments.
+/// The progress of a listing (the sequence of pages fetched from a paginated API). Each page is a separate task, which
+/// receives this state from the previous page as `next.state` in its arguments.
 struct PageState: Sendable {
-  /// Sums of these cannot overflow.
+  /// The range of valid counts, small enough that sums cannot overflow.
   static let counts = 0...(1 << 48)
 
-  /// From 1.
+  /// The page number, starting at 1.
   var number = 1
-  /// Shared by all pages that follow from one first page.
+  /// The listing's ID, shared by all its pages.
   var listing: UInt64 = 0
-  /// The stored URL, cursor or count that requests this page.
+  /// The URL, cursor or counter value that requests this page.
   var position: JSONValue?
-  /// Why this page cannot be requested. The previous page keeps its result, and this one fails.
+  /// The error message if this page cannot be requested. The previous page keeps its result, and this page's task
+  /// fails.
   var problem: String?
-  /// Hashes of the first page's positions and of the latest ones.
+  /// Hashes of the `position` values of the first page and the latest pages, for detecting cycles.
   var visited: [UInt64] = []
-  /// Hashes of the first page's content and of the previous one's.
+  /// Hashes of the content of the first page and the previous page, for detecting repeated pages.
   var contents: [UInt64] = []
-  /// Of the previous page; nil if it had no array.
+  /// The row count of the last page that had an array. Nil if no page had one.
   var rowCount: Int?
   /// How many pages in a row were empty.
   var emptyPages = 0
+  /// The row and page counts so far, with the totals that the server announced.
   var tally = ListingTally()
   /// Whether the first page has set a cookie.
   var hasCookies = false
-  /// The previous page, if it linked to this one; stored like `position`.
+  /// The URL of the previous page, if it linked to this page. It is stored in the same form as `position`.
   var referrer: String?
 }
 

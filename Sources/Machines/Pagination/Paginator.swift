@@ -2,29 +2,34 @@ import HTTP
 import JSON
 package import Messages
 
-/// Makes one page's request from the first page's, and decides from the response whether another page follows.
+/// Builds the request for one page of a listing (the sequence of pages fetched from a paginated API), and decides from
+/// the response whether another page follows.
 ///
-/// Every page's task has the arguments of the first, with their placeholders; only `next.state` differs.
+/// Each page is a separate task, which adds the next page's task to the batch. All these tasks have the first page's
+/// arguments, including placeholders; only `next.state` differs. A page's position is the URL, cursor or counter value
+/// (page number or offset) that requests it.
 package struct Paginator: Sendable {
-  /// The statuses with which a server says that a counter has passed the end.
+  /// The statuses by which a server indicates that a counter has passed the last page.
   private static let endStatuses = [404, 410, 416]
-  /// These mean the same only after a page that said it was the last. WordPress responds 400.
+  /// Statuses that indicate the end only after a page that was marked as the last. WordPress responds with 400.
   private static let refusalStatuses = [400, 422]
-  /// Of consecutive empty pages, unless the arguments state an end or a cap.
+  /// The maximum number of consecutive empty pages, unless the arguments set `while` or `max_pages`.
   static let emptyPageLimit = 100
   static let positionByteLimit = 64 << 10
   private static let referrerByteLimit = 4 << 10
   static let anonymousPageAdvice =
     "later pages are on another origin, which gets no credentials; if you trust it, start with its URL"
-  /// Longer cycles end by their once keys.
+  /// The number of recent positions that are remembered to detect cycles. Longer cycles end because the batch
+  /// deduplicates the tasks of a listing by position.
   private static let recentPositions = 6
 
   package let argument: NextArgument
-  /// This page's.
+  /// The request for this page.
   package private(set) var request: PageRequest
   private let first: PageRequest
+  /// The checks whose failures the user has reduced to warnings.
   private let ignored: CheckSet
-  /// The cursor or count of this page, if it has one.
+  /// The position of this page, if it has one.
   private var current: JSONValue?
 
   package init(_ argument: NextArgument, first: PageRequest, ignoring ignored: CheckSet = []) throws(PagingError) {
@@ -49,23 +54,25 @@ package struct Paginator: Sendable {
   /// The URL of the page that linked to this one.
   package var referrer: String? { argument.state.referrer.flatMap { try? FirstPageURL(first.url).resolved($0).url } }
 
-  /// The URL that gives a node the listing's cookies; nil if it must not be requested again. A server that returns
-  /// new rows for one URL would skip a page.
+  /// The URL that a node requests to obtain the listing's cookies, or nil if no URL should be requested. It is never
+  /// this page's own URL, because a server that returns new rows for each request of one URL would skip a page.
   package var cookieSource: String? {
     argument.state.hasCookies && !request.isForeign && request.url != first.url ? first.url : nil
   }
 
-  /// The first page's URL, on a later page of a counter. No server keeps a position for it, as for a cursor.
+  /// The first page's URL, if this is a later page of a counter. Requesting it again is safe, because servers keep no
+  /// state for a counter, as they may for a cursor.
   package var countedFirstPage: String? { argument.rule.isCounter && request.url != first.url ? first.url : nil }
 
-  /// Statuses that succeed on this page, besides those that the task expects.
+  /// Statuses that count as success on this page, in addition to those that the task expects.
   package var extraStatuses: [Int] {
     (Self.endStatuses + (followsLastPage ? Self.refusalStatuses : [])).filter(isPastEnd)
   }
 
   private var followsLastPage: Bool { argument.rule.isCounter && argument.state.tally.expectsMore == false }
 
-  /// A total may be capped, so a flag that announces more outweighs it.
+  /// Whether earlier pages delivered the announced total. The server may cap its total, so a flag such as `has_more`
+  /// takes precedence.
   private var followsAllRows: Bool {
     argument.total != .ignored && argument.state.tally.meetsTotal && argument.state.tally.expectsMore != true
   }
@@ -73,7 +80,8 @@ package struct Paginator: Sendable {
   package func isPastEnd(status: Int) -> Bool { argument.rule.isCounter && argument.pageNumber > 1 && status >= 300 }
 
   /// - Parameters:
-  ///   - listing: a random number, which a first page passes on. It keeps equal first pages apart.
+  ///   - listing: a random number that becomes the listing's ID on the first page. It distinguishes listings with equal
+  ///     first pages.
   ///   - isSecret: whether a text contains a secret, which only the first page's origin may receive.
   package func outcome(of response: PageResponse, listing: UInt64, isSecret: (String) -> Bool) -> PageOutcome {
     var state = argument.state
@@ -95,7 +103,7 @@ package struct Paginator: Sendable {
     }
     let position = Result { () throws(PagingError) in try nextPosition(response, content, isSecret) }
     let positionHash = (try? position.get()).map(Self.hash) ?? 0
-    // Where the server names the next page, equal rows are a repetition only if they lead to the same one.
+    // If the server names the next page, equal rows are a repetition only if they also lead to the same next page.
     let contentHash = content.hash ^ (argument.rule.isCounter ? 0 : positionHash)
 
     let error = isPastEnd(status: response.status) ? nil : ErrorPage(response, content, argument)
@@ -103,7 +111,7 @@ package struct Paginator: Sendable {
       judge(error, response, &outcome)
       guard outcome.failure == nil else { return outcome }
     }
-    // Any other error page counts as an empty one, which may name a next page.
+    // An error page that does not end the listing here counts as an empty page, which may name a next page.
     if isPastEnd(status: response.status)
       || error != nil && (followsLastPage || followsAllRows || response.document == nil)
     {
@@ -135,7 +143,8 @@ package struct Paginator: Sendable {
     return outcome
   }
 
-  /// A later page that starts at 0 was selected by a filter, and counts only the remaining rows.
+  /// Returns the response's `Content-Range` if its total is exact. A later page whose range starts at 0 was selected by
+  /// a filter, so its total counts only the remaining rows.
   private func range(of response: PageResponse) -> ContentRange? {
     guard !first.asksForEstimate, let range = response.headers["content-range"].flatMap(ContentRange.init) else {
       return nil
@@ -156,6 +165,7 @@ package struct Paginator: Sendable {
     return first.hasCredentials || source.userInfo != nil || isSecret(first.url)
   }
 
+  /// Returns the task for the next page.
   private func child(
     at position: Result<JSONValue?, PagingError>, after state: PageState, _ content: PageContent,
     hashes: (content: UInt64, position: UInt64)
@@ -169,6 +179,8 @@ package struct Paginator: Sendable {
     case .success(let position): state.position = position
     case .failure(let error): (state.position, state.problem) = (nil, error.message)
     }
+    // If the position repeats, as in a scroll, mix in the page number so that the batch does not drop the task as a
+    // duplicate.
     let turn = hashes.position == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
     let once = OnceKey(hash: TaskKey.mix(state.listing) ^ hashes.position ^ turn)
     return ChildTask(.parentPatch(argument.changes(for: state)), once: once)
@@ -176,7 +188,8 @@ package struct Paginator: Sendable {
 
   // MARK: The end
 
-  /// Fails the attempt, unless the user's condition or a met total shows that the listing is over.
+  /// Fails the attempt for a response that has an error instead of rows. Only warns if the `while` condition or the
+  /// total shows that the listing has ended, or if the user ignores this check.
   private func judge(_ error: ErrorPage, _ response: PageResponse, _ outcome: inout PageOutcome) {
     let missesUsersTotal = if case .at = argument.total { argument.state.tally.shortfall != nil } else { false }
     let reason: String? =
@@ -190,7 +203,8 @@ package struct Paginator: Sendable {
     guard let reason else {
       return outcome.failure = (CheckFailure([.errorPage], error.cause).message, isRetryable: true)
     }
-    // The response may hold credentials, and every reader of the batch sees a warning.
+    // The warning does not quote the response, because it may contain credentials and every reader of the batch sees
+    // warnings.
     outcome.warnings.append((.check(.errorPage), "page \(outcome.number) looks like an error; \(reason)"))
   }
 
@@ -212,14 +226,14 @@ package struct Paginator: Sendable {
       if isVoid || ending.end.isBeyondLastPage {
         outcome.failure = (message, isRetryable: ending.end != .repeated && !ending.tally.hasGap)
       } else {
-        // This page keeps its rows, and a task that sends nothing reports the failure.
+        // This page keeps its rows. An added task, which sends no request, reports the failure.
         let state = PageState(number: outcome.number + 1, listing: outcome.listing, problem: message)
         outcome.child = ChildTask(.parentPatch(argument.changes(for: state)), once: outcome.skipKey(for: "incomplete"))
       }
     }
   }
 
-  /// Nil if a page follows, even one that can only fail.
+  /// Returns why the listing ends at this page. Nil if another page follows, even one that is certain to fail.
   private func end(
     _ response: PageResponse, _ content: PageContent, _ position: Result<JSONValue?, PagingError>, _ state: PageState
   ) -> PageOutcome.End? {
@@ -227,7 +241,7 @@ package struct Paginator: Sendable {
     if argument.rule.isCounter, content.isEmpty, hasMore(response) == nil { return .empty }
     if case .success(let position) = position {
       guard let position else { return .last }
-      // A feed that has nothing new hands out its current cursor again.
+      // A feed that has no new rows returns its current cursor again.
       if state.visited.contains(Self.hash(position)), !scrolls(to: position, content, state) {
         return content.isEmpty ? .last : .cycle
       }
@@ -243,19 +257,21 @@ package struct Paginator: Sendable {
     guard hash == current.map(Self.hash), content.rowCount ?? 0 > 0, state.tally.expectsMore != false else {
       return false
     }
-    // After URLs that differed, this is a last page that links to itself.
+    // If the earlier URLs differed from each other, this is a last page that links to itself.
     return argument.rule.parameter != nil || state.visited.dropFirst(2).allSatisfy { $0 == hash }
   }
 
-  /// What the response says at `while`; nil without that option.
+  /// Evaluates the `while` condition. Nil if there is no condition, or if the response does not determine it.
   private func hasMore(_ response: PageResponse) -> Bool? { argument.condition?.holds(in: response) }
 
-  /// A server that caps its page size below an offset's step never sends the rows in between.
+  /// Whether rows were skipped before this page. A server that caps its page size below the offset's step never sends
+  /// the rows in between.
   private func skipsRows(before content: PageContent) -> Bool {
     guard case .counter(_, let step?) = argument.rule, let previous = argument.state.rowCount else { return false }
     return (1..<step).contains(previous) && !content.isEmpty
   }
 
+  /// Returns a message if the first page lacks a value that the pagination options refer to.
   private func note(_ response: PageResponse) -> String? {
     let condition = argument.condition.flatMap { $0.isNegated ? nil : $0.pointer }
     let pointers = [condition, argument.rule.isCounter ? argument.rows : nil].compactMap(\.self)
@@ -277,7 +293,8 @@ package struct Paginator: Sendable {
     if case .counter(_, let step) = argument.rule { return try nextCount(step, content) }
     guard let source = argument.rule.source else { return nil }
     let hasMore = hasMore(response) == true
-    // An empty cursor usually marks the end; it is a cursor only where the response says that more follows.
+    // An empty cursor usually marks the end. It counts as a cursor only if the `while` condition shows that more pages
+    // follow.
     guard var position = response.value(at: source), !position.isNull, position.bool != false,
       hasMore || !position.isString("")
     else {
@@ -300,6 +317,7 @@ package struct Paginator: Sendable {
   /// A bare word is far more likely a cursor than a relative URL.
   private static func isReference(_ text: String) -> Bool { text.utf8.contains(where: "/?.".utf8.contains) }
 
+  /// The counter's value for this page.
   private var count: Int { current.flatMap { Int(Self.text($0)) } ?? (argument.rule.countsPages ? 1 : 0) }
 
   private func nextCount(_ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue {
@@ -311,7 +329,7 @@ package struct Paginator: Sendable {
     return current?.kind == .string ? .string(String(next)) : .int(next)
   }
 
-  /// By which a later page could lead back to the first.
+  /// Returns hashes of the positions by which a later page could lead back to the first page.
   private func firstPositions(_ response: PageResponse, _ isSecret: (String) -> Bool) -> [UInt64] {
     guard case .url = argument.rule else { return current.map { [Self.hash($0)] } ?? [] }
     return [first.url, response.url].compactMap { url in

@@ -1,8 +1,9 @@
 import Digests
 
-/// A window of the latest distinct hashes, in a form that a task can store.
+/// A sliding window of the latest distinct hashes, used to detect duplicate rows during pagination. It serializes to
+/// Base64, so that one page's task can pass it to the next.
 struct RecentHashes: Sendable {
-  /// A false match has a probability below 1 in 100,000 for a million rows.
+  /// Hashes are truncated to this length. For a million rows, the probability of a false match is below 1 in 100,000.
   private static let hashBytes = 6
 
   /// Oldest first.
@@ -25,7 +26,7 @@ struct RecentHashes: Sendable {
     return Base64.encode(bytes)
   }
 
-  /// - Returns: how many of them were known, or equal an earlier one among them.
+  /// - Returns: the number of duplicates, meaning hashes that were already in the window or that repeat within `added`.
   mutating func add(_ added: [UInt64], capacity: Int) -> Int {
     var known = Set(hashes)
     let new = added.map { $0 >> (64 - 8 * Self.hashBytes) }.filter { known.insert($0).inserted }

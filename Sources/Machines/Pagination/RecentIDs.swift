@@ -1,9 +1,11 @@
 import JSON
 import Messages
 
-/// A listing's latest rows that have an id. An unstable order repeats rows of nearby pages.
+/// Detects duplicate rows in a paginated API by remembering the latest rows that have an `id`. An unstable sort order
+/// repeats rows from nearby pages.
 ///
-/// Each page's task stores their hashes, so their number is proportional to the page size, within bounds.
+/// Each page's task stores the hashes of these rows, so the window is small: proportional to the page size, within
+/// fixed bounds.
 struct RecentIDs: Sendable {
   struct Repeats {
     /// Rows that equal an earlier one.
@@ -12,6 +14,7 @@ struct RecentIDs: Sendable {
     var ids = 0
   }
 
+  /// The window holds this many pages of rows, clamped to `capacities` rows.
   private static let pages = 10
   private static let capacities = 500...2_000
 
@@ -20,7 +23,7 @@ struct RecentIDs: Sendable {
 
   init() {}
 
-  /// - Parameter tally: has no `row_hashes` if a node of 0.5.0 wrote it.
+  /// - Parameter tally: the JSON of a `ListingTally`. It has no `row_hashes` if a node of version 0.5.0 wrote it.
   init?(tally: JSONValue) {
     guard let ids = tally["ids"]?.string.flatMap(RecentHashes.init) else { return nil }
     self.ids = ids
@@ -32,7 +35,8 @@ struct RecentIDs: Sendable {
     tally.member("row_hashes", rows.text)
   }
 
-  /// - Returns: nil if different rows of this page share an id. That is not a key then, and rows may be equal by right.
+  /// - Returns: the page's duplicates, or nil if different rows of this page share an ID. In that case `id` is not a
+  ///   unique key, and equal rows may be legitimate.
   mutating func add(_ page: JSONValue) -> Repeats? {
     var idHashes: [UInt64] = []
     var rowHashes: [UInt64] = []

@@ -2,20 +2,23 @@ import HTTP
 package import JSON
 import Messages
 
-/// Notices further pages of responses that were fetched without `next`. The input may list those pages itself.
+/// Produces a warning if responses that were fetched without pagination (`--next`) have further pages. A page is not
+/// reported if the job's input lists its URL too.
 package struct UnfetchedPages {
   private static let mostResponses = 1_000_000
 
   private let argument = try? NextArgument(.string("link"))
   private var count = 0
+  /// Describes the evidence of further pages in the first response, if any.
   private var firstSign: String?
+  /// Hashes of the fetched URLs.
   private var fetched: Set<UInt64> = []
-  /// The next page of each response whose `Link` header names one.
+  /// Hashes of the next-page URLs in the responses' `Link` headers.
   private var linked: [UInt64] = []
 
   package init() {}
 
-  /// - Parameter headers: as in a task's value.
+  /// - Parameter headers: the response headers as a JSON object, as in a task's result.
   package mutating func add(url: String, headers: JSONValue, document: JSONValue, rows: PagePointer) {
     count += 1
     if count == 1 { firstSign = signOfMore(headers, document, rows) }
@@ -42,7 +45,8 @@ package struct UnfetchedPages {
     return claims.next.map { "\($0) names a next page" }
   }
 
-  /// A server may link to another host or path prefix than the input has, and reorder the query.
+  /// Hashes only the last path segment and the sorted query, because a server may link to a different host or path
+  /// prefix than the input uses, and may reorder the query.
   private static func key(_ url: ParsedURL) -> UInt64 {
     let parts = url.path.split(separator: "/").suffix(1) + (url.query ?? "").split(separator: "&").sorted()
     return TaskKey(parts.joined(separator: "&").utf8).hash

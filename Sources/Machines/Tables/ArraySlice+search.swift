@@ -1,7 +1,8 @@
+/// Compares and searches bytes for string literals without allocating.
 extension ArraySlice<UInt8> {
   func equals(_ text: StaticString) -> Bool { count == text.utf8CodeUnitCount && has(text, at: startIndex) }
 
-  /// The index after the first occurrence of a text that is not empty.
+  /// Returns the index just after the first occurrence of `text`, which must not be empty.
   func offset(after text: StaticString) -> Int? {
     var rest = self
     while let start = rest.firstIndex(of: text.utf8Start.pointee) {

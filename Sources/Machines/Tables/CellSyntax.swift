@@ -2,27 +2,30 @@ import HTTP
 import JSON
 import Substitution
 
-/// The syntax around a placeholder inside one string of a request, in which its cell must stay data.
+/// The syntax that surrounds a placeholder in a string of a request template. It determines how the table cell that
+/// fills the placeholder is escaped, so that the cell cannot change the surrounding structure.
+///
+/// The initializers detect the syntax from `literal`, the template text before the placeholder.
 enum CellSyntax: Hashable, Sendable {
   case cookieValue
   case jsonString
   case jsonStringInCookie
-  /// In a URL-encoded body, after `|url`.
+  /// In a JSON string in a URL-encoded body. The placeholder's `|url` function has already percent-encoded the cell.
   case jsonStringInForm
-  /// After a member's name.
+  /// The value of a JSON object's member.
   case jsonValue
-  /// In an array, where a cell may hold several elements or none.
+  /// In a JSON array, where a cell may hold several elements or none.
   case jsonElements
 
   private static let (quote, semicolon) = (UInt8(ascii: "\""), UInt8(ascii: ";"))
 
-  /// Nil outside a cookie's value, where a cell holds whole cookies.
+  /// Returns nil outside a cookie's value, because the cell then holds entire cookies.
   init?(inCookiesAfter literal: [UInt8]) {
     guard let value = Self.lastValue(in: literal, separator: Self.semicolon) else { return nil }
     self = Self.endsInJSONString(value) ? .jsonStringInCookie : .cookieValue
   }
 
-  /// Nil unless the field is JSON, as in Slack's `payload={"text":"…"}`.
+  /// Returns nil unless the placeholder is in a JSON string in a form field, as in Slack's `payload={"text":"…"}`.
   init?(inFormAfter literal: [UInt8]) {
     guard !Self.endsInJSONString(literal), let value = Self.lastValue(in: literal, separator: UInt8(ascii: "&")),
       Self.endsInJSONString(PercentEncoding.decoded(value, plusIsSpace: true))
@@ -30,7 +33,7 @@ enum CellSyntax: Hashable, Sendable {
     self = .jsonStringInForm
   }
 
-  /// Nil in the middle of a number.
+  /// Returns nil if the placeholder is in the middle of a number.
   init?(inJSONAfter literal: [UInt8]) {
     var (isInString, isEscaped) = (false, false)
     for byte in literal {
@@ -45,7 +48,8 @@ enum CellSyntax: Hashable, Sendable {
     }
   }
 
-  /// Whether a form field is a JSON document. Many APIs take one without a media type, and `[{{tag}}]` is plain text.
+  /// Whether a form field looks like a JSON document, which many APIs accept without a media type. The check is strict,
+  /// so that `[{{tag}}]` counts as plain text.
   static func isJSON(_ field: [UInt8]) -> Bool {
     let text = Blank.trimmed(field[...])
     let inside = Blank.trimmed(text.dropFirst())
@@ -67,11 +71,13 @@ enum CellSyntax: Hashable, Sendable {
     Array(JSONValue.string(String(decoding: text, as: UTF8.self)).bytes.dropFirst().dropLast())
   }
 
-  /// - Parameter json: reads the cell as one JSON value.
+  /// Escapes a cell for this syntax.
+  ///
+  /// - Parameter json: parses the cell as one JSON value.
   func escaping(_ cell: [UInt8], json: ([UInt8]) throws(TableError) -> JSONValue) throws(TableError) -> [UInt8] {
     switch self {
     case .cookieValue:
-      // A value that was copied from a browser is encoded already, and may be quoted or be JSON.
+      // A value that was copied from a browser is already encoded, and may be quoted or contain JSON.
       let isSafe = !cell.contains(Self.semicolon) && (!cell.contains(Self.quote) || (try? JSONValue.parse(cell)) != nil)
       return isSafe ? cell : PlaceholderPercentEncoding.encoded(cell)
     case .jsonString: return Self.escaped(cell)

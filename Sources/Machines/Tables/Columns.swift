@@ -1,14 +1,15 @@
 import JSON
 import Substitution
 
-/// The columns of a table: their headings, and which of them a name means.
+/// The column headings of an input table. Resolves a template's placeholder (a `Place`), such as `{{name}}` or `{{3}}`,
+/// to a column.
 struct Columns: Sendable {
-  /// Normal; empty where a column has none.
+  /// The headings with normalized whitespace. A column without a heading has an empty string.
   let headings: [String]
-  /// False for a table that begins with its first row.
+  /// Whether the table has a header row.
   let areNamed: Bool
 
-  /// - Returns: the column's index from 0.
+  /// - Returns: the zero-based index of the column that the placeholder refers to.
   func index(of place: Place) throws(TableError) -> Int {
     let named = areNamed ? headings.indices.filter { headings[$0] == place.column && !place.column.isEmpty } : []
     let counted = place.number.flatMap { $0 <= headings.count ? $0 - 1 : nil }
@@ -50,10 +51,10 @@ struct Columns: Sendable {
     }
   }
 
-  /// Whether a heading says that its column holds the URLs.
+  /// Whether a heading indicates that its column holds the URLs.
   static func namesURL(_ heading: String) -> Bool { ["url", "link", "href"].contains(heading.lowercased()) }
 
-  /// An object's members each have a name of their own.
+  /// Throws if two columns have the same heading, because the members of a JSON object need distinct names.
   func checkNames() throws(TableError) {
     for (number, heading) in headings.enumerated() where !heading.isEmpty {
       guard let first = headings.firstIndex(of: heading), first < number else { continue }

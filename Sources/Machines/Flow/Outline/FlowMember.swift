@@ -1,16 +1,18 @@
 package import JSON
 
-/// What a member of a flow's arguments or of a step holds, for redaction, which follows credentials through variables.
+/// Classifies a JSON member of a flow (a task that runs a scripted sequence of HTTP requests) by its name. Redaction
+/// uses this to track credentials through the flow's variables.
 package enum FlowMember {
   /// An object that assigns values to variables.
   case assignments
-  /// JSON of the user's own, in which no member name has a meaning.
+  /// Arbitrary user JSON, in which member names have no special meaning.
   case data
   /// A regular expression or a selector.
   case pattern
+  /// A task that the flow adds to its batch.
   case task
 
-  /// Nil for steps, and for the fields that a request shares with `http`.
+  /// Returns nil for nested steps, and for the fields that a request shares with the `http` task type.
   package init?(_ name: String) {
     switch name {
     case "vars", "set", "collect", "again": self = .assignments
@@ -27,7 +29,7 @@ package enum FlowMember {
     return (name, list)
   }
 
-  /// The variables that the placeholders in a text name. The text need not be a valid template.
+  /// Returns the variables that the placeholders in a text refer to. The text need not be a valid template.
   package static func variables(in text: String) -> [String] {
     text.split(separator: "{{", omittingEmptySubsequences: false).dropFirst().map { placeholder in
       String(placeholder.drop { $0 == " " }.prefix { !"}./| ".contains($0) })

@@ -1,22 +1,23 @@
 package import JSON
 
+/// Determines the request URLs of a flow (a task that runs a scripted sequence of HTTP requests) without running it.
 extension FlowOutline {
-  /// Only the host is wanted, so a longer URL may be cut.
+  /// Callers need only the host, so a longer URL may be truncated.
   private static let longestURL = 8_192
 
-  /// With its variables filled in, as far as they are known.
+  /// The URL of the first request, with the flow's initial variables filled in.
   package var firstURL: String? { requests.lazy.compactMap(url).first }
 
-  /// For one of the `requests`, likewise.
+  /// Returns the URL of an element of `requests`, with the flow's initial variables filled in.
   package func url(of request: JSONValue) -> String? {
     let text = RequestStep.Verb.allCases.lazy.compactMap { request[$0.rawValue]?.string }.first
     return text.map { Self.substituting(variables, in: $0) }
   }
 
-  /// `{{name}}` becomes the variable's text; what a later step would give is not known yet.
+  /// Replaces each `{{name}}` with the variable's text. Placeholders for values that steps produce are left unchanged.
   private static func substituting(_ variables: JSONValue?, in url: String) -> String {
     var url = url
-    // A variable may refer to others. The bounds stop cycles, and values that double in every round.
+    // A variable may refer to others. The limits stop cycles, and values that double in every iteration.
     for _ in 0..<8 {
       let before = url
       variables?.forEachMember { key, value in

@@ -1,26 +1,28 @@
 package import JSON
 
-/// What coordinators and clients need to know of a flow, which they route without checking it.
+/// A summary of a flow (a task that runs a scripted sequence of HTTP requests) for coordinators and clients, which
+/// route flows without validating them. A step's verb is the JSON key that determines its kind, such as `get`.
 ///
-/// The steps of a flow that this one adds are not its own, and do not count.
+/// The summary excludes the steps of any flow that this flow adds as a task.
 package struct FlowOutline {
   /// The members of a step that hold further steps.
   static let blocks = ["do", "else", "repeat"]
-  /// More than a node accepts.
+  /// The maximum nesting depth to read, which exceeds the depth that a node accepts.
   private static let depthLimit = 16
 
   let variables: JSONValue?
-  /// In the order of the text, each with the fields of `http` beside its verb.
+  /// The request steps in document order. Each has its verb and the fields of the `http` task type.
   package private(set) var requests: [JSONValue] = []
-  /// Whether it has an `add` or an `again`.
+  /// Whether the flow has an `add` or `again` step.
   package private(set) var addsTasks = false
-  /// The templates in its `add` steps.
+  /// The task templates of the flow's `add` steps.
   package private(set) var addedTasks: [JSONValue] = []
-  /// Whether it has a `wait_until`.
+  /// Whether the flow has a `wait_until` step.
   package private(set) var hasTimedStep = false
-  /// Whether it needs nodes of message version 6.
+  /// Whether the flow uses scraping features, such as loops or CSS selectors, which require nodes with message version
+  /// 6 or later.
   package private(set) var usesScraping = false
-  /// The `css` of its extractions.
+  /// The CSS selectors of the flow's `extract` steps.
   package private(set) var selectors: [String] = []
   private var isIdempotent = true
   private var isWellFormed = true
@@ -30,10 +32,12 @@ package struct FlowOutline {
     if let steps = arguments?["steps"] { read(steps: steps, depth: 0) } else { isWellFormed = false }
   }
 
-  /// As `FlowPlan.isRepeatable`. Added tasks take effect only with the result, so adding them can be repeated.
+  /// Whether the flow can safely run again, like `FlowPlan.isRepeatable`. Adding tasks is safe to repeat, because added
+  /// tasks take effect only with the flow's result.
   package var isRepeatable: Bool { isWellFormed && isIdempotent }
 
-  /// A second copy could send a POST or PATCH twice, and a flow that waits for its time is not slow.
+  /// Whether hedging (starting a second attempt while the first is slow) is forbidden. A second attempt could send a
+  /// POST or PATCH twice, and a flow that waits in `wait_until` only appears to be slow.
   package var forbidsHedging: Bool { !isIdempotent || hasTimedStep }
 
   /// The JSON pointers of the last request in a valid list of steps. An `if` has one for each branch.

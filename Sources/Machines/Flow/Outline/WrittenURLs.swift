@@ -1,27 +1,30 @@
 package import JSON
 
-/// Finds the URLs that a flow's requests and added tasks use, as far as the flow's own text determines their origins.
-/// A URL that is only data, as in a request body, is not among them.
+/// Finds the URLs that a flow (a task that runs a scripted sequence of HTTP requests) uses for its requests and added
+/// tasks, as far as the flow's definition determines their origins. Ignores URLs that are only data, as in a request
+/// body.
 package struct WrittenURLs {
   /// A value that the flow assigns to a variable.
   private struct Binding {
     let value: JSONValue
-    /// The variable takes each of its elements.
+    /// Whether the variable takes each element of `value` in turn, as in a `for_each`.
     let isList: Bool
   }
 
-  /// Of variables that refer to others.
+  /// The maximum length of a chain of variables that refer to other variables.
   private static let depthLimit = 8
+  /// The length of the URL prefix that is examined to find the origin.
   private static let originBytes = 512
 
   private var templates: [String] = []
   private var bindings: [String: [Binding]] = [:]
-  /// So that many steps with one base URL spend the budget once.
+  /// The templates that were already expanded, so that many steps with the same base URL are charged to `budget` once.
   private var expanded: Set<[String]> = []
-  /// Bytes that may still be read. Variables can multiply each other's values.
+  /// The number of bytes that may still be read. It is limited because combinations of variables can grow
+  /// exponentially.
   private var budget = 4 << 20
 
-  /// Each is cut at its first placeholder that has no known value, or that follows the origin.
+  /// Returns the URLs. Each is truncated at its first placeholder that has no known value or that follows the origin.
   package static func of(flow: JSONValue) -> [String] {
     var finder = WrittenURLs()
     finder.read(flow, at: .arguments)
@@ -71,7 +74,8 @@ package struct WrittenURLs {
     }
   }
 
-  /// A text that is only a placeholder stands for a value of any kind.
+  /// Returns the possible values of `value`. A string that is a single placeholder can resolve to values of any JSON
+  /// type.
   private mutating func resolve(_ value: JSONValue, depth: Int) -> [JSONValue] {
     guard budget > 0 else { return [] }
     budget -= Self.originBytes
@@ -79,7 +83,7 @@ package struct WrittenURLs {
     return values(of: reference, depth: depth + 1)
   }
 
-  /// At the first placeholder.
+  /// Splits a template at its first placeholder.
   private static func split(_ template: String) -> (start: String, reference: String, rest: String)? {
     let bytes = Array(template.utf8.prefix(originBytes))[...]
     guard let open = bytes.firstMatch(of: Array("{{".utf8)), let close = bytes[open...].firstMatch(of: Array("}}".utf8))
