@@ -1,22 +1,30 @@
 import Clockwork
 
 extension BatchScenario {
-  /// Faults drawn from a seed, one after another and some at once, all of them mended at the end; then quiet.
+  /// Generates a random scenario from a seed. Faults occur in sequence, some of them overlapping, and all are repaired
+  /// by the end.
   package static func chaos(seed: UInt64) -> BatchScenario {
     var chaos = BatchChaos(seed: seed)
     return chaos.scenario()
   }
 }
 
+/// Builds the random `chaos` scenario of the batch simulation. Each step is written as a line of the scenario language
+/// (see `BatchScenario.language`) and then parsed.
 private struct BatchChaos {
   private var generator: SplitMix64
   private var steps: [BatchScenario.Step] = []
+  /// The virtual time of the next fault.
   private var time = Duration.milliseconds(100)
+  /// The number of batches submitted so far.
   private var batches = 0
   private var coordinators = 1
 
+  /// The number of random events in a scenario. Most are faults, and some are further submissions.
   private static let faults = 10
+  /// Node numbers are drawn below this bound. The simulation reduces them modulo the actual number of nodes.
   private static let nodes = 100
+  /// Per-host limits to draw from, in the syntax of `--limit`.
   private static let limits = ["5/s", "9/s,3", "10/s", "20/s", "20/s,2", "1", "4", "100/s", "auto,20/s,4"]
 
   init(seed: UInt64) { generator = SplitMix64(seed: seed ^ 0x6261_7463_68) }
@@ -37,7 +45,8 @@ private struct BatchChaos {
     return scenario
   }
 
-  /// What lasts as long as the faults do. In every other world the network is good.
+  /// Adds the background conditions that last for the whole scenario: error rates, latencies and clock drift. About
+  /// half of all scenarios have no random network errors.
   private mutating func weather() {
     if Bool.random(using: &generator) {
       for chance in BatchScenario.Chance.allCases where chance != .poison && chance != .released {
@@ -60,7 +69,7 @@ private struct BatchChaos {
     case 2: add("crawl \(tasks)", at: time)
     default: add("submit \(tasks)", at: time)
     }
-    // Some are cancelled, at once or later.
+    // Some batches are canceled, either immediately or later.
     if Int.random(in: 0..<4, using: &generator) == 0 {
       add("cancel \(batches)", at: time + .milliseconds([1, 15, 200, 3_000].randomElement(using: &generator)!))
     }
@@ -72,11 +81,13 @@ private struct BatchChaos {
     batches += 1
   }
 
+  /// Adds one random fault, usually with the step that repairs it, or submits another batch.
   private mutating func trouble(_ node: Int, lasts: Duration) {
     let after = time + lasts
     switch Int.random(in: 0..<13, using: &generator) {
     case 0: add("crash \(node)", then: "restart \(node)", at: after)
-    // Some end just within the grace period, and some after it.
+    // Some partitions end just within the grace period (how long a coordinator waits for an unreachable node), and some
+    // end after it.
     case 1: add("partition \(node)", then: "heal \(node)", at: time + lasts * [1, 2.6, 4][node % 3])
     case 2: add("slow \(node)", then: "fast \(node)", at: after)
     case 3: add("refuse \(node)", then: "accept \(node)", at: after)
@@ -90,6 +101,7 @@ private struct BatchChaos {
     }
   }
 
+  /// Stops a random coordinator with the step `kill` or `power`, and starts it again within 3 seconds.
   private mutating func stop(_ how: String, _ lasts: Duration) {
     let coordinator = Int.random(in: 0..<coordinators, using: &generator)
     add("\(how) \(coordinator)", then: "start \(coordinator)", at: time + min(lasts, .seconds(3)))

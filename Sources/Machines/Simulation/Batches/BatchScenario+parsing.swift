@@ -1,7 +1,8 @@
 import Messages
 
+/// The parser for the text form of a batch simulation scenario. `language` describes the syntax.
 extension BatchScenario {
-  /// Reads the text described in `language`. Empty lines and what follows `#` do not count.
+  /// Parses a scenario's text. Empty lines and everything after a `#` are ignored.
   package init(name: String, text: String) throws(ScenarioError) {
     self.init(name: name, steps: [], end: .zero)
     var line = 0
@@ -18,6 +19,7 @@ extension BatchScenario {
     steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)
   }
 
+  /// Applies one line of the text. Returns false if the line is invalid.
   private mutating func add(_ words: [String]) -> Bool {
     switch (words[0], words.count) {
     case ("until", 2):
@@ -90,7 +92,8 @@ extension BatchScenario {
     }
   }
 
-  /// As `--limit` has it: `5/s`, `2`, `auto`, or several of them with commas.
+  /// Parses a limit in the syntax of `--limit`: a rate (`5/s`), a concurrency (`2`), `auto`, or a comma-separated
+  /// combination.
   private static func limit(_ word: String) -> TaskLimit? {
     var limit = TaskLimit()
     for part in word.split(separator: ",", omittingEmptySubsequences: false) {
@@ -133,6 +136,7 @@ extension BatchScenario {
     }
   }
 
+  /// Parses a background condition: a latency range, the clock drift, or the probability of a random fault.
   private static func condition(_ words: [String]) -> Action? {
     switch (words[0], words.count) {
     case ("latency", 3): return Scenario.range(words).map { .latency($0) }

@@ -1,27 +1,38 @@
 package import Messages
 
-/// What happens to a coordinator, its nodes and its disk: a text of one line a step, in `BatchScenario.language`.
+/// The script for one run of the batch simulation: timed submissions, and faults of coordinators, nodes and disks.
+///
+/// Its text form has one step per line. `BatchScenario.language` describes every step.
 package struct BatchScenario: Sendable {
   package struct Step: Sendable {
     package var time: Duration
     package var action: Action
-    /// As written, for the trace.
+    /// The step's source text, which is printed in the trace.
     package var text: String
   }
 
   package typealias NodeReference = Scenario.MemberReference
 
   package enum Action: Sendable {
+    /// Sets the probability of a random fault.
     case chance(Chance, Double)
     case latency(ClosedRange<Duration>)
+    /// Sets the range of disk sync latencies.
     case sync(ClosedRange<Duration>)
+    /// Sets the maximum drift of the coordinators' clocks, as a fraction.
     case drift(Double)
+    /// Submits a random batch of up to this many tasks.
     case submit(tasks: Int)
+    /// Submits HTTP tasks with a per-host limit. Some follow redirects.
     case fetch(tasks: Int, TaskLimit)
+    /// Submits GETs and POSTs that are spread over new hosts.
     case sweep(tasks: Int, hosts: Int)
+    /// Submits POSTs to a single host.
     case post(tasks: Int, TaskLimit)
     case download(tasks: Int, hosts: Int)
+    /// Submits repeatable tasks that make no requests and all take the same time.
     case work(tasks: Int, each: Duration)
+    /// Submits a batch whose tasks are created from the items of pools (named lists of inputs).
     case join(items: Int)
     case crawl(pages: Int)
     case cancel(batch: Int)
@@ -30,25 +41,34 @@ package struct BatchScenario: Sendable {
     case restart(NodeReference)
     case partition(NodeReference)
     case heal(NodeReference)
+    /// Disconnects the nodes from each other, so that they reach only the coordinators.
     case star
+    /// Blocks the node's UDP gossip, leaving only TCP.
     case mute(NodeReference)
     case slow(NodeReference, Bool)
+    /// Starts or stops responding to shards with 503.
     case refuse(NodeReference, Bool)
-    /// Nil repairs the node.
+    /// Gives the node a defect, or repairs it if the defect is nil.
     case defect(NodeReference, Defect?)
+    /// Stops the node's event loops from running tasks for this long.
     case stall(NodeReference, Duration)
+    /// Pauses the node's gossip for a few seconds, so that other members may suspect it.
     case suspect(NodeReference)
     case drain(NodeReference)
     case kill(coordinator: Int)
+    /// Cuts the power, which may lose or corrupt unsynced writes.
     case power(coordinator: Int)
     case start(coordinator: Int)
+    /// Fills the coordinators' disks, or frees them again.
     case full(Bool)
   }
 
-  /// What is wrong with a node that is alive.
+  /// A malfunction of a node that stays up: it cannot connect to any host (`noRoute`), its requests time out (`hangs`),
+  /// its download directory is full (`fullStore`), or it fails every task that makes no request (`failsWork`).
   package enum Defect: Sendable { case noRoute, hangs, fullStore, failsWork }
 
-  /// What goes wrong now and then.
+  /// A fault that occurs at random, with a probability that the scenario sets. Each case is a keyword of the scenario
+  /// language, and `BatchScenario.language` explains it.
   package enum Chance: String, CaseIterable, Sendable {
     case breaks, refuses, unreached, garbles, doubles, late, partial, straggles, unanswered, poison, lost, renamed
     case lookups, released
@@ -56,13 +76,14 @@ package struct BatchScenario: Sendable {
 
   package var name: String
   package var steps: [Step]
+  /// The time at which all faults end. The run continues until all batches have finished.
   package var end: Duration
-  /// How many there are; each has every so many of the batches.
+  /// The number of coordinators. Batches are assigned to them round-robin.
   package var coordinators = 1
   package static let coordinatorCounts = 1...4
-  /// Equal nodes, in place of those that the seed and the command line choose.
+  /// If set, the cluster has this many identical nodes, instead of those that the seed and the command line choose.
   package var fleet: (nodes: Int, capacity: Int)?
-  /// The results per second that `work` must reach.
+  /// The minimum results per second that the tasks of `work` steps must reach.
   var throughput: Double?
   /// Whether even repeatable tasks must run only once.
   var forbidsRepeats = false
@@ -71,7 +92,8 @@ package struct BatchScenario: Sendable {
     (self.name, self.steps, self.end) = (name, steps, end)
   }
 
-  /// The defects in order, if they are all on one node, and nothing else happens but healthy tasks.
+  /// The scenario's defects in order. Nil unless there is one coordinator, all defects affect the same node, and all
+  /// other steps submit tasks that would succeed on a healthy node.
   var defectsOfOneNode: [Defect]? {
     var defects: [(node: NodeReference, defect: Defect)] = []
     for step in steps {

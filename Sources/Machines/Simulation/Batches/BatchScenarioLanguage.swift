@@ -1,5 +1,5 @@
 extension BatchScenario {
-  /// The language of a scenario's text, for people who write one.
+  /// The user-facing reference for the text form of a batch simulation scenario.
   package static let language = """
     A batch scenario has the same format:
       breaks 5%                requests to nodes whose connection breaks

@@ -1,13 +1,14 @@
-/// The production scheduler, the journal's records and their recovery in a virtual world: nodes, network, disk, time
-/// and chance are drawn from one seed.
+/// A deterministic simulation that runs the production scheduler, journal and recovery code against virtual nodes,
+/// network, disks and clocks. One seed determines all random choices.
 package enum BatchSimulation {
+  /// The supported numbers of nodes.
   package static let sizes = 1...100
   static let tasksInBatch = 10_000
 
-  /// Runs a scenario to its end, and on until all batches have ended. The same arguments give the same trace, to the
-  /// byte on the disk.
+  /// Runs a scenario to its end, and then continues until all batches have ended. The same arguments always produce the
+  /// same trace and the same bytes on the virtual disks.
   ///
-  /// - Parameter nodes: one of `sizes`.
+  /// `nodes` must be within `sizes`. `fault` plants a deliberate bug, to test that an invariant checker detects it.
   package static func run(
     seed: UInt64, nodes: Int, scenario: BatchScenario, fault: PlantedBatchFault? = nil
   ) -> BatchReport {

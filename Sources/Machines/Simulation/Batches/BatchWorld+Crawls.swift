@@ -3,8 +3,11 @@ import Clockwork
 import JSON
 import Messages
 
-/// Batches whose results add tasks.
+/// Simulates crawls: batches whose results add child tasks. The pages come from a `VirtualSite`.
+///
+/// `fault` is a bug planted on purpose, to test that an invariant checker detects it.
 extension BatchWorld {
+  /// Creates a crawl of a random site. The batch starts with a single task, for the start page.
   mutating func crawl(upTo pages: Int) -> VirtualBatch {
     let drawn = Workload.batch(batches.count, upTo: pages, poison: chance(.poison), using: &generator)
     let site = VirtualSite(of: drawn, using: &generator)
@@ -13,7 +16,7 @@ extension BatchWorld {
     return batch
   }
 
-  /// What a successful attempt reports.
+  /// Returns the child tasks that a successful attempt reports, or nil if its batch is not a crawl.
   mutating func additions(of run: VirtualRun) -> TaskAdditions? {
     guard let site = batches[run.batch].site, let name = run.task.name else { return nil }
     let found = site.findings(of: name, run: run.number)
@@ -22,6 +25,7 @@ extension BatchWorld {
     return site.additions(fault == .addsTwice ? found.added + found.added : found.added, skipping: found.skipped)
   }
 
+  /// Reads child tasks back from the batch's result log, and passes them to the journal machine to be added.
   mutating func expand(_ expansion: Expansion) {
     guard let site = numbers[expansion.batch].flatMap({ batches[$0].site }) else { return }
     func resolve(_ child: ChildTask) throws(TaskSpecError) -> TaskSpec {
@@ -33,7 +37,8 @@ extension BatchWorld {
     record(.expanded(expansion.batch, offer, at: wallClock), after: delay())
   }
 
-  /// Only the journal machine knows which index a child gets. An index that was not durable may be given again.
+  /// Copies newly journaled tasks into the simulation's own list of the batch's tasks, because only the journal machine
+  /// knows which index a child gets. An index that was not durable may be assigned again after a restart.
   mutating func learnChildren(in chunk: LogChunk) {
     guard chunk.log.kind == .tasks, let number = numbers[chunk.log.owner], let site = batches[number].site else {
       return

@@ -2,9 +2,14 @@ import Batch
 import Clockwork
 import Messages
 
-/// What `Dispatcher` does around the machine.
+/// The simulated shell of `DispatchMachine`, which wraps the scheduler. It performs the machine's effects, as
+/// `Dispatcher` does in production, and reports them to the invariant checkers.
+///
+/// A `life` identifies one process of a coordinator or node, so events for an earlier process can be dropped. `workers`
+/// are the nodes, and `heap` is the queue of future events. `fault` is a bug planted on purpose to test a checker.
 extension BatchWorld {
-  /// Hands an input to the machine and does what it asks for. An effect may bring the next input: that waits its turn.
+  /// Passes an input to the machine and performs the effects. Inputs that those effects cause are queued and handled in
+  /// order.
   mutating func feed(_ input: DispatchMachine.Input) {
     guard coordinator != nil else { return }
     coordinator?.inputs.append(input)
@@ -64,7 +69,7 @@ extension BatchWorld {
       record(.intend(shard, wireID: wireID, indexes))
       if fault == .sendsAtOnce { feed(.intended(shard.id)) }
     case .takeBack(let batch, let indexes): record(.record(batch, .returned(indexes: indexes), commits: true))
-    // The request is made of the shard's entries when it goes out.
+    // Nothing to do, because the simulated request is built from the shard's entries when it is sent.
     case .leaveOut: break
     case .post(let shard, let wireID, let time):
       request(.post(shard), for: shard, wireID)
@@ -72,7 +77,7 @@ extension BatchWorld {
       heap.plan(.handsBack(node, wireID), at: now + latency.upperBound + time)
     case .attach(let shard, let wireID, let count):
       if let batch = numbers[shard.batch], let coordinator {
-        // A node hands nothing over to a coordinator that it does not recognize as the shard's owner.
+        // A node does not let a coordinator attach to a shard that another coordinator owns.
         let owner = workers.first { $0.name == shard.node }?.shelf[wireID]?.owner
         if owner == nil || owner == identity(ofLife: coordinator.life) {
           checkers.takeovers.took(shard, of: batch, during: coordinator.life)
@@ -86,7 +91,8 @@ extension BatchWorld {
     }
   }
 
-  /// Its submitter resumes it when all faults have ended.
+  /// Records that the scheduler has paused a batch on its own initiative. The client resumes the batch once all faults
+  /// have ended.
   private mutating func stopped(_ number: Int, _ id: UUIDv7) {
     trace.line(now, "batch \(number) stops")
     checkers.defects.stopped(number, at: now)
@@ -123,13 +129,15 @@ extension BatchWorld {
     if end.tookNothing { coordinator?.shards[shard.id] = nil } else { excuse(shard.id) }
   }
 
-  /// Nobody can say of the shard's tasks any more whether they had begun.
+  /// Notifies the loss checker that it can no longer be known whether the shard's tasks had started, so they may end as
+  /// `unknown`.
   private mutating func excuse(_ id: ShardID) {
     guard let shard = coordinator?.shards.removeValue(forKey: id), let batch = numbers[shard.batch] else { return }
     checkers.losses.lost(shard, of: batch)
   }
 
-  /// The journal could read none of them, or not all, or they are too many bytes for one exchange.
+  /// Simulates reading a shard's tasks from the journal. With the `partial` fault, only some of them or none are read,
+  /// as happens when a read fails or the tasks are too large for one request.
   private mutating func read(_ shard: Shard) {
     guard let number = coordinator?.batches[shard.batch]?.number else { return }
     figures.shards += 1
@@ -151,8 +159,9 @@ extension BatchWorld {
     feed(.read(shard.id, ShardReading(wireID: wireID, count: count)))
   }
 
-  // MARK: What is short
+  // MARK: Control requests to nodes
 
+  /// How long the coordinator waits for the response of an unreachable node.
   private static let nodeAnswer = Duration.seconds(10)
 
   private mutating func tellNode(_ effect: DispatchMachine.Effect) {
@@ -164,17 +173,19 @@ extension BatchWorld {
       heap.plan(.cancels(number(shard.node), life: life, number: cancellation, wireID, wish), at: now + delay())
     case .acknowledge(let shard, let wireID):
       guard let request = coordinator?.request(of: .node(number(shard.node), shard: wireID)) else { return }
-      // After this turn, whose results the machine has yet to report.
+      // Deferred to a later event, because the machine has not yet reported the results of the current input.
       record(.barrier(shard.batch, request), after: .zero)
     case .forget(let wireID, let name): tellToForget(wireID, number(name))
     default: break
     }
   }
 
+  /// Notifies a node that it can discard the shard and its results.
   mutating func tellToForget(_ shard: UUIDv7, _ node: Int) {
     if workers[node].isReachable { heap.plan(.forgets(node, life: workers[node].life, shard), at: now + delay()) }
   }
 
+  /// Handles, on the node, a coordinator's request to list the shards that the node retains for it.
   mutating func asked(_ node: Int, _ life: Int, _ inquiry: Int) {
     guard isLife(life) else { return }
     let name = workers[node].name
@@ -190,7 +201,8 @@ extension BatchWorld {
     heap.plan(.told(life: life, .kept(by: name, inquiry: inquiry, kept)), at: now + delay())
   }
 
-  /// A node that does not know the shard may not have read it yet.
+  /// Handles a cancellation on the node. A node that does not know the shard rejects the cancellation, because the
+  /// shard's request may not have arrived yet.
   mutating func cancel(_ wish: ShardCancellation, of shard: UUIDv7, on node: Int, _ life: Int, _ number: Int) {
     let isReachable = workers[node].isReachable
     let isTaken = isReachable && workers[node].shelf[shard] != nil

@@ -2,6 +2,11 @@ import Batch
 import Clockwork
 import Messages
 
+/// Performs the steps of a scenario: submits batches, injects faults, and repairs everything at the end.
+///
+/// `workers` are the nodes, and `heap` is the queue of future events. A seat holds one coordinator and its disk across
+/// restarts. A `life` identifies one process of a node or coordinator. A gate enforces rate limits on a node; nodes of
+/// an older release (`.released`) have none. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   mutating func perform(_ action: BatchScenario.Action) {
     defer { observeOutages() }
@@ -60,7 +65,8 @@ extension BatchWorld {
     }
   }
 
-  /// The same for as long as that node is defective. No other workload has it.
+  /// A host that rendezvous hashing assigns to a defective node, or the first candidate if there is none. The result is
+  /// stable while that node is defective. No other workload uses these hosts.
   private var hostOfDefectiveNode: UInt32 {
     let candidates = UInt32(100)..<1_000
     let found = candidates.first { host in
@@ -71,6 +77,7 @@ extension BatchWorld {
     return found ?? candidates.lowerBound
   }
 
+  /// Reports to the grace period checker which coordinators are down and which nodes are partitioned.
   private mutating func observeOutages() {
     for seat in seats.indices {
       for node in workers.indices {
@@ -98,7 +105,8 @@ extension BatchWorld {
 
   // MARK: Nodes
 
-  /// A host that still runs says at once that nobody listens; one that is gone says nothing.
+  /// Kills a node's process. If its host is still up, connections are reset at once. If the host is gone too, they time
+  /// out.
   private mutating func crash(_ node: Int, isHostGone: Bool) {
     guard workers[node].isUp else { return }
     if !isHostGone { breakPolls(to: node) }
@@ -108,7 +116,7 @@ extension BatchWorld {
     endMembership(of: node)
   }
 
-  /// The process ends: what ran in it may have acted by then.
+  /// Ends a node's process. Attempts that were running may already have had side effects.
   mutating func die(_ node: Int) {
     for run in workers[node].sortedRuns { noteEnd(of: run) }
     workers[node].die()
@@ -123,7 +131,7 @@ extension BatchWorld {
     beginMembership(of: node)
   }
 
-  /// A task takes its node's process down, and whoever watches over the process starts it again.
+  /// Crashes the node that runs a poison task. A supervisor restarts the process within a few seconds.
   mutating func poison(_ run: VirtualRun) {
     let node = run.node
     trace.line(now, "task \(run.index) of batch \(run.batch) takes \(workers[node].name) down")
@@ -143,7 +151,7 @@ extension BatchWorld {
     heap.plan(.leave(node, life: workers[node].life), at: now + .milliseconds(500))
   }
 
-  /// A node that drains is gone when it has nothing more to do, or has waited long enough.
+  /// Shuts a draining node down once it is idle, or at a random time that models the drain timeout.
   mutating func leave(_ node: Int) {
     guard workers[node].isUp, workers[node].isDraining else { return }
     guard workers[node].load == 0 || generator.happens(0.02) else {
@@ -152,7 +160,7 @@ extension BatchWorld {
     trace.line(now, "\(workers[node].name) leaves")
     cancelRuns(on: node)
     breakPolls(to: node)
-    // Its last words are on their way, and then the connections are closed.
+    // The node's final messages are still in flight, so its connections close a second later.
     breakAll(requestsTo: node, after: .seconds(1))
     die(node)
     leaveMembership(of: node)
@@ -179,8 +187,10 @@ extension BatchWorld {
     mend(node)
   }
 
-  // MARK: All is well again
+  // MARK: The end of all faults
 
+  /// Ends all faults, restarts everything that is down, and resumes paused batches. A second call follows after the
+  /// liveness timeout, and fails the run if any batch is still unfinished.
   mutating func calm() {
     guard !isCalm else {
       if !endsWatched { giveUp() }
@@ -191,7 +201,7 @@ extension BatchWorld {
     chances = [:]
     membership.network.loss = 0
     for seat in seats.indices { seats[seat].disk.isFull = false }
-    // Adaptive limits wait for a node of this release, so one is upgraded.
+    // Tasks with adaptive limits can run only on a node of the current release, so restart one node to upgrade it.
     let needsGate = batches.contains { $0.tasks.contains { $0.limit?.isAuto == true } }
     if needsGate, !workers.contains(where: \.enforcesLimits) { crash(0, isHostGone: false) }
     for node in workers.indices {

@@ -2,7 +2,11 @@ import Batch
 import Clockwork
 import Messages
 
-/// A coordinator's beginning and end.
+/// Stops and starts a simulated coordinator process, and recovers its state from the virtual disk.
+///
+/// A seat holds one coordinator and its disk across restarts, and a life is the number of one coordinator process. A
+/// key is the host or custom string that a rate limit applies to. `fault` is a bug planted on purpose to test an
+/// invariant checker.
 extension BatchWorld {
   mutating func stopCoordinator(losesPower: Bool) {
     guard let old = coordinator else { return }
@@ -41,7 +45,8 @@ extension BatchWorld {
     feed(.joined)
   }
 
-  /// The machine hears what the batch has kept, the checker all that its log holds.
+  /// Restores the per-key waits (`Retry-After` pauses and rate limit intervals). The machine gets those that recovery
+  /// found for the batch. The checker independently gets every pause in the result log.
   private mutating func restorePauses(of batch: VirtualCoordinator.Batch, _ coordinator: VirtualCoordinator) {
     for (key, left) in batch.pauses.left(at: wallClock) { feed(.keyPaused(key, left: left)) }
     for (key, left, interval) in batch.pauses.pacesLeft(at: wallClock) {
@@ -55,7 +60,8 @@ extension BatchWorld {
     }
   }
 
-  /// A container gives a coordinator another name at each start; what lies with its disk stays.
+  /// Assigns the coordinator's name and identity. The name may change at each start, as it does in a container. The
+  /// identity is stored on the disk, so it stays the same.
   private mutating func identify(isFirst: Bool) {
     if isFirst || happens(.renamed) { seats[present].name = 1 + (seats.map(\.name).max() ?? 0) }
     let name = seats[present].name
@@ -64,9 +70,9 @@ extension BatchWorld {
     identityOfLife.append(identity)
   }
 
-  /// As `JournalOpening` reads a batch and `Dispatcher` takes it over.
+  /// Recovers one batch, as `JournalOpening` and `Dispatcher` do in production.
   ///
-  /// - Returns: what its logs say; nil for one that has ended, or was never accepted.
+  /// - Returns: the state recovered from the logs, or nil if the batch has ended or was never accepted.
   private mutating func restore(_ id: UUIDv7) -> BatchRecovery? {
     func log(_ kind: LogID.Kind) -> LogID { LogID(id, kind) }
     if restoreEnded(id) { return nil }
@@ -98,14 +104,15 @@ extension BatchWorld {
     batch.ended?.counts = recovery.table.counts
     coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
-    // Before the loop, which demands the guarantee again for the intents that the recovery still trusts.
+    // The checker exempts a corrupt batch from the guarantee that undelivered tasks never end as `unknown`. This must
+    // precede the loop, which requires that guarantee again for each send record that recovery still trusts.
     if !recovery.damage.isEmpty { checkers.grace.corrupted(batch.number) }
     for (index, sent) in recovery.sent {
       let node = workers.first { $0.name == sent.node && $0.history.id == sent.history }
       guard let node, !node.taken.contains(sent.shard) else { continue }
       checkers.grace.undelivered(Int(index), of: batch.number, to: node.number)
     }
-    // What was not promised is made anew.
+    // If the batch creates its tasks from pool items, drop those that were not durable. They will be created again.
     let made = batches[batch.number].tasks.count
     if manifest.joining != nil { batches[batch.number].tasks.removeLast(made - batch.total) }
     checkers.pauses.set(batch.number, recovery.isPaused)
@@ -128,9 +135,9 @@ extension BatchWorld {
       losses: losses)
   }
 
-  /// Hands the bytes over in pieces, as they are read.
+  /// Scans a log in two randomly sized pieces, to mimic incremental reads.
   ///
-  /// - Returns: where the last whole record ends.
+  /// - Returns: the offset at which the last complete record ends.
   mutating func scan(
     _ bytes: [UInt8], _ record: (Int, ArraySlice<UInt8>) -> Void, _ end: (RecordScanner) -> Void
   ) -> Int {
@@ -154,14 +161,15 @@ extension BatchWorld {
     return [Array(bytes[..<middle]), Array(bytes[middle...])]
   }
 
-  /// Cuts a torn tail off and makes the rest durable: what is read may be no more than the memory of a process that was
-  /// killed, and readers are about to be shown it.
+  /// Truncates a log's torn tail, syncs the log, and opens it for appending. The sync is needed because a killed
+  /// process may have left the bytes only in the page cache, and clients are about to see them.
   mutating func take(_ log: LogID, _ end: Int) {
     disk.cut(log, at: end)
     if fault != .trustsTheCache { disk.sync(log) }
     coordinator?.store.open(log, bytes: end)
   }
 
+  /// Restores a batch that has already ended. Returns false if the batch has no valid end record or no task log.
   private mutating func restoreEnded(_ id: UUIDv7) -> Bool {
     let log = LogID(id, .ended)
     var found: (BatchManifest, BatchOutcome)?
@@ -186,8 +194,9 @@ extension BatchWorld {
     return true
   }
 
+  /// The simulation's number for the batch, parsed from its idempotency key `k<number>`.
   func number(of manifest: BatchManifest) -> Int { manifest.idempotencyKey.flatMap { Int($0.dropFirst()) } ?? 0 }
 
-  /// The calendar's time goes on while no process runs.
+  /// The simulated wall clock, which keeps advancing while no coordinator runs.
   var wallClock: Timestamp { Timestamp(milliseconds: 1_800_000_000_000 + now.nanoseconds / 1_000_000) }
 }

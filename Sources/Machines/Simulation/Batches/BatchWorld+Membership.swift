@@ -1,11 +1,13 @@
 import Clockwork
 import Swim
 
-/// The cluster's membership: the production machine in each node and in each coordinator, in a world of its own that
-/// keeps step with this one. What a coordinator's machine says of the nodes is all that the coordinator hears of
-/// their lives.
+/// Simulates cluster membership. Every node and coordinator runs the production gossip (SWIM) machine in a nested
+/// `MembershipWorld`, which advances in step with this one. A coordinator receives membership events only from its own
+/// machine.
+///
+/// `workers` are the nodes. A seat holds one coordinator across restarts, and `present` is the seat being simulated.
 extension BatchWorld {
-  /// The coordinators are the last members.
+  /// The current coordinator's member number. Coordinators are numbered after the nodes.
   private var ownMember: Int { workers.count + present }
   private var members: Range<Int> { 0..<workers.count + seats.count }
 
@@ -18,7 +20,7 @@ extension BatchWorld {
     return world
   }
 
-  /// Nil once nobody listens any more.
+  /// The time of the next membership event. Nil once all batches have ended, when gossip is no longer simulated.
   var nextGossip: Instant? { endsWatched ? nil : membership.heap.nextTime }
 
   mutating func gossip() {
@@ -33,6 +35,7 @@ extension BatchWorld {
     hearNews()
   }
 
+  /// Delivers each pending membership event to the coordinator that observed it.
   private mutating func hearNews() {
     let seat = present
     defer { sit(seat) }
@@ -60,17 +63,18 @@ extension BatchWorld {
     hear(rumour, of: node)
   }
 
+  /// Sends a node the gossip that declares it suspect or dead, so that the node can refute it.
   mutating func challenge(_ node: Int, overStream: Bool) {
     guard !endsWatched else { return }
     let member = ownMember
     atMembership { $0.deliver(.challenge(VirtualNode.name(node), overStream: overStream), to: member) }
   }
 
-  // MARK: What befalls a member
+  // MARK: Membership faults
 
   mutating func beginMembership(of node: Int) {
     atMembership {
-      // It may be about to leave.
+      // Stop the old process first, because it may still be in the middle of leaving.
       $0.crash(node)
       $0.restart(node)
     }
@@ -84,7 +88,7 @@ extension BatchWorld {
 
   mutating func endOwnMembership() { endMembership(of: ownMember) }
 
-  /// Stands still for so long that others may suspect it.
+  /// Freezes the node's gossip for 2 to 4 seconds, which is long enough that other members may suspect it.
   mutating func pauseMembership(of node: Int) {
     atMembership { $0.pause(node) }
     heap.plan(.wakesUp(node), at: now + .seconds(2) + generator.jitter(upTo: .seconds(2)))
@@ -92,7 +96,7 @@ extension BatchWorld {
 
   mutating func resumeMembership(of node: Int) { atMembership { $0.resume(node) } }
 
-  /// Cuts a node off from the coordinators, or from everybody: then nobody vouches for it.
+  /// Partitions a node from the coordinators, or from all members. In the latter case, indirect probes fail too.
   mutating func cut(_ node: Int, fromAll: Bool) {
     let others = fromAll ? members : workers.count..<members.upperBound
     atMembership { world in
@@ -116,8 +120,9 @@ extension BatchWorld {
     }
   }
 
+  /// Heals the node's partition.
   mutating func mend(_ node: Int) {
-    // Who is cut off still has not heard the last of it.
+    // Links to other nodes that are still partitioned stay down.
     let others = members.filter { $0 != node && ($0 >= workers.count || !workers[$0].isCut) }
     atMembership { world in
       for other in others {

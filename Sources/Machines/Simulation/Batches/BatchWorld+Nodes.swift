@@ -1,11 +1,15 @@
 import Batch
 import Clockwork
 
-/// What the coordinator learns of the nodes: from gossip of their lives, from themselves of their load.
+/// Simulates how a coordinator tracks its nodes: gossip reports whether they are alive, and polling reports their load.
+///
+/// Gossip passes through `AccusationReview`, which holds back a suspect or dead verdict while the node responds to
+/// polls. `workers` are the nodes, a `life` identifies one coordinator process, and the broker leases rate limits to
+/// nodes. `released` lists nodes of an older release. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
-  /// Less often while a coordinator with nothing to do settles: that takes a minute in which nothing happens.
+  /// Polling slows down after the last batch, during the uneventful minute before the idleness check begins.
   private var pollInterval: Duration { endsWatched && !checkers.idleness.isWatching ? .seconds(10) : .seconds(1) }
-  /// A node that is alive and says nothing so often gets no new work until it does.
+  /// A live node that misses this many consecutive polls gets no new work until it responds again.
   private static let silencesAllowed = 2
 
   mutating func hear(_ rumour: Rumour, of node: Int) {
@@ -80,6 +84,7 @@ extension BatchWorld {
     heap.plan(.report(node, life: life, report, enforcesLimits: workers[node].enforcesLimits), at: now + delay())
   }
 
+  /// Handles a node's response to a poll.
   mutating func take(_ report: NodeReport, of node: Int, enforcesLimits: Bool) {
     guard coordinator?.polled.contains(node) == true else { return }
     if fault != .obeysAccusations { review(.responded(report.name, process: report.process)) }

@@ -1,14 +1,19 @@
 import Batch
 import Clockwork
 
-/// Pools: those who fill them, and what `PoolBook` and `PoolFeeder` do around the machine that joins their items.
+/// Simulates pools: named lists of items from which a batch creates its tasks. This covers the clients that fill pools,
+/// and the shell of `PoolMachine`, which assigns items to batches (`PoolBook` and `PoolFeeder` in production).
+///
+/// An item is either used once or lent to tasks repeatedly. A joined batch takes one item from each of its pools per
+/// task. A seat holds one coordinator across restarts. `record` passes an input to the journal machine.
 extension BatchWorld {
+  /// The maximum delay between two requests of a client that fills a pool.
   private static let patience = Duration.seconds(2)
-  /// Tasks of a batch that are made before nodes have room for them.
+  /// How many tasks of a batch are created ahead of time, before nodes have capacity for them.
   private static let tasksWaiting = 24
 
-  /// A batch that takes an item of one or two pools for each of its tasks; of a pool that others take from, too, now
-  /// and then.
+  /// Submits a batch that creates each task from the items of one or two pools. Sometimes it shares a pool with other
+  /// batches.
   mutating func submitJoined(upTo items: Int) {
     let number = batches.count
     let seat = number % seats.count
@@ -23,6 +28,7 @@ extension BatchWorld {
     heap.plan(.submit(number), at: now)
   }
 
+  /// Returns the number of a new pool, or sometimes of an existing one with the same coordinator and usage mode.
   private mutating func pool(at seat: Int, upTo items: Int, use: Pool.Use) -> Int {
     let known = pools.filter { $0.seat == seat && $0.use == use }
     if let pool = known.randomElement(using: &generator), Int.random(in: 0..<3, using: &generator) == 0 {
@@ -34,9 +40,10 @@ extension BatchWorld {
     return pools.count - 1
   }
 
-  // MARK: What comes to a pool
+  // MARK: Filling a pool
 
-  /// Whoever fills it goes on from what the coordinator has, until that is all and the pool is closed.
+  /// Sends the client's next request for a pool. The client continues from the number of items that the coordinator
+  /// has, and closes the pool after the last item.
   mutating func bring(to number: Int) {
     guard !pools[number].isDone else { return }
     heap.plan(.bring(number), at: now + generator.jitter(upTo: Self.patience))
@@ -48,7 +55,7 @@ extension BatchWorld {
     record(.addItems(id, ItemOffer(items, pools[number].use, from: nil), coordinator.request(of: .source)))
   }
 
-  /// The pool's id; it is created if the coordinator does not have it.
+  /// Returns the pool's ID, and creates the pool first if the coordinator does not have it.
   mutating func open(_ number: Int) -> UUIDv7 {
     if let id = coordinator?.pools[number] { return id }
     let id = UUIDv7(at: wallClock, using: &generator)
@@ -58,8 +65,9 @@ extension BatchWorld {
     return id
   }
 
-  // MARK: The machine
+  // MARK: The pool machine
 
+  /// Passes an input to `PoolMachine` and performs the effects. Inputs that those effects cause are queued.
   mutating func feedPools(_ input: PoolMachine.Input) {
     coordinator?.poolInputs.append(input)
     guard coordinator?.poolInputs.count == 1 else { return }
@@ -87,7 +95,7 @@ extension BatchWorld {
     }
   }
 
-  /// What the scheduler took leaves room for more.
+  /// Creates more tasks from pool items, to replace those that the scheduler has dispatched.
   mutating func refill() {
     guard let order = coordinator?.order, coordinator?.store.isInTrouble == false else { return }
     for id in order {
@@ -100,9 +108,9 @@ extension BatchWorld {
     }
   }
 
-  // MARK: Tasks of items
+  // MARK: Creating tasks from items
 
-  /// Makes some tasks of what was taken for them; closes the batch when nothing more can come.
+  /// Creates tasks from some of the items reserved for the batch. Closes the batch when its pools are exhausted.
   mutating func makeTasks(of id: UUIDv7) {
     guard let coordinator, !coordinator.store.isInTrouble, coordinator.journal.intakeState(of: id) == .open,
       let batch = coordinator.batches[id], batch.underWay == 0
@@ -118,7 +126,7 @@ extension BatchWorld {
     offer(batch.total..<batch.total + count, to: id, taken: Array(batch.takes[..<count]))
   }
 
-  /// Tasks that were refused are made again, of the same items.
+  /// Handles the journal's response to newly created tasks. Rejected tasks are created again from the same items.
   mutating func made(_ taken: [[ItemUse]], for id: UUIDv7, isKept: Bool) {
     guard let coordinator, let number = coordinator.batches[id]?.number else { return }
     coordinator.batches[id]?.underWay = 0
@@ -130,7 +138,7 @@ extension BatchWorld {
     makeTasks(of: id)
   }
 
-  /// Before the scheduler gets them.
+  /// Records which items newly durable tasks use. Called before the scheduler gets the tasks.
   mutating func noteTaken(_ tasks: JournalMachine.PublishedTasks, by id: UUIDv7) {
     guard !tasks.taken.isEmpty, let number = coordinator?.batches[id]?.number else { return }
     let sources = batches[number].sources.map { pools[$0] }
@@ -140,7 +148,7 @@ extension BatchWorld {
     feedPools(.made(id, first: tasks.indexes.lowerBound, tasks.taken))
   }
 
-  /// Nothing more is made for the batch: what is no task yet goes back.
+  /// Stops creating tasks for the batch, and returns its unused items to their pools.
   mutating func stopTaking(for id: UUIDv7) {
     guard let batch = coordinator?.batches[id], batch.manifest.joining != nil else { return }
     coordinator?.batches[id]?.takes = []
@@ -148,15 +156,17 @@ extension BatchWorld {
     if !batch.takes.isEmpty { feedPools(.unmade(id, batch.takes)) }
   }
 
-  /// A batch with pools has begun.
+  /// Starts taking items for a newly accepted or restored batch, if it has pools.
   mutating func beginTaking(for id: UUIDv7) {
     guard let joining = coordinator?.batches[id]?.manifest.joining else { return }
     feedPools(.batchAdded(id, pools: joining.sources.map(\.pool)))
   }
 
-  // MARK: A coordinator that is started again
+  // MARK: Recovery after a restart
 
-  /// - Parameter running: what the logs say of batches that have not ended.
+  /// Recovers all pools from the disk.
+  ///
+  /// - Parameter running: the recovered state of the batches that have not ended.
   mutating func restorePools(_ running: [(id: UUIDv7, recovery: BatchRecovery)]) {
     let joined = running.filter { $0.recovery.manifest?.joining != nil }
     let ids = disk.pools

@@ -2,7 +2,11 @@ import Batch
 import Clockwork
 import Messages
 
-/// Results on their way to the journal machine, and what it publishes.
+/// Passes task results to the journal machine, and shows what it publishes (makes visible once durable) to the
+/// simulated clients that read results.
+///
+/// `record` passes an input to the journal machine. `checkers` verify invariants. A `life` identifies one coordinator
+/// process, and `fault` is a bug planted on purpose to test a checker.
 extension BatchWorld {
   mutating func store(_ ends: [TaskEnd], of id: UUIDv7) {
     guard let number = coordinator?.batches[id]?.number, let life = coordinator?.life else { return }
@@ -17,7 +21,8 @@ extension BatchWorld {
     record(.results(id, ResultGroup(fault == .storesTwice ? ends + ends.filter { $0.index % 10 == 9 } : ends)))
   }
 
-  /// Whether the node of its last attempt can be reached and has run the task since before this coordinator began.
+  /// Whether the task ended as `unknown` although the node of its last attempt is reachable, and is still running an
+  /// attempt that arrived before this coordinator process started.
   private func runs(_ end: TaskEnd, of batch: Int) -> Bool {
     guard end.status == .unknown, let began = coordinator?.beganAt,
       let node = workers.first(where: { $0.name == end.node }), node.isReachable
@@ -51,7 +56,7 @@ extension BatchWorld {
     if let batch = coordinator?.batches[id] { read(batch) }
   }
 
-  /// Readers follow at once.
+  /// Reads the batch's newly published results. Simulated clients read them without delay.
   mutating func read(_ batch: VirtualCoordinator.Batch) {
     let lines = checkers.readers.read(batch, at: now)
     figures.results += lines.count
@@ -60,13 +65,14 @@ extension BatchWorld {
 
   // MARK: The end of a batch
 
-  /// After the last result.
+  /// Called when the scheduler has produced the batch's last result.
   mutating func end(_ id: UUIDv7, _ progress: BatchProgress) {
     guard let retried = coordinator?.batches[id]?.retriedBefore else { return }
     coordinator?.batches[id]?.ended = progress
     record(.batchEnded(id, progress.adding(retried: retried)))
   }
 
+  /// Passes the batch's final outcome to the journal machine, which stores it and then publishes it.
   mutating func conclude(_ id: UUIDv7, _ progress: BatchProgress) {
     guard let batch = coordinator?.batches[id] else { return }
     let outcome = BatchOutcome(

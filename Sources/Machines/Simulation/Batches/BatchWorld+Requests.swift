@@ -2,9 +2,13 @@ import Batch
 import Clockwork
 import Messages
 
-/// Requests for shards on their way to the nodes, and what these say on their way back.
+/// Simulates the HTTP requests that carry shards to nodes, and the responses that stream results back.
+///
+/// A request either posts a new shard or attaches to one that the node retains (in its `shelf`). `workers` are the
+/// nodes, and `heap` is the queue of future events. A `life` identifies one process of a node or coordinator, and a
+/// seat holds one coordinator across restarts. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
-  /// A node says something once a second; after so long a silence a request is broken off.
+  /// The coordinator aborts a request after this long without data. A healthy node sends a heartbeat every second.
   static let silenceAllowed = Duration.seconds(15)
   private static let connectTimeout = Duration.seconds(10)
 
@@ -38,10 +42,10 @@ extension BatchWorld {
     requests[number]?.hasArrived = true
     defer { if !request.isOpen { requests[number] = nil } }
     guard workers[node].isUp, workers[node].life == request.nodeLife else {
-      // The connection was made, and is reset: whether the request was read is not known.
+      // The connection was established and then reset, so the coordinator cannot know whether the request was read.
       return heap.plan(.fails(number, .broken(why: "reset", isRefused: false)), at: now + delay())
     }
-    // A process that came later speaks for the coordinator.
+    // Reject the request if the node has already seen a later process of the same coordinator.
     let owner = identity(ofLife: request.life)
     guard request.life >= workers[node].epochs[owner] ?? 0 else { return refuse(number, 409) }
     workers[node].epochs[owner] = request.life
@@ -51,6 +55,8 @@ extension BatchWorld {
     }
   }
 
+  /// Responds with an error status. In a 404, `knowledge` is how long the node's records reach back, and `proof` is the
+  /// ID of its shard history (the record of shards that it accepted) if that proves that the shard never arrived.
   private mutating func refuse(
     _ number: Int, _ status: Int, retryAfter: Duration? = nil, knowledge: Duration? = nil, proof: UInt64? = nil
   ) {
@@ -67,7 +73,8 @@ extension BatchWorld {
     }
     guard !workers[node].denied.contains(request.wireID) else { return refuse(number, 409) }
     if let history = shard.history {
-      // A released node ignores the history, but cannot read the shard's first line.
+      // A node of an older release ignores the history ID, which names the process that the shard was planned for. It
+      // still rejects the shard, because it cannot parse the first line.
       guard workers[node].enforcesLimits else { return refuse(number, 400) }
       guard history == workers[node].history.id else { return refuse(number, 409) }
     }
@@ -88,7 +95,7 @@ extension BatchWorld {
     if happens(.garbles) { heap.plan(.garbles(number), at: moment) }
   }
 
-  /// Tells what it has to tell behind so many results.
+  /// Attaches a request to a retained shard, and streams the shard's results, skipping the first `count`.
   private mutating func resume(_ number: Int, _ request: VirtualRequest, after count: Int) {
     let (node, id) = (request.node, request.wireID)
     guard let kept = workers[node].shelf[id], kept.owner == identity(ofLife: request.life) else {
@@ -110,7 +117,7 @@ extension BatchWorld {
     if !request.isOpen { planLettingGo(of: id, on: node) }
   }
 
-  /// One more end, and the last word behind the last one.
+  /// Stores an attempt's result and streams it to the coordinator. Ends the response after the shard's last result.
   mutating func tell(_ end: AttemptResult, of shard: UUIDv7, on node: Int) {
     guard var kept = workers[node].shelf[shard] else { return }
     let times = happens(.doubles) ? 2 : 1
@@ -126,12 +133,14 @@ extension BatchWorld {
     if kept.open.isEmpty { say(.over(.whole), on: reader) }
   }
 
-  /// What comes for a shard that is over is not heard; were it heard, the machine must not mind.
+  /// Sometimes delivers a result for a shard that has already ended. In production such a result is never received, but
+  /// the machine must tolerate it.
   private mutating func tellLate(_ end: AttemptResult, _ kept: VirtualShard) {
     guard happens(.late), seats[kept.seat].coordinator?.machine.knows(kept.name) == false else { return }
     heap.plan(.told(life: kept.life, .heard(kept.name, .results([end]))), at: now + delay())
   }
 
+  /// Sends a message on a request's response stream. Messages arrive in order, after a network delay.
   mutating func say(_ news: ShardNews, on number: Int) {
     guard let request = requests[number] else { return }
     let time = max(request.latestArrival, now + delay())
@@ -142,8 +151,9 @@ extension BatchWorld {
 
   // MARK: At the coordinator
 
+  /// Delivers the response stream's message with the given index, if it is the next one due.
   mutating func hear(_ word: Int, on number: Int) {
-    // What is on its way when the node is cut off comes when it no longer is.
+    // Messages that are in flight during a partition are delivered when the partition heals.
     guard let request = requests[number], request.isOpen, word == request.heard, !workers[request.node].isCut else {
       return
     }
@@ -165,11 +175,11 @@ extension BatchWorld {
     feed(.heard(request.shard, news))
   }
 
-  /// Something has ended the connection.
+  /// Ends a request because its connection has failed.
   mutating func fail(_ number: Int, _ answer: ShardAnswer) {
     guard let request = requests[number], request.isOpen else { return }
     if case .broken = answer, workers[request.node].isCut {
-      // Nobody hears of it until the node can be reached again.
+      // The coordinator cannot notice the reset until the node is reachable again.
       return heap.plan(.fails(number, answer), at: now + .seconds(1))
     }
     let seat = present
@@ -183,12 +193,14 @@ extension BatchWorld {
     heap.plan(.silence(number, cutRound: workers[request.node].cutRound), at: now + Self.silenceAllowed)
   }
 
+  /// Times a request out if the partition that `round` identifies still lasts.
   mutating func silence(_ number: Int, _ round: Int) {
     guard let request = requests[number], workers[request.node].cutRound == round else { return }
     hear(.over(.broken(why: "silence", isRefused: false)), on: number)
   }
 
-  /// The coordinator does not count on it any more, or is gone; its node notices that nobody reads.
+  /// Closes a request because the coordinator has finished with it or has stopped. The node notices that the shard has
+  /// no reader, and starts the timer that expires it.
   mutating func close(_ number: Int) {
     guard let request = requests[number], request.isOpen else { return }
     requests[number]?.isOpen = false
@@ -202,19 +214,19 @@ extension BatchWorld {
     planLettingGo(of: request.wireID, on: node)
   }
 
-  // MARK: A node that is cut off
+  // MARK: Partitions
 
   mutating func stall(requestsTo node: Int) {
     for number in requests.keys.sorted() where requests[number]?.node == node { planSilence(number) }
   }
 
-  /// The node can be reached again: what was on its way goes on.
+  /// Resumes the requests and responses that were in flight, once the node is reachable again.
   mutating func unstall(requestsTo node: Int) {
     for number in requests.keys.sorted() {
       guard let request = requests[number], request.node == node else { continue }
       if request.isStalled {
         requests[number]?.isStalled = false
-        // Also what nobody awaits any more may lie in a socket.
+        // A request that the coordinator has abandoned may still be in a socket buffer, and arrive anyway.
         if request.isOpen || generator.happens(0.5) { heap.plan(.arrives(number), at: now + delay()) }
       }
       var time = now
@@ -227,7 +239,8 @@ extension BatchWorld {
     }
   }
 
-  /// The node's process has ended: whoever waits for it hears so after a while.
+  /// Resets all open requests to a node whose process has ended. Coordinators notice after `notice`, or after the
+  /// network delay if that is nil.
   mutating func breakAll(requestsTo node: Int, after notice: Duration? = nil) {
     for number in requests.keys.sorted() where requests[number]?.node == node && requests[number]?.isOpen == true {
       heap.plan(.fails(number, .broken(why: "reset", isRefused: false)), at: now + (notice ?? delay()))

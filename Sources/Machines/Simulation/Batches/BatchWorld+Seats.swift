@@ -1,19 +1,21 @@
 import Batch
 import Clockwork
 
-/// Several coordinators side by side: each has a disk and batches of its own, and all send to the same nodes. What
-/// happens is about one of them at a time; the others do not notice.
+/// Support for several independent coordinators, which share the nodes but have their own disks and batches.
+///
+/// Each coordinator occupies a seat. The simulation works on one seat at a time, `present`, and `coordinator` and
+/// `disk` refer to that seat. A life is the number of one coordinator process, counted from 1 across all seats.
 extension BatchWorld {
-  /// One coordinator's place.
+  /// The state of one coordinator, including the parts that survive a restart of its process.
   struct Seat {
     /// Nil while no process runs.
     var coordinator: VirtualCoordinator?
     var disk = VirtualDisk()
-    /// By how much its clock goes wrong, in millionths.
+    /// The drift of the coordinator's clock, in parts per million.
     var gain: Int64 = 0
-    /// The number of its latest process, among those of all.
+    /// The number of this seat's latest process, or 0 before the first start.
     var life = 0
-    /// What that one is called: a number for each name.
+    /// The latest process's name, represented as a number.
     var name = 0
   }
 
@@ -27,6 +29,7 @@ extension BatchWorld {
     _modify { yield &seats[present].disk }
   }
 
+  /// Selects the seat that `coordinator`, `disk` and the per-coordinator checkers refer to.
   mutating func sit(_ seat: Int) {
     present = seat
     checkers.present = seat
@@ -34,9 +37,10 @@ extension BatchWorld {
 
   func seat(ofLife life: Int) -> Int { seatOfLife[life - 1] }
 
+  /// The identity by which nodes recognize a process's coordinator. It stays the same across restarts.
   func identity(ofLife life: Int) -> Int { identityOfLife[life - 1] }
 
-  /// Whom it is about; nil for nobody in particular.
+  /// The seat that an event concerns, or nil if it concerns no particular coordinator.
   func seat(of event: Event) -> Int? {
     switch event {
     case .submit(let batch), .answered(let batch, _), .add(let batch), .cancel(let batch), .pause(let batch):
@@ -57,7 +61,7 @@ extension BatchWorld {
     }
   }
 
-  /// Looks whether the present coordinator waits for room.
+  /// Reports to the fairness checker whether the current coordinator is waiting for node capacity.
   mutating func lookForHunger() {
     guard seats.count > 1, let coordinator else { return }
     let isHungry = coordinator.batches.contains {

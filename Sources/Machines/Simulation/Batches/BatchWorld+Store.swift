@@ -1,12 +1,17 @@
 import Batch
 import Clockwork
 
-/// The journal machine's shell, and the group commits of its store.
+/// The simulated shell of `JournalMachine`. It performs the machine's effects, and writes appended bytes to the virtual
+/// disk in group commits (one write and sync for everything that is pending).
+///
+/// `heap` is the queue of future events, a `life` identifies one coordinator process, and `feed` passes an input to the
+/// dispatch machine. `fault` is a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
-  /// The longest that results wait for more.
+  /// The maximum time that results are held back to be coalesced with later ones.
   private static let commitInterval = Duration.milliseconds(20)
 
-  /// Hands an input to the machine. If an effect has caused it, the new effects wait for the earlier ones.
+  /// Passes an input to the machine and performs the effects. In a reentrant call, the new effects are queued after the
+  /// earlier ones.
   mutating func record(_ input: JournalMachine.Input) {
     guard let coordinator else { return }
     let isPerforming = !coordinator.journalEffects.isEmpty
@@ -20,7 +25,7 @@ extension BatchWorld {
     coordinator.journalEffects = []
   }
 
-  /// Hands it over after a while, if the process still runs then.
+  /// Passes an input to the machine after a delay, unless the coordinator process has stopped by then.
   mutating func record(_ input: JournalMachine.Input, after delay: Duration) {
     if let coordinator { heap.plan(.journal(life: coordinator.life, input), at: now + delay) }
   }
@@ -62,7 +67,8 @@ extension BatchWorld {
 
   // MARK: Group commits
 
-  /// At the end of the coordinator's turn, so that what the turn brings goes in one group.
+  /// Starts a group commit if one was requested. Called after each event, so that all of the event's writes go into one
+  /// group.
   mutating func commitIfAsked() {
     guard let store = coordinator?.store, store.isAsked, !store.isInTrouble else { return }
     commit()
@@ -74,7 +80,8 @@ extension BatchWorld {
     heap.plan(.committed(life: coordinator.life), at: now + generator.duration(in: sync))
   }
 
-  /// What could not be written may have been refused since: then nothing is left to try the disk with.
+  /// Retries a failed write. If the unwritten records have been rejected and removed in the meantime, nothing is left
+  /// to test the disk with, so the failure is cleared.
   mutating func retryDisk() {
     commit()
     guard let coordinator, !coordinator.store.isCommitting, coordinator.store.isInTrouble else { return }
@@ -83,6 +90,7 @@ extension BatchWorld {
     feed(.full(false))
   }
 
+  /// Completes the group commit in progress. It fails, possibly with torn writes, if the disk is full.
   mutating func committed() {
     guard let coordinator else { return }
     let (wasInTrouble, isFull) = (coordinator.store.isInTrouble, disk.isFull)

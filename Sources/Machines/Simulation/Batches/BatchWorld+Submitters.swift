@@ -1,7 +1,11 @@
 import Batch
 import Clockwork
 
-/// Those who submit batches and cancel them: they ask again until they are answered.
+/// Simulates the clients that submit, extend, pause and cancel batches. They retry until they get a response.
+///
+/// An open batch accepts more tasks until its client closes it. A pool is a named list of items from which a batch can
+/// create tasks. `record` passes an input to the journal machine, and `heap` is the queue of future events. `fault` is
+/// a bug planted on purpose to test an invariant checker.
 extension BatchWorld {
   private static let patience = Duration.seconds(2)
 
@@ -29,7 +33,7 @@ extension BatchWorld {
     record(.submit(JournalMachine.Submission(manifest, log, table), request))
   }
 
-  /// Later batches have greater ids, also within a millisecond.
+  /// Returns a batch ID that is greater than all earlier ones of this process, even within the same millisecond.
   private mutating func nextID() -> UUIDv7 {
     var time = wallClock
     var id = UUIDv7(at: time, using: &generator)
@@ -41,7 +45,8 @@ extension BatchWorld {
     return id
   }
 
-  /// Tasks as the journal gets them. The table is for the scheduler, and has the planted faults.
+  /// Returns the task specifications for the journal, and appends them to the scheduler's `table`. Planted faults
+  /// affect only the table.
   private func specs(_ part: Range<Int>, of number: Int, into table: inout TaskTable) -> [TaskSpec] {
     let tasks = batches[number].tasks
     for index in part where fault != .losesTask || index < tasks.count - 1 {
@@ -53,7 +58,7 @@ extension BatchWorld {
     return tasks[part].map { $0.spec($0.traits) }
   }
 
-  /// Offers an open batch more of its tasks.
+  /// Asks the journal to add more tasks to an open batch. `taken` lists each task's pool items, if it has any.
   mutating func offer(_ part: Range<Int>, to id: UUIDv7, taken: [[ItemUse]] = []) {
     guard let coordinator, let number = coordinator.batches[id]?.number else { return }
     var offer = TaskOffer(batches[number].tasks[part].map { $0.spec($0.traits) })
@@ -61,6 +66,7 @@ extension BatchWorld {
     record(.addTasks(id, offer, at: wallClock, coordinator.request(of: taken.isEmpty ? .source : .feeder(id, taken))))
   }
 
+  /// Handles the journal's acknowledgment of a client's request. `refusal` is nil on success.
   mutating func respond(to client: VirtualCoordinator.Client, _ refusal: JournalMachine.Refusal?) {
     guard let coordinator else { return }
     switch client {
@@ -83,6 +89,7 @@ extension BatchWorld {
     }
   }
 
+  /// Sends the response to a submission. The response may get lost.
   private mutating func answer(_ number: Int, _ id: UUIDv7) {
     guard !happens(.unanswered) else { return }
     heap.plan(.answered(number, id), at: now + delay())
@@ -98,7 +105,8 @@ extension BatchWorld {
 
   // MARK: More tasks for an open batch
 
-  /// Its submitter goes on from what the coordinator has, until it has all and is told that no more come.
+  /// Sends the client's next request for an open batch. The client continues from the number of tasks that the
+  /// coordinator has, and closes the batch after the last task.
   mutating func addMore(to number: Int) {
     guard let id = batches[number].id, !batches[number].cancelWanted else { return }
     guard let coordinator, !coordinator.store.isInTrouble, let batch = coordinator.batches[id] else {
@@ -111,11 +119,11 @@ extension BatchWorld {
     } else {
       record(.close(id, coordinator.request(of: .closer(id))))
     }
-    // Some requests follow before this one is durable.
+    // Sometimes the next request is sent before this one is durable.
     heap.plan(.add(number), at: now + (generator.happens(0.3) ? delay() : generator.jitter(upTo: Self.patience)))
   }
 
-  // MARK: Cancelling
+  // MARK: Canceling and pausing
 
   mutating func cancel(_ number: Int) {
     guard !batches[number].cancelPromised else { return }
@@ -129,7 +137,8 @@ extension BatchWorld {
     record(.cancel(id, coordinator.request(of: .canceller(number))))
   }
 
-  /// Asks until it is promised: a coordinator that is started again may not know of it.
+  /// Requests a pause or resume, and retries until it is acknowledged, because a restarted coordinator may have lost
+  /// the request.
   mutating func pause(_ number: Int) {
     let isPaused = batches[number].pauseWanted
     guard batches[number].pausePromised != isPaused else { return }
@@ -144,7 +153,7 @@ extension BatchWorld {
     record(.change(id, BatchChange(), isPaused: isPaused, coordinator.request(of: .pauser(number, isPaused))))
   }
 
-  /// The answer is given when the end is durable, or after a while with what is known.
+  /// Records that the client has received the acknowledgment of its cancellation, which must then survive restarts.
   mutating func promiseEnd(of number: Int) {
     guard let id = batches[number].id else { return }
     batches[number].cancelPromised = true

@@ -2,66 +2,91 @@ import Batch
 import Clockwork
 import Messages
 
-/// The virtual world of one or more coordinators: their disks, the nodes that they share, their submitters, what lies
-/// ahead, and who watches.
+/// The state and event loop of the deterministic batch simulation: coordinators with their disks, the nodes that they
+/// share, the clients, the queue of future events, and the invariant checkers.
+///
+/// A **seat** holds one coordinator and its disk across restarts. A **life** is the number of one process of a
+/// coordinator or node. Events carry a life so that they can be dropped if that process has ended.
 struct BatchWorld {
-  /// Indirect: the heap moves each many times, and a few are large.
+  /// A scheduled event. An unlabeled leading `Int` is the number of a batch, pool, request or node, depending on the
+  /// group. The enum is indirect because the heap moves each event many times, and a few payloads are large.
   indirect enum Event {
     case step(BatchScenario.Step)
-    // Those outside.
+    // Clients.
     case submit(Int)
+    /// The response to a submission reaches the client.
     case answered(Int, UUIDv7)
+    /// A client adds tasks to a batch that is still open.
     case add(Int)
+    /// A client adds items to a pool (a named list of task inputs).
     case bring(Int)
     case cancel(Int)
+    /// The response to a cancellation reaches the client.
     case cancelAnswered(Int, life: Int)
     case pause(Int)
     // The coordinator.
     case wake(life: Int, at: Instant)
     case committed(life: Int)
     case retryDisk(life: Int)
+    /// The timer of `AccusationReview`, which verifies gossip that a node is suspect or dead.
     case review(life: Int)
+    /// The coordinator sends a node such gossip, so that the node can refute it.
     case challenge(Int, life: Int, overStream: Bool)
     case journal(life: Int, JournalMachine.Input)
-    /// Something short that it asked for has an answer.
+    /// Delivers a delayed input to the dispatch machine, usually a node's response to a control request.
     case told(life: Int, DispatchMachine.Input)
     // Requests for shards.
     case arrives(Int)
+    /// The response stream's message with the index `word` reaches the coordinator.
     case heard(Int, word: Int)
     case fails(Int, ShardAnswer)
+    /// The response is corrupted.
     case garbles(Int)
+    /// The idle timeout expires, if the partition that `cutRound` identifies still lasts.
     case silence(Int, cutRound: Int)
+    /// An event of the protocol that leases rate limits to nodes.
     case lease(LeaseEvent)
-    // Hosts.
+    // The hosts that tasks send requests to.
     case reachesHost(VirtualRun)
     case leavesHost(VirtualRun)
     // Nodes.
+    /// The node is asked to list the shards that it retains.
     case asked(Int, life: Int, inquiry: Int)
     case cancels(Int, life: Int, number: Int, UUIDv7, ShardCancellation)
+    /// The node is notified that it can discard a shard.
     case forgets(Int, life: Int, UUIDv7)
+    /// A shard expires, if no request has attached to it since the timer was set.
     case letsGo(Int, life: Int, UUIDv7, round: Int)
+    /// The node returns the tasks of a shard that it has not started in time.
     case handsBack(Int, UUIDv7)
     case loop(Int, life: Int, LoopEvent)
     case poll(Int, life: Int)
     case report(Int, life: Int, NodeReport, enforcesLimits: Bool)
+    /// The node's gossip resumes after a pause.
     case wakesUp(Int)
     case leave(Int, life: Int)
+    /// The node restarts after a task has crashed it.
     case comesBack(Int, life: Int)
-    // The end.
+    // The end of the run.
+    /// All faults end. Fires again when the time limit for finishing all batches expires.
     case calm
+    /// The check that idle coordinators do nothing begins.
     case quiet
     case over
   }
 
-  /// What gossip says of a node.
+  /// A change in a node's membership, as reported by gossip.
   enum Rumour { case joined, suspected, died, left }
 
   let seed: UInt64
   let scenario: BatchScenario
+  /// A bug planted on purpose, to test that a checker detects it.
   let fault: PlantedBatchFault?
   var generator: SplitMix64
+  /// The current probability of each random fault.
   var chances: [BatchScenario.Chance: Double] = [:]
   var latency: ClosedRange<Duration> = .microseconds(100) ... .milliseconds(2)
+  /// The range of disk sync latencies.
   var sync: ClosedRange<Duration> = .milliseconds(1) ... .milliseconds(8)
 
   var heap = EventHeap<Event>()
@@ -73,28 +98,33 @@ struct BatchWorld {
   var membership: MembershipWorld
   var batches: [VirtualBatch] = []
   var pools: [VirtualPool] = []
-  /// Which submitter's batch each is.
+  /// Maps a batch ID to its index in `batches`.
   var numbers: [UUIDv7: Int] = [:]
+  /// The nodes.
   var workers: [VirtualWorker] = []
-  /// Coordinators that know nothing of each other.
+  /// One seat per coordinator. The coordinators are independent of each other.
   var seats: [Seat]
-  /// The one that it is about at the moment.
+  /// The index of the seat that is currently being simulated.
   var present = 0
-  /// Whose each life is, from the first on.
+  /// The seat of each coordinator process, indexed by life - 1.
   var seatOfLife: [Int] = []
-  /// By which the nodes know whose shards these are, by life.
+  /// The identity by which nodes recognize the owner of a shard, for each coordinator process, indexed by life - 1.
   var identityOfLife: [Int] = []
   var requests: [Int: VirtualRequest] = [:]
   var lastRequest = 0
+  /// The number of the latest attempt.
   var lastRun = 0
 
-  /// What each letter of the scenario stands for.
+  /// The node that each letter in the scenario refers to, as in `crash a`.
   private var letters: [Character: Int] = [:]
+  /// The nodes that letters can be assigned to, in random order.
   private let drawable: [Int]
-  /// All faults have ended.
+  /// Whether all faults have ended.
   var isCalm = false
   private var isOver = false
+  /// The length of the trace when a checker first failed.
   private var firstFailure: Int?
+  /// Whether all batches have ended and their final state has been checked.
   private(set) var endsWatched = false
 
   init(seed: UInt64, nodes: Int, scenario: BatchScenario, fault: PlantedBatchFault?) {
@@ -227,9 +257,11 @@ struct BatchWorld {
 
   mutating func happens(_ what: BatchScenario.Chance) -> Bool { generator.happens(chance(what)) }
 
+  /// A random one-way network delay.
   mutating func delay() -> Duration { generator.duration(in: latency) }
 
-  /// Letters draw nodes not drawn before, and never number 0.
+  /// Resolves a scenario's node reference. Each new letter gets a different node while enough are available, and never
+  /// node 0 unless it is the only one.
   mutating func number(_ node: BatchScenario.NodeReference) -> Int {
     switch node {
     case .number(let number): return number % workers.count
@@ -240,9 +272,10 @@ struct BatchWorld {
     }
   }
 
-  // MARK: The end
+  // MARK: The end of the run
 
-  /// Once all batches have ended, coordinators with nothing to do are watched for a while.
+  /// If all faults and batches have ended, runs the final checks and schedules the check that idle coordinators do
+  /// nothing.
   mutating func watchTheEnd() {
     guard isCalm, !endsWatched, batches.allSatisfy(\.isAnswered), seats.indices.allSatisfy(isThrough) else { return }
     endsWatched = true
@@ -257,6 +290,7 @@ struct BatchWorld {
     heap.plan(.over, at: now + IdleChecker.watch)
   }
 
+  /// Whether the seat's coordinator is up, all its batches have ended, and all its pools are closed.
   private func isThrough(_ seat: Int) -> Bool {
     guard let coordinator = seats[seat].coordinator else { return false }
     return !coordinator.hasRunning && coordinator.drafts.isEmpty
@@ -283,6 +317,7 @@ struct BatchWorld {
     }
   }
 
+  /// Ends the run with a liveness failure, because the batches did not finish in time.
   mutating func giveUp() {
     for batch in batches {
       let coordinator = seats[batch.seat].coordinator

@@ -1,27 +1,33 @@
 import Clockwork
 
-/// A scenario in which nodes are killed at a fixed interval, and nodes of other names replace them.
+/// A batch simulation scenario in which a node is killed at a fixed interval and replaced by a node with another name.
 struct Churn {
   static let all = [
     // Without losses, 500 slots finish 25 of these tasks a second.
     Churn(name: "churn", nodes: 10, capacity: 50, work: "10000 20s", throughput: 20, interval: 30, replacements: 16),
-    // Far more slots than tasks. The last loss comes within 125 s, and three tasks at a time would take 2,000 s.
+    // Far more slots than tasks. The last node is killed within 125 s, whereas running only three tasks at a time would
+    // take 2,000 s.
     Churn(name: "spot", nodes: 3, capacity: 10_000, work: "60 100s", throughput: 0.2, interval: 20, replacements: 6),
   ]
 
-  /// A name returns only after so many other replacements, when the cluster has declared it dead.
+  /// The number of spare node names. A name is reused only after this many other replacements, by which time the
+  /// cluster has declared it dead.
   private static let spares = 3
   private static let startMilliseconds = 3_000
 
   let name: String
   let nodes: Int
+  /// Slots per node.
   let capacity: Int
+  /// The arguments of the scenario's `work` step: the number of tasks and the duration of each.
   let work: String
+  /// The minimum results per second that the run must reach.
   let throughput: Double
-  /// In seconds.
+  /// Seconds between two kills.
   let interval: Int
   let replacements: Int
 
+  /// Generates the scenario's text, in the syntax of `BatchScenario.language`.
   func text(seed: UInt64) -> String {
     var generator = SplitMix64(seed: seed ^ 0x63_6875_726e)
     var (live, spares) = (Array(0..<nodes), Array(nodes..<nodes + Self.spares))

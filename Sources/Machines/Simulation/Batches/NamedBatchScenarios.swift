@@ -1,8 +1,10 @@
+/// The built-in scenarios of the batch simulation. `BatchScenario.language` describes the syntax of their texts.
 extension BatchScenario {
-  /// The scenarios that the command line knows by name.
+  /// The scenario names that the command line accepts.
   package static let names = texts.map(\.name) + Churn.all.map(\.name) + ["chaos"]
 
-  /// The scenario of that name; the seed draws the faults of `chaos`, and the nodes that a `Churn` replaces.
+  /// Returns the built-in scenario with this name. The seed determines the faults of `chaos`, and the nodes that a
+  /// `Churn` scenario replaces.
   package static func named(_ name: String, seed: UInt64) -> BatchScenario? {
     if name == "chaos" { return chaos(seed: seed) }
     let churn = Churn.all.first { $0.name == name }?.text(seed: seed)

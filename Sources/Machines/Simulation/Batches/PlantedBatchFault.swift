@@ -1,69 +1,74 @@
-/// What no scenario can bring about, since the machines do not do it: so that its checker can be seen to fail.
+/// A bug that a test plants in the batch simulation, to prove that an invariant checker can fail. No scenario can cause
+/// these failures, because the production machines do not have these bugs.
 package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   /// Every tenth result is stored twice.
   case storesTwice
-  /// Tasks that must not repeat are sent before the intent is durable.
+  /// Non-repeatable tasks are sent before the journal has durably recorded the intent to send them.
   case sendsAtOnce
   /// Results are shown before they are durable.
   case showsAtOnce
-  /// A coordinator that starts takes what it reads for durable.
+  /// A starting coordinator assumes that the logs it reads are durable, and does not sync them.
   case trustsTheCache
   /// The last task of each batch does not reach the scheduler.
   case losesTask
-  /// The scheduler does not hear of exchanges that break.
+  /// The scheduler is not notified when a shard's request fails.
   case deaf
-  /// Something wakes the scheduler again and again.
+  /// The scheduler is woken repeatedly for no reason.
   case restless
-  /// The scheduler hears of no limits. Only nodes of a released version depend on that.
+  /// The scheduler does not receive the tasks' rate and concurrency limits. This affects only nodes of an older
+  /// release, which do not enforce limits themselves.
   case impolite
-  /// Nodes prefer the first coordinator, let it send more than they run, and do not tell it of the others.
+  /// Nodes prefer the first coordinator, report double capacity to it, and hide the other coordinators from it.
   case takesSides
-  /// The machine hears of broken exchanges where a node's process is gone.
+  /// The death of a node's process is reported to the dispatch machine as an ordinary request failure.
   case forgivesDeaths
-  /// The coordinator takes a node that gossip declares dead for a process that has ended.
+  /// The coordinator assumes that a node's process has ended as soon as gossip declares the node dead.
   case trustsGossip
-  /// The coordinator applies gossip's accusations at once, and challenges nobody.
+  /// The coordinator immediately applies gossip that a node is suspect or dead, without asking the node to refute it.
   case obeysAccusations
-  /// A node forgets results at the end of the grace period.
+  /// A node discards a shard's results at the end of the grace period (how long it keeps running tasks without a
+  /// connected coordinator), instead of retaining them.
   case forgetsResults
-  /// A node does not prove that it never took a shard.
+  /// A node does not include in its 404 response the proof that it never accepted a shard.
   case provesNothing
-  /// A node's new process passes its empty history off as that of the previous one.
+  /// A restarted node reuses the ID of the previous process's shard history (the record of the shards it accepted),
+  /// although the new history is empty.
   case reusesHistoryID
-  /// A node that drains says of what it has not begun that it may have acted.
+  /// A draining node reports that tasks it never started may have had side effects.
   case drainsInDoubt
-  /// The scheduler hears of no tags that tasks want.
+  /// The scheduler does not receive the node tags that tasks require.
   case ignoresWishes
-  /// The machine hears of no pauses.
+  /// The scheduler is not notified when a batch is paused.
   case ignoresPauses
-  /// Nodes know a coordinator by the name that it has at the moment.
+  /// Nodes identify a coordinator by its current name, which may change at a restart.
   case goesByItsName
-  /// A coordinator that starts does not read what running batches took from pools.
+  /// A starting coordinator does not recover which items running batches took from pools (named lists of task inputs).
   case forgetsTakes
-  /// The journal does not say which shard told of a failed attempt.
+  /// The journal does not record which shard reported a failed attempt, so the attempt can count twice after a restart.
   case hearsTwice
-  /// What comes to an open batch does not reach the machine.
+  /// Tasks that are added to a running batch do not reach the scheduler.
   case losesAddition
-  /// Some results arrive without the tasks that they add.
+  /// Some results arrive without the child tasks that they add.
   case losesChildren
-  /// Results name each of their children twice.
+  /// Results list each of their child tasks twice.
   case addsTwice
-  /// The pauses that targets have asked for are not kept with a batch's end.
+  /// The `Retry-After` pauses that hosts have requested are not stored when a batch ends.
   case forgetsRetryAfter
   /// A node begins tasks during a `Retry-After` that it has received.
   case ignoresRetryAfter
-  /// Only the first request of a task passes the gate.
+  /// Only a task's first request passes through the gate (the node's rate limiter).
   case ignoresRedirects
-  /// A request that is admitted is sent without passing the gate again, however long it was delayed.
+  /// A request that the gate has admitted is sent without a second check, however long it was delayed.
   case startsUnchecked
-  /// A node that gets a lease hears nothing of what earlier holders have spent.
+  /// A node that gets the lease on a rate limit is not informed how much of the limit earlier holders have used.
   case forgetsHandovers
-  /// The scheduler moves single hosts from a broken node, but never ejects it.
+  /// The scheduler reroutes individual hosts away from a node that cannot connect, but never takes the node out of
+  /// service.
   case ejectsNobody
-  /// The scheduler moves single hosts from a node whose requests hang, but suspends no node.
+  /// The scheduler reroutes individual hosts away from a node whose requests hang, but never suspends the node.
   case suspendsNobody
-  /// A request that hangs ends with an error that is no evidence, so its host stays.
+  /// A hung request ends with an internal error instead of a timeout, so the scheduler does not reroute its host.
   case hidesHangs
-  /// A node does not say which store has failed, so the batch pauses.
+  /// A node does not report which download store has failed, so the batch pauses instead of using other nodes.
   case namesNoStore
 }

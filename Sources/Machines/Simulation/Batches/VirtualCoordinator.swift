@@ -1,35 +1,37 @@
 import Batch
 import Clockwork
 
-/// A coordinator's process: the production machines, and what its API shows.
+/// One simulated coordinator process: the production machines, and the state that its API would expose.
 ///
-/// A class, for the world looks at it after each event, and would copy all of it for that.
+/// This is a class because the simulation reads it after each event, and would otherwise copy all of it each time. A
+/// pool is a named list of items from which a batch can create its tasks.
 final class VirtualCoordinator {
-  /// As clients see it.
+  /// A batch as clients see it.
   struct Batch {
     let manifest: BatchManifest
-    /// Of the submitter's batches.
+    /// The batch's index in `BatchWorld.batches`.
     let number: Int
     var total: Int
-    /// An open one takes no more, and that is durable.
+    /// Whether the batch accepts no more tasks, and that fact is durable.
     var isClosed: Bool
     /// Result lines by `seq`.
     var lines: [Int: [UInt8]] = [:]
-    /// Results that readers may see.
+    /// The highest `seq` that clients may read.
     var published = 0
+    /// Retries that earlier coordinator processes made.
     var retriedBefore = 0
     var pauses = KeptPauses()
-    /// The scheduler's last word.
+    /// The scheduler's final progress report.
     var ended: BatchProgress?
-    /// Nil while it runs.
+    /// The durable final progress. Nil while the batch runs.
     var outcome: BatchProgress?
-    /// Of one that has ended.
+    /// Counts of the child tasks that results added or skipped. Set when the batch has ended.
     var growth: BatchGrowth?
-    /// Items that were taken for it and are no tasks yet.
+    /// Pool items reserved for the batch that are not tasks yet, with one element per future task.
     var takes: [[ItemUse]] = []
-    /// Its pools give nothing more.
+    /// Whether the batch's pools have no more items for it.
     var isExhausted = false
-    /// Tasks that were made of items and are not durable yet.
+    /// The number of tasks created from items that are not durable yet.
     var underWay = 0
 
     mutating func grow(by count: Int) {
@@ -45,45 +47,51 @@ final class VirtualCoordinator {
   /// A node as the cluster's gossip and the node itself describe it.
   struct Known {
     var report: NodeReport
+    /// Consecutive polls without a response.
     var silences = 0
   }
 
-  /// Who waits for an acknowledgement of the journal machine.
+  /// A requester that waits for an acknowledgment from the journal machine. An `Int` is the number of a batch, pool or
+  /// node.
   enum Client {
     case submitter(Int, UUIDv7)
     case closer(UUIDv7)
     case canceller(Int)
     case pauser(Int, Bool)
-    /// Has offered tasks that it made of these items.
+    /// The coordinator itself, which has added tasks created from these pool items.
     case feeder(UUIDv7, [[ItemUse]])
     case poolCloser(Int)
-    /// May forget the shard then.
+    /// A node that may discard the shard once its results are durable.
     case node(Int, shard: UUIDv7)
-    /// Continues from what the coordinator has, whatever the response.
+    /// A client that adds tasks or items. It ignores the response, and continues from the count that the coordinator
+    /// has.
     case source
   }
 
+  /// The number of this process among all coordinator processes of the run.
   let life: Int
   let beganAt: Instant
   var clock: VirtualClock
   var machine: DispatchMachine
+  /// Leases rate limits to the nodes.
   var broker: VirtualBroker
   var journal: JournalMachine
-  /// Empty unless they are being performed.
+  /// The journal machine's effects that are being performed. Empty at all other times.
   var journalEffects: [JournalMachine.Effect] = []
   var clients: [JournalMachine.Request: Client] = [:]
   private var lastRequest = 0
   var store = VirtualStore()
   var batches: [UUIDv7: Batch] = [:]
-  /// Ascending.
+  /// Batch IDs in ascending order.
   var order: [UUIDv7] = []
+  /// Batch IDs by idempotency key.
   var keys: [String: UUIDv7] = [:]
-  /// The numbers of the submissions that are under way.
+  /// The numbers of the batches whose submission is in progress.
   var drafts: Set<Int> = []
   var latestID: UUIDv7?
   var joiner = PoolMachine()
   var poolInputs: [PoolMachine.Input] = []
-  /// By the number that their submitters have for them.
+  /// Pool IDs by index in `BatchWorld.pools`.
   var pools: [Int: UUIDv7] = [:]
 
   var inputs: [DispatchMachine.Input] = []
@@ -91,23 +99,23 @@ final class VirtualCoordinator {
   var wakeAt: Instant?
   /// Shards that the scheduler counts as sent.
   var shards: [ShardID: Shard] = [:]
-  /// Requests for shards that are under way.
+  /// The number of the request in flight for each shard.
   var requests: [ShardID: Int] = [:]
 
   var known: [Int: Known] = [:]
-  /// Nodes that gossip holds alive or suspect, and those whose death may still be refuted.
+  /// Nodes that gossip reports as alive or suspect, and nodes that may still refute a report of their death.
   var polled: Set<Int> = []
-  /// The polled nodes whose death has not applied.
+  /// The polled nodes that the coordinator does not treat as dead.
   var liveNodes: Set<Int> = []
   var review = AccusationReview(probeInterval: .seconds(1))
-  /// The names of the nodes whose latest report is from a released version.
+  /// The names of the nodes that, by their latest report, run an older release that does not enforce limits.
   var released: Set<String> = []
 
   init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64, fault: PlantedBatchFault?) {
     (self.life, beganAt, self.clock) = (life, now, clock)
     machine = DispatchMachine(seed: seed, ejectsNodes: fault != .ejectsNobody, suspendsNodes: fault != .suspendsNobody)
     broker = VirtualBroker(life: life)
-    // Small enough for simulated batches to reach them.
+    // The limits are small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()
     (limits.tasksPerTurn, limits.itemBytesPerTurn, limits.coalescedResults, limits.groupResults) = (16, 4_000, 16, 32)
     (limits.expansionBytes, limits.offerBytes) = (600, 60)
@@ -133,7 +141,7 @@ final class VirtualCoordinator {
     if let key = batch.manifest.idempotencyKey { keys[key] = batch.manifest.id }
   }
 
-  /// As the API shows it.
+  /// The batch's progress, as the API would report it.
   func progress(of id: UUIDv7) -> BatchProgress? {
     guard let batch = batches[id] else { return nil }
     if let outcome = batch.outcome { return outcome }

@@ -1,8 +1,8 @@
 import Batch
 import Clockwork
 
-/// The disk under a coordinator. What was synced survives everything; what was only written survives the process, but a
-/// loss of power leaves of it nothing, a torn part, or bytes that were never written.
+/// A simulated coordinator's disk. Synced bytes survive every fault. Unsynced bytes survive a process crash, but a
+/// power loss may drop, truncate or corrupt them.
 struct VirtualDisk {
   struct Write {
     let log: LogID
@@ -12,15 +12,17 @@ struct VirtualDisk {
 
   private struct File {
     var bytes: [UInt8] = []
+    /// The length of the durable prefix.
     var synced = 0
   }
 
   private var files: [LogID: File] = [:]
   var isFull = false
-  /// By which nodes know whose shards they have, whatever the coordinator is called.
+  /// The coordinator's stored identity. Nodes use it to recognize the owner of a shard, even if the coordinator's name
+  /// changes.
   var identity: Int?
 
-  /// Ascending: the oldest first.
+  /// The IDs of the batches on the disk, oldest first.
   var batches: [UUIDv7] { Set(files.keys.filter { !$0.isOfPool }.map(\.owner)).sorted() }
   var pools: [UUIDv7] { Set(files.keys.filter(\.isOfPool).map(\.owner)).sorted() }
 
@@ -50,7 +52,7 @@ struct VirtualDisk {
     for kind in LogID.Kind.allCases { files[LogID(batch, kind)] = nil }
   }
 
-  /// The process ends in the middle of a group: of each write some part has reached the file.
+  /// Simulates an interrupted group of writes. Each write reaches its file completely, partially or not at all.
   mutating func breakOff(_ group: [Write], using generator: inout SplitMix64) {
     for write in group {
       switch Int.random(in: 0..<3, using: &generator) {
@@ -63,7 +65,7 @@ struct VirtualDisk {
     }
   }
 
-  /// The power goes: what the disk has then is what it has for good.
+  /// Simulates a power loss. Unsynced bytes may be lost or corrupted, and whatever remains is durable.
   mutating func losePower(using generator: inout SplitMix64) {
     for log in files.keys.sorted() {
       guard var file = files[log], file.synced < file.bytes.count else { continue }
@@ -83,7 +85,7 @@ struct VirtualDisk {
           1 << UInt8.random(in: 0..<8, using: &generator)
       }
     case 4:
-      // A page that the file's length counts and that never came.
+      // A hole of zeros: the file's length was updated, but the page was never written.
       let hole = Int.random(in: synced..<bytes.count, using: &generator)
       for place in hole..<min(bytes.count, hole + Int.random(in: 1...400, using: &generator)) { bytes[place] = 0 }
     default: break

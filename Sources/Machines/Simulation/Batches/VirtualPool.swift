@@ -1,13 +1,15 @@
 import Batch
 
-/// A pool that somebody fills, in several calls, and then closes.
+/// A pool (a named list of items from which batches create tasks) that a simulated client fills in several requests and
+/// then closes.
 struct VirtualPool {
   let number: Int
-  /// The coordinator's that has it.
+  /// The index of the coordinator that has the pool.
   let seat: Int
+  /// The number of items that the client adds.
   let total: Int
   let use: Pool.Use
-  /// He was told that it is closed.
+  /// Whether the client has received the acknowledgment that the pool is closed.
   var isDone = false
 
   var name: String { "p\(number)" }

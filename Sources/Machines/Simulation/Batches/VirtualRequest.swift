@@ -1,31 +1,34 @@
 import Batch
 import Clockwork
 
-/// A coordinator's request for a shard, and what its node says on it.
+/// A simulated HTTP request from a coordinator to a node for one shard, with its streamed response.
 struct VirtualRequest {
   enum Kind {
     case post(Shard)
+    /// Reconnects to a shard that the node already has, skipping the first `after` results.
     case attach(after: Int)
   }
 
   let kind: Kind
-  /// The coordinator's that makes it.
+  /// The number of the coordinator process that sends the request.
   let life: Int
   let shard: ShardID
+  /// The ID by which the node knows the shard.
   let wireID: UUIDv7
   let node: Int
-  /// The node's, when the connection was made.
+  /// The number of the node's process at the time of connecting.
   let nodeLife: Int
-  /// The coordinator counts on it.
+  /// Whether the coordinator is still waiting for the response.
   var isOpen = true
-  /// It lies before a node that is cut off.
+  /// Whether a network partition is holding the request up.
   var isStalled = false
-  /// It came to its node, or never will.
+  /// Whether the request is no longer in transit, because it has reached its node or failed to connect.
   var hasArrived = false
-  /// In order, and how much of it was heard.
+  /// The messages that the node has sent on the response stream, in order.
   var words: [ShardNews] = []
+  /// How many of those messages the coordinator has received.
   var heard = 0
-  /// A stream's bytes do not overtake each other.
+  /// When the latest message arrives. Later messages must not arrive earlier, because a stream preserves order.
   var latestArrival = Instant.zero
 
   init(_ kind: Kind, life: Int, shard: ShardID, wireID: UUIDv7, node: Int, nodeLife: Int) {

@@ -3,17 +3,18 @@ import Clockwork
 import JSON
 import Messages
 
-/// What a virtual crawl finds: pages that link to each other, in cycles too.
+/// A simulated website for a crawl: pages that link to each other, possibly in cycles.
 ///
-/// A task's `id` says what it is. Besides its links, an attempt may add a leaf without a `once` key, named after that
-/// attempt, so that the children of a losing attempt can be told from those of the winner.
+/// A task's `id` is `p<number>` for a page. An attempt may also add a leaf task, `r<attempt number>`, which has no
+/// `once` (deduplication) key. When a task has several attempts, that name shows which attempt's children were added.
 struct VirtualSite {
   private let pages: [VirtualTask]
   private let links: [[Int]]
   private let leaf: VirtualTask
-  /// Pages from this one on are skipped.
+  /// Links to pages with this number or higher are skipped, as if robots.txt disallowed them.
   private let forbidden: Int
   private let isBreadthFirst: Bool
+  /// The maximum number of pages that the crawl may add, or nil for no limit.
   let quota: Int?
 
   init(of batch: VirtualBatch, using generator: inout SplitMix64) {
@@ -39,7 +40,7 @@ struct VirtualSite {
 
   private func page(named name: String) -> Int? { name.hasPrefix("p") ? Int(name.dropFirst()) : nil }
 
-  /// The names of what an attempt adds, and of what it skips.
+  /// Returns the names of the tasks that an attempt adds, and of the links that it skips.
   func findings(of name: String, run: Int) -> (added: [String], skipped: [String]) {
     guard let page = page(named: name) else { return ([], []) }
     let added = links[page].filter { $0 < forbidden }.map { "p\($0)" } + (run % 3 == 0 ? ["r\(run)"] : [])
@@ -52,7 +53,7 @@ struct VirtualSite {
       return ChildTask(.task(.string(name)), once: isPage ? OnceKey(name.utf8) : nil, quota: isPage ? quota : nil)
     }
     let robots = TaskAdditions.Skipped(reason: "robots", keys: skipped.map { OnceKey($0.utf8) })
-    // Some overtake the next level, as redirects do.
+    // Even in a breadth-first crawl, some children skip ahead of the next level, as redirects do.
     return TaskAdditions(children: children, skipped: [robots], isBreadthFirst: isBreadthFirst && added.count != 2)
   }
 }

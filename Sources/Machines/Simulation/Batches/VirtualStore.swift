@@ -1,11 +1,12 @@
 import Batch
 import Clockwork
 
-/// The store under a simulated coordinator's `JournalMachine`: appended bytes wait in memory until a group commit has
-/// written them to the virtual disk.
+/// The storage layer under a simulated coordinator's `JournalMachine`. Appended bytes stay in memory until a group
+/// commit (one write and sync for all logs) has written them to the virtual disk.
 struct VirtualStore {
+  /// The part of a log that is not durable yet.
   private struct Tail {
-    /// From `durable` on.
+    /// The log's bytes from offset `durable` onward.
     var bytes: [UInt8] = []
     var durable = 0
     var commits: [(end: Int, commit: JournalMachine.Commit)] = []
@@ -17,20 +18,23 @@ struct VirtualStore {
   static let retryInterval = Duration.milliseconds(500)
 
   private var tails: [LogID: Tail] = [:]
-  /// What is being written.
+  /// The writes of the group commit in progress.
   private(set) var group: [VirtualDisk.Write] = []
+  /// Whether the last group commit failed.
   private(set) var isInTrouble = false
-  /// A commit waits for bytes that are not being written yet.
+  /// Whether another group commit is needed, for bytes that are not being written yet.
   private(set) var isAsked = false
 
   var isCommitting: Bool { !group.isEmpty }
 
-  /// - Parameter bytes: what the disk has of the log.
+  /// - Parameter bytes: the length of the log on the disk.
   mutating func open(_ log: LogID, bytes: Int = 0) { tails[log] = Tail(durable: bytes) }
 
   mutating func append(_ chunk: LogChunk) { tails[chunk.log]?.bytes += chunk.bytes }
 
-  /// - Returns: whether the log is durable already.
+  /// Requests that everything appended to the log so far becomes durable.
+  ///
+  /// - Returns: whether the log is already durable.
   mutating func commit(_ commit: JournalMachine.Commit) -> Bool {
     guard let tail = tails[commit.log], !tail.bytes.isEmpty else { return true }
     tails[commit.log]?.commits.append((tail.end, commit))
@@ -40,7 +44,7 @@ struct VirtualStore {
 
   /// Removes bytes from the end of a log.
   ///
-  /// - Returns: where it ends now.
+  /// - Returns: the log's new length.
   mutating func truncate(_ log: LogID, bytes: Int) -> Int {
     guard var tail = tails[log], !isCommitting, bytes <= tail.bytes.count else {
       preconditionFailure("\(log) loses \(bytes) bytes, of which some are durable or being written")
@@ -55,7 +59,7 @@ struct VirtualStore {
     for kind in LogID.Kind.allCases { tails[LogID(owner, kind)] = nil }
   }
 
-  /// Makes a group of all that was appended; false when there is nothing.
+  /// Starts a group commit of all appended bytes. Returns false if there is nothing to write.
   mutating func beginGroup() -> Bool {
     isAsked = false
     group = tails.filter { !$0.value.bytes.isEmpty }.sorted { $0.key < $1.key }.map {
@@ -64,7 +68,7 @@ struct VirtualStore {
     return isCommitting
   }
 
-  /// The group is on the disk, or could not be written.
+  /// Ends the group commit in progress, which has either reached the disk or failed.
   ///
   /// - Returns: the commits that are complete.
   mutating func endGroup(failed: Bool) -> [JournalMachine.Commit] {

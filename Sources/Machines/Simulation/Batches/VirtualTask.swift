@@ -3,53 +3,56 @@ import Clockwork
 import JSON
 import Messages
 
-/// A task of a virtual batch: what the coordinator is told of it, and what becomes of it on a node.
+/// A task of a simulated batch: the properties that the coordinator sees, and how the task behaves on a node.
 struct VirtualTask {
-  /// How its attempts end where no fault ends them.
+  /// How the task's attempts end unless an injected fault intervenes.
   enum Temper {
     case good
-    /// Most fail, may have acted, and may be made again.
+    /// Most attempts fail with a retryable error, and may have had side effects.
     case shaky
-    /// Most fail before they act, and may be made again.
+    /// Most attempts fail with a retryable connection error, before any side effect.
     case unconnected
-    /// All fail, and no other attempt would help.
+    /// Every attempt fails with a permanent error.
     case hopeless
-    /// All run into the task's own time limit.
+    /// Every attempt times out.
     case endless
-    /// All take their node down with them.
+    /// Every attempt crashes its node.
     case poison
   }
 
   let type: String
-  /// A custom key, or the name of its first host.
+  /// The key that `limit` applies to: a custom string, or the name of the task's first host.
   let key: String?
   let limit: TaskLimit?
   let attempts: Int
   let isRepeatable: Bool
   let priority: Int
-  /// The host of each of its requests: the first, then redirects and further steps. Empty if it makes none.
+  /// The host of each request that the task makes: the first request, then redirects and further steps. Empty if the
+  /// task makes no requests.
   let route: [UInt32]
-  /// In milliseconds after its acceptance; 0 for none.
+  /// The earliest start, in milliseconds after the task is accepted; 0 for none.
   let delay: UInt32
+  /// The deadline, in milliseconds after the task is accepted; 0 for none.
   let deadline: UInt32
-  /// The site of the nodes that it wants; nil for any.
+  /// The `site` tag that the task's node must have; nil for any node.
   let site: String?
   let temper: Temper
   let duration: Duration
-  /// Its `id` in a crawl.
+  /// The task's `id` in a crawl.
   var name: String?
-  /// Whether it saves its response to the store that every node has.
+  /// Whether the task saves its response to the download store that every node has.
   var saves = false
 
-  /// The type whose tasks are repeatable by the nodes' word, unless they say otherwise.
+  /// The task type that nodes declare repeatable by default.
   static let repeatableType = "http"
   static let siteTag = "site"
   static let store = "files"
+  /// Whether the task is repeatable through its type's default, rather than by an explicit setting.
   var followsType: Bool { isRepeatable && type == Self.repeatableType }
 
   static func name(ofHost host: UInt32) -> String { "host\(host)" }
 
-  /// Whether its key is `@host`, so that its limit also bounds the requests at each host.
+  /// Whether the task is keyed by host (`@host`), so that its limit also bounds the requests to each host.
   var hasHostKey: Bool { key?.hasPrefix("host") == true }
 
   var traits: TaskTraits {
@@ -69,44 +72,47 @@ struct VirtualTask {
   }
 }
 
-/// A batch that a submitter has in mind, and what it knows of its fate.
+/// A batch that a simulated client submits, and what the client knows about its state.
 struct VirtualBatch {
-  /// What stands under its idempotency key.
+  /// The batch's index in the simulation, from which its idempotency key is derived.
   let number: Int
   var tasks: [VirtualTask]
-  /// How many of them come with the submission; an open batch gets the others later.
+  /// The number of tasks in the initial submission. The remaining tasks are added later.
   let first: Int
-  /// The pools of whose items the coordinator makes its tasks; none for most.
+  /// The pools (named lists of items) from which the coordinator creates the batch's tasks. Usually empty.
   var sources: [Int] = []
-  /// What its results add; nil for most.
+  /// The website that the batch crawls, or nil if the batch is not a crawl.
   var site: VirtualSite?
-  /// The coordinator's to which it goes.
+  /// The index of the coordinator that gets the batch.
   var seat = 0
-  /// Every so often a submitter that got no answer asks again, under the same key.
+  /// Whether the client has received the response to its submission. Until then, it retries with the same idempotency
+  /// key.
   var isAnswered = false
   var id: UUIDv7?
-  /// Whether the submitter wants it to rest, and whether the coordinator has promised that.
+  /// Whether the client wants the batch paused.
   var pauseWanted = false
+  /// Whether the coordinator has confirmed that the batch is paused.
   var pausePromised = false
-  /// The submitter has asked for its end.
+  /// Whether the client wants the batch canceled.
   var cancelWanted = false
-  /// And was told that it will come.
+  /// Whether the coordinator has confirmed the cancellation.
   var cancelPromised = false
 
   var key: String { "k\(number)" }
+  /// Whether the batch is submitted open, so that tasks can be added to it later.
   var isOpen: Bool { site == nil && first < tasks.count || !sources.isEmpty }
 }
 
-/// Draws batches from a seed.
+/// Generates random batches from a seeded generator.
 struct Workload {
   static let types = ["echo", "http", "rare"]
-  /// Where there is always a node.
+  /// A `site` tag that at least one node always has.
   static let site = "a"
   private static let keys = 4
 
   /// - Parameters:
-  ///   - tasks: how many a batch has at most.
-  ///   - poison: the share of them that take their nodes down.
+  /// - tasks: the maximum number of tasks in the batch.
+  ///   - poison: the fraction of tasks that crash their node.
   static func batch(
     _ number: Int, upTo tasks: Int, poison: Double, using generator: inout SplitMix64
   ) -> VirtualBatch {
@@ -156,9 +162,10 @@ struct Workload {
     return VirtualBatch(number: number, tasks: tasks, first: count)
   }
 
-  /// A list of GETs and POSTs with the defaults of `ignareo run`, for hosts that no other batch has.
+  /// A list of GETs and POSTs with the defaults of `ignareo run`, for hosts that no other batch uses.
   ///
-  /// - Parameter saves: makes them downloads with a single attempt, which a detour must not use.
+  /// - Parameter saves: makes the tasks downloads with a single attempt. Rerouting a download to another node must not
+  ///   use up that attempt.
   static func sweep(_ number: Int, _ count: Int, hosts: Int, saves: Bool = false, using generator: inout SplitMix64)
     -> VirtualBatch
   {
@@ -176,7 +183,7 @@ struct Workload {
     return VirtualBatch(number: number, tasks: tasks, first: count)
   }
 
-  /// The POSTs of a queue that has only one API.
+  /// Non-repeatable POSTs that all go to one host.
   static func post(_ number: Int, _ count: Int, _ limit: TaskLimit, to host: UInt32) -> VirtualBatch {
     let task = VirtualTask(
       type: "echo", key: VirtualTask.name(ofHost: host), limit: limit, attempts: 3, isRepeatable: false, priority: 0,
@@ -184,7 +191,7 @@ struct Workload {
     return VirtualBatch(number: number, tasks: Array(repeating: task, count: count), first: count)
   }
 
-  /// Equal tasks that need only a slot.
+  /// Repeatable tasks of equal duration that make no requests and need only a slot.
   static func work(
     _ number: Int, _ count: Int, each duration: Duration, poison: Double, using generator: inout SplitMix64
   ) -> VirtualBatch {
@@ -196,7 +203,8 @@ struct Workload {
     return VirtualBatch(number: number, tasks: tasks, first: count)
   }
 
-  /// All redirects lead to host 1, so several nodes need its lease.
+  /// Draws the hosts of a task's requests. All redirects lead to host 1, so several nodes compete for the lease on that
+  /// host's rate limit.
   private static func route(among hosts: UInt32, redirects: Double, using generator: inout SplitMix64) -> [UInt32] {
     var route = [UInt32.random(in: 1...hosts, using: &generator)]
     if generator.happens(redirects) { route.append(1) }
@@ -204,7 +212,7 @@ struct Workload {
     return route
   }
 
-  /// One that a coordinator makes of items.
+  /// A task that the coordinator creates from pool items.
   static func joinedTask(using generator: inout SplitMix64) -> VirtualTask {
     VirtualTask(
       type: "echo", key: nil, limit: nil, attempts: Int.random(in: 1...2, using: &generator),

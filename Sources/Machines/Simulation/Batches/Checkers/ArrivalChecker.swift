@@ -1,11 +1,15 @@
 import Clockwork
 import Messages
 
-/// Limits hold as the receiver counts: each batch stays within its own, and together they stay within the highest.
+/// Checks rate and concurrency limits as the receiving host would measure them. Each batch must stay within its own
+/// limit, and all batches together within the highest of their limits.
 ///
-/// It only counts arrivals in sliding windows, and open requests. It must not import `Gate` or copy a rule from it.
+/// The checker only counts open requests and arrivals in sliding windows. To stay independent, it must not import
+/// `Gate` (the production limiter) or copy its rules. A `seat` is the index of a coordinator. Coordinators lease limits
+/// to nodes, and a restarted coordinator adopts the existing leases when each node reports them.
 struct ArrivalChecker {
-  /// What a limit protects. Each coordinator counts for itself.
+  /// The subject of a limit: the tasks with one key, or the requests to one host. Each coordinator's traffic is counted
+  /// separately.
   private struct Target: Hashable, CustomStringConvertible {
     let seat: Int
     let name: String
@@ -14,15 +18,18 @@ struct ArrivalChecker {
     var description: String { countsRequests ? "requests at \(name)" : "tasks of \(name)" }
   }
 
-  /// A batch that has had tasks for a target on some node.
+  /// The limits of a batch that has had tasks for a target on some node.
   private struct Sender {
     let rate: Double
     let concurrency: Int
+    /// The number of these tasks that are on nodes.
     var tasks = 0
+    /// When the latest of these tasks ended.
     var lastLeft = Instant.zero
   }
 
-  /// The arrivals of one batch, or of all; from one node that missed an adoption, or from all others.
+  /// Identifies a series of arrival times. A nil `batch` means all batches. `node` is set only for a node whose leases
+  /// the coordinator has not adopted; nil means all other nodes.
   private struct Series: Hashable {
     let batch: Int?
     let node: Int?
@@ -34,22 +41,25 @@ struct ArrivalChecker {
     var open: [VirtualRun] = []
   }
 
+  /// A coordinator and a node.
   private struct Pair: Hashable {
     let seat: Int
     let node: Int
   }
 
-  /// Time for a node to hear that its lease belongs to another, and to give it up.
+  /// The time allowed for a node to learn that another node has its lease, and to give it up.
   private static let handover = Duration.seconds(2)
 
   private(set) var failures: [Finding] = []
   private var ledgers: [Target: Ledger] = [:]
+  /// The numbers of the attempts that are subject to a limit.
   private var counted: Set<Int> = []
-  /// Until when a coordinator knew nothing of a node's starts, and of its slots.
+  /// The time until which a coordinator could not know about the requests that a node starts.
   private var startsUnknownUntil: [Pair: Instant] = [:]
+  /// The time until which a coordinator could not know about the concurrency slots that a node uses.
   private var slotsUnknownUntil: [Pair: Instant] = [:]
 
-  /// The most limited requests that one host got within ten seconds.
+  /// The highest number of limited requests that one host received within ten seconds.
   var peak: Int {
     var peak = 0
     for (target, ledger) in ledgers where target.countsRequests {
@@ -79,16 +89,18 @@ struct ArrivalChecker {
     }
   }
 
-  /// A documented exception: a restarted coordinator cannot know the leases of a node that it cannot reach. Until it
-  /// does, that node has to keep the limits by itself, and so do the others.
+  /// Records a documented exception: a restarted coordinator cannot know the leases of a node that it cannot reach.
+  /// Until it adopts them, that node and the remaining nodes are checked against the limits separately.
   mutating func missedAdoption(_ node: Int, by seat: Int) {
     startsUnknownUntil[Pair(seat: seat, node: node)] = .distantFuture
     expired(node, at: seat)
   }
 
-  /// The other one: what a node still runs after a minute of silence no longer counts toward the others' concurrency.
+  /// Records the other documented exception: after a node has been silent for a minute, its running tasks no longer
+  /// count toward the concurrency of other nodes.
   mutating func expired(_ node: Int, at seat: Int) { slotsUnknownUntil[Pair(seat: seat, node: node)] = .distantFuture }
 
+  /// Ends both exceptions for a node that has reported its leases, after the `handover` time.
   mutating func adopted(_ node: Int, by seat: Int, at now: Instant) {
     let pair = Pair(seat: seat, node: node)
     startsUnknownUntil[pair] = startsUnknownUntil[pair].map { min($0, now + Self.handover) }
@@ -97,7 +109,7 @@ struct ArrivalChecker {
 
   // MARK: Hosts
 
-  /// - Parameter isOpen: false if the sender has hung up already.
+  /// - Parameter isOpen: false if the node has already closed the connection.
   mutating func taskArrived(_ run: VirtualRun, isOpen: Bool, at now: Instant) {
     guard counted.contains(run.number), let target = targets(of: run).first else { return }
     count(run, at: target, isOpen: isOpen, now)
@@ -156,7 +168,8 @@ struct ArrivalChecker {
     }
   }
 
-  /// Within 5% over ten seconds, and one extra request in any second up to 20/s. Faster rates may not burst either.
+  /// The maximum arrivals in a window. The tolerance is one extra request or, if that is more, 5% over ten seconds and
+  /// 25% over one second for rates above 20/s.
   private static func allowed(at rate: Double, within seconds: Int) -> Int {
     let exact = rate * Double(seconds)
     return max(Int(exact.rounded(.up)) + 1, Int(exact * (seconds == 10 ? 1.05 : rate > 20 ? 1.25 : 1)))

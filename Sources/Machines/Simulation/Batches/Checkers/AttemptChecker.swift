@@ -1,14 +1,15 @@
 import Batch
 import Clockwork
 
-/// No attempt counts twice: a task that fails for good has had all the attempts that its result tells of.
+/// Checks that no attempt is counted twice: a task that ends with an error must have actually run as many attempts as
+/// its result reports.
 struct AttemptChecker {
   private(set) var failures: [Finding] = []
   private var made: [BatchTask: Int] = [:]
 
   mutating func began(_ index: Int, of batch: Int) { made[BatchTask(batch: batch, index: index), default: 0] += 1 }
 
-  /// An answer that makes no sense counts as an attempt of each task.
+  /// A corrupted response counts as one attempt of each task in the shard.
   mutating func garbled(_ shard: Shard, of batch: Int) {
     for entry in shard.entries { began(Int(entry.index), of: batch) }
   }

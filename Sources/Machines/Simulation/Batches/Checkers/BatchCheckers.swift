@@ -1,13 +1,13 @@
 import Batch
 import Clockwork
 
-/// A task, wherever it runs.
+/// Identifies a task in the simulation by its batch number and index.
 struct BatchTask: Hashable {
   let batch: Int
   let index: Int
 }
 
-/// Everybody who watches a virtual coordinator and its nodes.
+/// All invariant checkers of the batch simulation. Each observes events and collects violations in its `failures`.
 struct BatchCheckers {
   var results = ResultChecker()
   var repeats = RepeatChecker()
@@ -30,8 +30,9 @@ struct BatchCheckers {
   var defects = DefectChecker()
   var suspension = SuspensionChecker()
   var throughput = ThroughputChecker()
-  /// Of each coordinator: what its readers see, and whether it keeps its limits. `present` is the one that it is about.
+  /// The checkers that exist once per seat (one coordinator across its restarts).
   private var ofSeats: [(readers: ReaderChecker, limits: LimitChecker)] = []
+  /// The seat that `readers` and `limits` refer to.
   var present = 0
 
   mutating func take(_ seats: Int) { ofSeats = (0..<seats).map { _ in (ReaderChecker(), LimitChecker()) } }
@@ -46,7 +47,7 @@ struct BatchCheckers {
     _modify { yield &ofSeats[present].limits }
   }
 
-  /// Asked after each event.
+  /// Whether any checker has found a violation. Evaluated after each event.
   var haveFailed: Bool {
     !(results.failures.isEmpty && repeats.failures.isEmpty && sums.failures.isEmpty && liveness.failures.isEmpty
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty

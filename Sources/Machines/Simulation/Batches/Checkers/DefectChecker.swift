@@ -1,22 +1,29 @@
 import Batch
 import Clockwork
 
-/// While only one node of several has a defect, no batch stops, and no task fails but a POST whose request hung, or
-/// work that the failing worker got. A node with a full store gets each download at most once, and none for a minute.
-/// It sees only attempts and results.
+/// Checks that a single defective node does not harm batches while other nodes are healthy. It observes only attempts
+/// and results.
+///
+/// - No batch is paused automatically.
+/// - No task fails, except a POST whose request hung, or a task without requests on a node that fails all of those.
+/// - A node whose download store is full gets each download at most once, and no downloads for a minute after a
+///   failure.
 struct DefectChecker {
-  /// The coordinator has heard of a failure after this time.
+  /// The time allowed for the coordinator to learn of a failure.
   private static let notice = Duration.seconds(1)
+  /// How long a node must get no downloads after its store has failed.
   private static let exclusion = Duration.seconds(59)
 
   private(set) var failures: [Finding] = []
   private var isWatching = false
-  /// Tasks that the defect has ended, because they have no further attempt.
+  /// Tasks that may fail, because the defect ended an attempt that cannot be retried.
   private var spoiled: Set<BatchTask> = []
+  /// Downloads that have already been tried on the node with the full store.
   private var unsaved: Set<BatchTask> = []
   private var storeFailedAt: Instant?
 
-  /// Any other fault or workload could explain a failed task, or leave the defective node as the only choice.
+  /// Enables the checker if the defects of one node are the scenario's only faults. Any other fault or workload could
+  /// explain a failed task, or leave the defective node as the only choice.
   mutating func watch(_ scenario: BatchScenario, nodes: Int) {
     isWatching = scenario.defectsOfOneNode != nil && nodes > 1
   }

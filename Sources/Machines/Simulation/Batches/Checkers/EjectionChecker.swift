@@ -1,12 +1,15 @@
 import Clockwork
 
-/// While one node of several cannot connect, it soon gets only probes, and it gets work again after its repair. It sees
-/// only attempts.
+/// Checks that a node that cannot connect to any host is ejected: while other nodes are healthy, it soon gets only
+/// probes (occasional single tasks that test whether it has recovered). After its repair, it must get regular work
+/// again. The checker observes only attempts.
 struct EjectionChecker {
-  /// After so many failures and this delay, peers have had the chance to show that the hosts are up.
+  /// The node must be ejected after this many failures plus this delay, which lets other nodes show that the hosts are
+  /// up.
   private static let evidence = (failures: 5, delay: Duration.seconds(3))
   private static let probeInterval = Duration.milliseconds(900)...Duration.seconds(31)
-  /// A node that gets none of so many hosts per node is not just unlucky.
+  /// If this many hosts per node in the cluster all go to other nodes, chance cannot explain that the repaired node got
+  /// none.
   private static let hostsPerNode = 18
 
   private(set) var failures: [Finding] = []
@@ -16,8 +19,9 @@ struct EjectionChecker {
   private var probesOnlyFrom = Instant.distantFuture
   private var lastFailure = Instant.zero
   private var attemptsSinceRepair = 0
-  /// When the node should get its next task, and the hosts that have gone to its peers since.
+  /// The time by which the node should get its next task.
   private var workDue = Instant.zero
+  /// The hosts whose tasks have gone to other nodes since `workDue`.
   private var hostsElsewhere: Set<UInt32> = []
 
   mutating func watch(_ scenario: BatchScenario, nodes: Int) {
@@ -28,12 +32,13 @@ struct EjectionChecker {
     guard isWatching, !run.task.route.isEmpty else { return }
     guard workers[run.node].defect != .noRoute else { return fails(on: workers[run.node], at: now) }
     guard let node = brokenNode, workers[node].defect != .noRoute else { return }
-    // Its next defect keeps work away too.
+    // Stop checking if the node has a new defect, because that also keeps work away from it.
     guard workers[node].defect == nil else { return isWatching = false }
     if run.node == node {
       (attemptsSinceRepair, workDue, hostsElsewhere) = (attemptsSinceRepair + 1, now + .seconds(1), [])
     }
-    // The first attempt may be only the probe. Peers relieve a node with one slot of everything else.
+    // Expect two attempts, because the first may be only a probe. Expect just one from a node with a single slot,
+    // because other nodes take over the rest of its work.
     guard attemptsSinceRepair < min(2, workers[node].capacity), run.arrivedAt > workDue, workers[node].runs.isEmpty
     else { return }
     hostsElsewhere.insert(run.host)
@@ -46,7 +51,7 @@ struct EjectionChecker {
       complain("\(worker.name) gets more than probes after \(failedAttempts) failures", at: now)
     }
     (brokenNode, lastFailure, failedAttempts) = (worker.number, now, failedAttempts + 1)
-    // A request from before the break still succeeds, which clears the node's record.
+    // A request that started before the defect still succeeds, which resets the scheduler's failure count for the node.
     if worker.runs.values.contains(where: { $0.ending?.acts == true }) { failedAttempts = 0 }
     workDue = now + Self.probeInterval.upperBound
     if failedAttempts == Self.evidence.failures { probesOnlyFrom = now + Self.evidence.delay }

@@ -1,15 +1,17 @@
 import Clockwork
 
-/// No coordinator waits for room, and none of its tasks begins, while others' begin again and again.
+/// Checks that no coordinator starves: it must not wait long for node capacity, with none of its tasks starting, while
+/// other coordinators' tasks keep starting. A `seat` is the index of a coordinator.
 struct FairnessChecker {
   private struct Hunger {
     let since: Instant
-    /// Attempts of others that began meanwhile.
+    /// The number of attempts that other coordinators have started during the wait.
     var others = 0
   }
 
-  /// The longest attempts, which may fill all the places that it has, take less, and so do the rests of nodes.
+  /// Longer than the slowest attempts, which may occupy all of a coordinator's slots, and longer than node backoffs.
   private static let patience = Duration.seconds(30)
+  /// A wait is a violation only if other coordinators have started at least this many attempts during it.
   private static let starts = 50
 
   private(set) var failures: [Finding] = []

@@ -2,16 +2,19 @@ import Batch
 import Clockwork
 import Messages
 
-/// Short outages cost only time:
-/// - An outage shorter than the grace period leaves no task unknown that a living node has received, or that
-///   a coordinator had journaled as sent to it when it crashed.
-/// - However long a coordinator is down, a task that has finished on a living node gets its result.
-/// - No task is rejected unless a node's process has ended.
+/// Checks that short outages cause only delays. The grace period is how long a node and its coordinator wait for each
+/// other after losing contact. A `seat` is the index of a coordinator.
+///
+/// - After an outage shorter than the grace period, a task must not end as `unknown` if a live node had received it, or
+///   if the coordinator had journaled it as sent to a live node before crashing.
+/// - However long a coordinator is down, a task that has finished on a live node gets its result.
+/// - No task ends with the error `rejected` unless a node's process has ended.
 struct GraceChecker {
   private struct Delivery {
     let node: Int
     let at: Instant
     var isReceived = true
+    /// Whether the attempt has ended and the node retains its result.
     var isRetained = false
   }
 
@@ -20,7 +23,7 @@ struct GraceChecker {
     let node: Int
   }
 
-  /// The times in which one link was down.
+  /// Tracks when the link between a coordinator and a node was down.
   private struct Downtime {
     private var latest: (since: Instant, until: Instant?)?
     private var lastLongEnd: Instant?
@@ -46,15 +49,15 @@ struct GraceChecker {
     }
   }
 
-  /// The manual's 60 s, of which the members need a few to reconnect.
+  /// The documented grace period of 60 s, minus a few seconds for reconnecting.
   private static let shortOutage = Duration.seconds(55)
-  /// Outages that are closer together count as one, because no connection may have been made in between.
+  /// Outages that are closer together than this count as one, because no connection may have been made in between.
   private static let recovery = Duration.seconds(15)
 
   private(set) var failures: [Finding] = []
   private var deliveries: [BatchTask: Delivery] = [:]
   private var partitions: [Link: Downtime] = [:]
-  /// Partitions, and the times without a coordinator.
+  /// Downtime from either a partition or a stopped coordinator.
   private var outages: [Link: Downtime] = [:]
   private var hasProcessEnded = false
 
@@ -67,22 +70,24 @@ struct GraceChecker {
     deliveries[BatchTask(batch: run.batch, index: run.index)] = Delivery(node: run.node, at: run.arrivedAt)
   }
 
-  /// A coordinator starts with the task journaled as sent to a process that lives and has not got it.
+  /// Records that a coordinator starts with the task journaled as sent to a live node process that never received it.
   mutating func undelivered(_ index: Int, of batch: Int, to node: Int) {
     deliveries[BatchTask(batch: batch, index: index)] = Delivery(node: node, at: .zero, isReceived: false)
   }
 
-  /// A documented exception: a corrupt journal may have lost a later intent, so non-delivery proves nothing.
+  /// Records a documented exception: a corrupt journal may have lost the record of a later send, so proof that one send
+  /// was not delivered does not show that the task never ran.
   mutating func corrupted(_ batch: Int) {
     deliveries = deliveries.filter { $0.key.batch != batch || $0.value.isReceived }
   }
 
-  /// The attempt has ended without being cancelled while it ran, on a node that retains results.
+  /// Records that an attempt has ended, without being interrupted by a cancellation, on a node that retains results.
   mutating func retained(_ run: VirtualRun) {
     deliveries[BatchTask(batch: run.batch, index: run.index)]?.isRetained = true
   }
 
-  /// The tasks are sent anew, or their node's response was corrupted: what a node has of them no longer counts.
+  /// Forgets earlier deliveries of the shard's tasks, because they are being sent again or the node's response was
+  /// corrupted.
   mutating func forget(_ shard: Shard, of batch: Int) {
     for entry in shard.entries { deliveries[BatchTask(batch: batch, index: Int(entry.index))] = nil }
   }
@@ -96,7 +101,8 @@ struct GraceChecker {
     if case .failure(.rejected, _) = end.detail, !hasProcessEnded {
       complain("is rejected at \(now.text), and no node has gone down", end, batch)
     }
-    // A task that is cancelled, by its submitter or its deadline, may be interrupted after it has acted.
+    // A task that is canceled, by its client or its deadline, may be interrupted after a side effect, so it may end as
+    // `unknown`.
     guard end.status == .unknown, !batch.cancelWanted, batch.tasks[end.index].traits.deadline == 0,
       let delivery = deliveries[BatchTask(batch: batch.number, index: end.index)]
     else { return }

@@ -1,18 +1,21 @@
 import Batch
 import JSON
 
-/// A batch has exactly the tasks that were submitted or that its successful results added, each of them once. Attempts
-/// that failed or lost add none.
+/// Checks that a crawl has exactly the tasks that were submitted or that its successful results added, each of them
+/// once. An attempt that failed, or that lost to another attempt of the same task, must add no tasks.
 struct GrowthChecker {
   private(set) var failures: [Finding] = []
-  /// By run, what it reported with its success.
+  /// The child tasks that each successful attempt added and skipped, by attempt number.
   private var findings: [Int: (added: [String], skipped: [String])] = [:]
 
   mutating func succeeded(run: Int, _ found: (added: [String], skipped: [String])) { findings[run] = found }
 
+  /// Checks a batch that has ended. In `VirtualSite`, the names of pages start with `p`, and only pages count toward
+  /// the quota.
+  ///
   /// - Parameters:
-  ///   - tasks: the task log of a batch that has ended.
-  ///   - growth: what its document says.
+  ///   - tasks: the bytes of the batch's task log.
+  ///   - growth: the counts of added and skipped tasks that the coordinator reports.
   mutating func check(_ batch: Int, quota: Int?, tasks: [UInt8], results: [UInt8], growth: BatchGrowth?) {
     var (found, skipped): (Set<String>, Set<String>) = ([VirtualSite.start], [])
     for result in JournalRecord.results(in: results) where result.status == .ok {

@@ -1,12 +1,14 @@
 import Batch
 import Clockwork
 
-/// A coordinator without a batch that runs sends nothing, decides nothing and asks for no timer; a while after the last
-/// end, for the timers of what was put off until then have yet to pass. That end may be a shard's: one whose tasks have
-/// finished elsewhere outlives its batch until its node's silence is noticed.
+/// Checks that a coordinator without running batches is idle: it sends nothing, writes nothing and sets no timers.
+///
+/// The check begins a while after the last batch or shard has ended, because pending timers must expire first. A shard
+/// can outlive its batch if its tasks finished on other nodes, until its request times out.
 struct IdleChecker {
-  /// The longest rest of a node.
+  /// The wait before the check begins. It covers the longest backoff of a node.
   static let settling = Duration.seconds(65)
+  /// How long the check lasts.
   static let watch = Duration.seconds(10)
 
   private(set) var failures: [Finding] = []
@@ -16,7 +18,8 @@ struct IdleChecker {
 
   mutating func shardEnded(at now: Instant) { lastShardEnd = now }
 
-  /// Postpones only once, or a coordinator that keeps sending shards would never be watched.
+  /// Begins the check, or postpones it. It is postponed at most once, because otherwise a coordinator that keeps
+  /// sending shards would never be checked.
   ///
   /// - Returns: when to try again, if a shard has ended too recently.
   mutating func beginWatching(at now: Instant) -> Instant? {

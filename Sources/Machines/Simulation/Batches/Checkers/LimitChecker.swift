@@ -2,10 +2,13 @@ import Batch
 import Clockwork
 import Messages
 
-/// Nodes of a released version enforce no limits, so a coordinator must not give them more of a key than its limit
-/// allows. As released, that leaves out what a node still runs after its exchange broke, and each process of a
-/// coordinator begins anew.
+/// Checks that a coordinator enforces rate and concurrency limits on behalf of "released" nodes: nodes of an older
+/// release, which enforce none themselves. A limit applies to all tasks with the same key (a host or a custom string).
+///
+/// As in that release, tasks that a node still runs after its request broke are not counted, and the count restarts
+/// with each coordinator process.
 struct LimitChecker {
+  /// A leaky bucket.
   private struct Bucket {
     var level = 0.0
     var at = Instant.zero
@@ -16,9 +19,9 @@ struct LimitChecker {
     let rate: Double
   }
 
-  /// What a rate lets through at once.
+  /// The allowed burst, in seconds' worth of the rate.
   private static let burstSeconds = 0.02
-  /// Nanoseconds are rounded.
+  /// Tolerance for the rounding of times to nanoseconds.
   private static let slack = 0.01
 
   private(set) var failures: [Finding] = []
@@ -26,7 +29,8 @@ struct LimitChecker {
 
   mutating func restarted() { buckets = [:] }
 
-  /// A shard for a released node is made. Delays on its way are outside that version's promise.
+  /// Checks the rate when a shard is created for a released node. That release makes no guarantee about delays in
+  /// transit.
   mutating func sent(_ shard: Shard, _ tasks: [VirtualTask], at now: Instant) {
     for entry in shard.entries {
       let task = tasks[Int(entry.index)]
@@ -41,7 +45,10 @@ struct LimitChecker {
     }
   }
 
-  /// - Parameter present: the tasks on released nodes whose results the same process awaits, this one included.
+  /// Checks the concurrency when a released node receives a task.
+  ///
+  /// - Parameter present: the attempts on released nodes whose results the same coordinator process awaits, including
+  ///   `run`.
   mutating func received(_ run: VirtualRun, among present: [VirtualRun], at now: Instant) {
     guard let most = run.task.limit?.concurrency else { return }
     let count = present.count { $0.task.key == run.task.key && $0.task.limit?.concurrency ?? .max <= most }

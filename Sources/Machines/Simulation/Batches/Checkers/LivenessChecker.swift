@@ -1,9 +1,10 @@
 import Batch
 import Clockwork
 
-/// Every batch ends once the faults have.
+/// Checks that every batch finishes once all faults have ended.
 struct LivenessChecker {
-  /// Backoff, retries, rates and the last slow attempts take less.
+  /// The time allowed after the last fault. Backoffs, retries, rate limits and the last slow attempts take less than
+  /// this.
   static let patience = Duration.seconds(300)
 
   private(set) var failures: [Finding] = []

@@ -2,13 +2,13 @@ import Batch
 import Clockwork
 import Messages
 
-/// What a node gave back before it had begun it runs elsewhere: a task is `unknown` only where one began it, or where
-/// nobody could say any more whether one had.
+/// Checks that a task ends with the status `unknown` only if a node started it, or if the coordinator cannot know
+/// whether a node did. A task that a node returned unstarted must run elsewhere.
 struct LossChecker {
   private(set) var failures: [Finding] = []
-  /// Tasks that nodes began, and those of exchanges that were lost.
+  /// Tasks that may end as `unknown`, because a node started them or their shard's request was lost.
   private var excused: Set<BatchTask> = []
-  /// Batches that a coordinator took over: it knows only what its journal says.
+  /// Batches recovered after a restart. They are exempt, because the coordinator knows only what its journal recorded.
   private var inherited: Set<Int> = []
 
   mutating func began(_ index: Int, of batch: Int) { excused.insert(BatchTask(batch: batch, index: index)) }
@@ -20,7 +20,7 @@ struct LossChecker {
   mutating func inherited(_ batch: Int) { inherited.insert(batch) }
 
   mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
-    // Its deadline was over before anybody could say.
+    // The deadline expired before the coordinator could learn whether the task had started.
     if case .failure(.deadline, _) = end.detail { return }
     guard end.status == .unknown, !inherited.contains(batch), failures.count < 3,
       !excused.contains(BatchTask(batch: batch, index: end.index))

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// Nothing new of a batch is sent while it is paused.
+/// Checks that no new shard of a batch is sent while the batch is paused.
 struct PauseChecker {
   private(set) var failures: [Finding] = []
   private var paused: Set<Int> = []

@@ -1,7 +1,8 @@
 import Batch
 import Clockwork
 
-/// Each item that a pool was promised to have is used by one task at most, and none is lost.
+/// Checks pools (named lists of items from which batches create tasks): no acknowledged item is lost, and a single-use
+/// item is used by at most one task.
 struct PoolChecker {
   private struct Item: Hashable {
     let pool: Int
@@ -9,17 +10,18 @@ struct PoolChecker {
   }
 
   private(set) var failures: [Finding] = []
-  /// By task, the items of pools that do not lend.
+  /// The single-use items of each task. Items that a pool lends out repeatedly are not tracked.
   private var items: [BatchTask: [Item]] = [:]
+  /// The first task that used each item.
   private var users: [Item: BatchTask] = [:]
 
-  /// A task is durable, and so is what it took.
+  /// Records the items of a task that has become durable.
   mutating func made(_ task: BatchTask, of uses: [ItemUse], from pools: [VirtualPool]) {
     items[task] = zip(uses, pools).filter { $1.use == .once && $0 != .none }
       .map { Item(pool: $1.number, number: $0.item) }
   }
 
-  /// The world outside has seen the task, and its items with it.
+  /// Records that a task has had side effects, which uses up its items.
   mutating func acted(_ task: BatchTask, at now: Instant) {
     for item in items[task] ?? [] {
       let first = users[item] ?? task
@@ -31,7 +33,7 @@ struct PoolChecker {
     }
   }
 
-  /// A coordinator shows a pool that has got all its items.
+  /// Checks the coordinator's final state of a pool that has received all its items.
   mutating func check(_ pool: VirtualPool, _ state: Pool?, at now: Instant) {
     guard let state else { return complain("pool \(pool.number) is gone at \(now.text)") }
     if state.count != pool.total { complain("pool \(pool.number) got \(pool.total) items and has \(state.count)") }

@@ -1,22 +1,28 @@
 import Batch
 import Clockwork
 
-/// A task that takes its nodes down does not go on doing so: a few, and no more. Counted for each coordinator by
-/// itself: how much of it the next one knows depends on what was durable when the last one died.
+/// Checks that a poison task (one that crashes its node) is stopped after a bounded number of crashes.
+///
+/// Crashes are counted per coordinator process (`life`), because what the next process knows depends on what was
+/// durable when the previous one died.
 struct QuarantineChecker {
   private struct Attempt: Hashable {
     let task: BatchTask
     let life: Int
   }
 
-  /// Three; one more where other suspicious tasks run beside it, and its copies as a straggler.
+  /// The maximum consecutive immediate crashes: the three that the scheduler allows, plus one if other suspected tasks
+  /// run on the same node, plus one for a speculative copy of the task.
   private static let mostInARow = 5
-  /// A crash that comes later than this looks more like a replaced node.
+  /// A crash within this time of the task's start counts as immediate. A later one looks more like a node being
+  /// replaced.
   private static let atOnce = Duration.seconds(2)
-  /// Six, those extra two, and one for each halving of the hundred tasks that may share a node.
+  /// The maximum total crashes: the six that the scheduler allows for later crashes, plus the same two extra ones, plus
+  /// seven to bisect the 100 tasks that may share a node.
   private static let most = 15
 
   private(set) var failures: [Finding] = []
+  /// Each task's total crashes, and its current streak of immediate ones.
   private var nodes: [Attempt: (all: Int, atOnce: Int)] = [:]
   var greatest: Int { nodes.values.map(\.all).max() ?? 0 }
 

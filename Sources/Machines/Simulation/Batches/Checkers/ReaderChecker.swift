@@ -1,15 +1,17 @@
 import Batch
 import Clockwork
 
-/// What a submitter was told and a reader saw is never taken back nor changed, however often the coordinator dies.
+/// Checks that acknowledgments and results that a client has seen are never lost or changed, however often the
+/// coordinator crashes.
 struct ReaderChecker {
-  /// One batch as those outside know it.
+  /// What clients have seen of one batch.
   private struct Seen {
     var isAccepted = false
     var isCancelled = false
     var hasEnded = false
     /// Result lines by `seq`, each as it was first seen.
     var lines: [Int: [UInt8]] = [:]
+    /// The highest `seq` (result sequence number) read so far.
     var through = 0
   }
 
@@ -28,16 +30,16 @@ struct ReaderChecker {
 
   mutating func ended(_ id: UUIDv7) { seen[id, default: Seen()].hasEnded = true }
 
-  /// Readers take what is published at once.
+  /// Reads the batch's published results. Simulated clients read them without delay.
   ///
   /// - Returns: the lines that are new.
   mutating func read(_ batch: VirtualCoordinator.Batch, at now: Instant) -> [[UInt8]] {
-    // Taken out, so that adding a line does not copy the others.
+    // Removed from the dictionary while it is modified, to avoid a copy-on-write of all lines.
     var view = seen.removeValue(forKey: batch.manifest.id) ?? Seen()
     var new: [[UInt8]] = []
     while view.through < batch.published {
       view.through += 1
-      // A number that was lost before anybody saw it is left out for ever.
+      // A sequence number whose result was lost before any client saw it stays a permanent gap.
       guard let line = batch.lines[view.through] else { continue }
       view.lines[view.through] = line
       new.append(line)
@@ -46,7 +48,7 @@ struct ReaderChecker {
     return new
   }
 
-  /// A coordinator has taken the journal over.
+  /// Checks the state that a restarted coordinator has recovered from its journal.
   mutating func restarted(_ coordinator: VirtualCoordinator, isCancelled: (UUIDv7) -> Bool, at now: Instant) {
     for (id, view) in seen.sorted(by: { $0.key < $1.key }) {
       guard let batch = coordinator.batches[id] else {

@@ -1,17 +1,19 @@
 import Batch
 import Clockwork
 
-/// What is not repeatable does not start a second time once it may have acted. The nodes know what happened, whatever
-/// the coordinator holds for true.
+/// Checks at-most-once execution: a non-repeatable task must not start again while an attempt is running, or after an
+/// attempt may have had side effects. The checker uses what really happened on the nodes, not the coordinator's view.
 struct RepeatChecker {
   private struct Attempts {
     var underWay = 0
+    /// The number of attempts that had side effects.
     var acted = 0
     var hasBegun = false
   }
 
   private(set) var failures: [Finding] = []
   private var tasks: [BatchTask: Attempts] = [:]
+  /// Whether the scenario forbids a second start even for repeatable tasks.
   private var forbidsAll = false
 
   mutating func watch(_ scenario: BatchScenario) { forbidsAll = scenario.forbidsRepeats }

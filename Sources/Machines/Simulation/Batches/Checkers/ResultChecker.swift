@@ -1,13 +1,14 @@
 import Batch
 import Clockwork
 
-/// Each index has exactly one result: in the log at the end, and at no time two.
+/// Checks a finished batch's result log: each task has exactly one result, sequence numbers increase, and the reported
+/// counts match the log.
 struct ResultChecker {
   private(set) var failures: [Finding] = []
 
   /// - Parameters:
-  ///   - log: the bytes of a batch's results, when it has ended.
-  ///   - outcome: what readers are told of its end.
+  /// - log: the bytes of the batch's result log.
+  ///   - outcome: the final progress that clients see.
   mutating func check(_ batch: Int, total: Int, log: [UInt8], outcome: BatchProgress) {
     var results = Array(repeating: 0, count: total)
     var (statuses, latest) = ([TaskState: Int](), 0)
@@ -38,7 +39,7 @@ struct ResultChecker {
 }
 
 extension JournalRecord {
-  /// The results in the bytes of a log, in their order.
+  /// Returns the result records in a log's bytes, in order.
   static func results(in log: [UInt8]) -> [ResultRecord] {
     all(in: log).compactMap { if case .result(let result) = $0 { result } else { nil } }
   }

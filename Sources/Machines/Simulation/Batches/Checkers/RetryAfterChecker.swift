@@ -2,23 +2,28 @@ import Batch
 import Clockwork
 import Messages
 
-/// No task of a key begins during a `Retry-After` that its node has received, or that its coordinator knew of, from a
-/// result or from its disk, when it sent the task.
+/// Checks that no task starts during a `Retry-After` pause of its key (the host or custom string that its rate limit
+/// applies to). A pause counts if the task's node received it, or if the coordinator knew of it, from a result or from
+/// its disk, when it sent the task.
+///
+/// A `life` identifies one process of a coordinator or node.
 struct RetryAfterChecker {
   private struct Receiver: Hashable {
     let node: Int
     let life: Int
+    /// The identity of the coordinator that sent the task.
     let owner: Int
     let key: String?
   }
 
   private(set) var failures: [Finding] = []
-  /// By the coordinator's life.
+  /// The end of each pause that a coordinator knows of, by the coordinator's life.
   private var ends: [Int: [TaskKey: Instant]] = [:]
-  /// What the coordinator knew, by the name under which the node knows the shard.
+  /// The pauses that the coordinator knew of when it sent each shard, by the shard's wire ID.
   private var endsOfShards: [UUIDv7: [TaskKey: Instant]] = [:]
   private var endsAtNodes: [Receiver: Instant] = [:]
 
+  /// Records that a coordinator process has learned of a pause.
   mutating func asked(_ key: TaskKey, until: Instant, during life: Int) {
     ends[life, default: [:]][key] = max(until, ends[life]?[key] ?? until)
   }

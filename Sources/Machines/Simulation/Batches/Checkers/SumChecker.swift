@@ -1,15 +1,17 @@
 import Batch
 import Clockwork
 
-/// total = ok + error + cancelled + unknown + running + queued, for each batch after each event, and the scheduler's
-/// own books.
+/// Checks after each input to the scheduler that total = ok + error + canceled + unknown + running + queued for every
+/// batch. Periodically, it also verifies the scheduler's internal counters with a full recount.
 struct SumChecker {
   private(set) var failures: [Finding] = []
-  /// Since the last recount.
+  /// The number of inputs since the last recount.
   private var inputs = 0
 
-  /// A whole recount costs as much as a hundred inputs, and more for a large batch.
+  /// The minimum number of inputs between recounts. A full recount costs as much as a hundred inputs, and more for a
+  /// large batch.
   private static let recountInterval = 16
+  /// For a large batch, the interval is its number of tasks divided by this.
   private static let tasksPerSkippedInput = 16
 
   mutating func check(_ coordinator: VirtualCoordinator, at now: Instant) {

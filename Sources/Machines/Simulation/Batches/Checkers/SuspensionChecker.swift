@@ -1,17 +1,20 @@
 import Clockwork
 
-/// A node whose worker only fails, or whose POSTs hang although their host responds to peers, soon gets only probes of
-/// that kind. No other node is named. It sees only attempts and problems.
+/// Checks that the scheduler suspends a node for the kind of task that it keeps failing: tasks without requests
+/// ("work"), or POSTs that hang although their host responds to other nodes. The node must soon get only probes
+/// (occasional single tasks that test for recovery) of that kind, and no healthy node may be reported as impaired. The
+/// checker observes only attempts and those reports.
 struct SuspensionChecker {
-  /// The failed attempts of one kind on the defective node, since its last good one.
+  /// The failed attempts of one kind on the defective node since its last successful one.
   private struct Streak {
     var failures = 0
     var probesOnlyFrom = Instant.distantFuture
     var lastArrival = Instant.zero
   }
 
+  /// The number of consecutive failures after which the node must be suspended.
   private static let evidence = 5
-  /// The coordinator has heard of an attempt after this time.
+  /// The time allowed for the coordinator to learn of an attempt's outcome.
   private static let notice = Duration.seconds(1)
   private static let probeInterval = Duration.milliseconds(900)
 
@@ -21,13 +24,14 @@ struct SuspensionChecker {
   private var work = Streak()
   private var hangs = Streak()
   private var hungHosts: Set<UInt32> = []
+  /// When the coordinator must have learned of enough hung requests to suspect the node.
   private var evidenceCompleteAt = Instant.distantFuture
 
   mutating func watch(_ scenario: BatchScenario, nodes: Int) {
     isWatching = scenario.defectsOfOneNode != nil && nodes > 1
   }
 
-  /// Call it once the run has its service time.
+  /// Must be called after the attempt's `serviceTime` has been set.
   mutating func began(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard isWatching else { return }
     if worker.defect != nil { defective = worker.name }
@@ -35,6 +39,7 @@ struct SuspensionChecker {
     if run.task.route.isEmpty { beganWork(run, on: worker, at: now) } else { beganRequest(run, on: worker, at: now) }
   }
 
+  /// Records that the scheduler has reported a node as impaired.
   mutating func named(_ node: String, at now: Instant) {
     if isWatching, node != defective { complain("\(node) works, and has a problem", at: now) }
   }
@@ -50,7 +55,8 @@ struct SuspensionChecker {
     if work.failures == Self.evidence { work.probesOnlyFrom = now + Self.notice }
   }
 
-  /// A gate may excuse the first hang of a GET, which then is no evidence.
+  /// Counts only non-repeatable requests (POSTs). The node's rate limiter may excuse the first hang of a GET, which
+  /// then does not count against the node.
   private mutating func beganRequest(_ run: VirtualRun, on worker: VirtualWorker, at now: Instant) {
     guard worker.defect == .hangs, !Self.hasGoodRun(worker, withRequests: true) else {
       return (hangs, hungHosts, evidenceCompleteAt) = (Streak(), [], .distantFuture)
@@ -61,7 +67,8 @@ struct SuspensionChecker {
     if hangs.failures == Self.evidence { evidenceCompleteAt = now + run.serviceTime + Self.notice }
   }
 
-  /// An attempt from before the defect still succeeds, which clears the node's record.
+  /// Whether an attempt that started before the defect will still succeed, which resets the scheduler's failure count
+  /// for the node.
   private static func hasGoodRun(_ worker: VirtualWorker, withRequests: Bool) -> Bool {
     worker.runs.values.contains { if case .ok = $0.ending { $0.task.route.isEmpty != withRequests } else { false } }
   }
