@@ -2,26 +2,40 @@ internal import Clockwork
 internal import HTTP
 internal import Net
 
-/// A cookie as a session holds it (RFC 6265, section 5.3).
+/// An HTTP cookie, as a `Session` stores it (RFC 6265, section 5.3).
 ///
-///     try other.setCookies(session.cookies)         // one visitor in two sessions
-///     let kept = try AnyJSON(encoding: session.cookies)    // and in a later task
+/// Cookies are `Codable`, so a task can pass them to a later task in its arguments or its result.
+///
+/// ```swift
+/// let other = context.session()
+/// try other.setCookies(session.cookies)
+/// try other.setCookies([Cookie("theme", "dark", domain: "shop.example")])
+/// ```
 public struct Cookie: Sendable, Hashable, Codable {
+  /// The name of the cookie. It must not be empty or contain `=`.
   public var name: String
+  /// The value of the cookie, which is sent without any further encoding.
   public var value: String
-  /// The host that it is sent to, without a leading dot.
+  /// The host to which the cookie is sent, without a leading dot.
   public var domain: String
-  /// Whether it is sent to every host below that one, too.
+  /// Whether the cookie is also sent to all subdomains of `domain`.
   public var includesSubdomains: Bool
-  /// What the path of a URL must begin with.
+  /// The URL path at and below which the cookie is sent. It must start with `/`.
   public var path: String
-  /// Whether it is sent over TLS only.
+  /// Whether the cookie is sent only over TLS (the `Secure` attribute).
   public var isSecure: Bool
-  /// Whether scripts of a page are not to see it. A session sends it like any other.
+  /// Whether the cookie has the `HttpOnly` attribute, which hides it from scripts in a browser. The attribute does not
+  /// affect how a `Session` sends the cookie.
   public var isHTTPOnly: Bool
-  /// Nil: it ends with its session. One in the past takes the cookie out.
+  /// The expiry time in seconds since the Unix epoch, or `nil` if the cookie lasts as long as its session.
+  ///
+  /// Setting a cookie whose expiry time has passed deletes the matching cookie from the session.
   public var expiresAtUnixSeconds: Int?
 
+  /// Creates a cookie.
+  ///
+  /// By default, the cookie applies to every path of exactly one host, is sent with or without TLS, and lasts as long
+  /// as its session. The values are validated later, by `Session.setCookies(_:)`.
   public init(
     _ name: String, _ value: String, domain: String, includesSubdomains: Bool = false, path: String = "/",
     isSecure: Bool = false, isHTTPOnly: Bool = false, expiresAtUnixSeconds: Int? = nil
@@ -32,10 +46,11 @@ public struct Cookie: Sendable, Hashable, Codable {
   }
 }
 
-// MARK: As a jar keeps it
+// MARK: Conversion to and from StoredCookie
 
+/// Converts between the public `Cookie` and `StoredCookie`, the representation in a session's cookie jar.
 extension Cookie {
-  /// Nil for one without a name, which goes out with its session and stands for nothing elsewhere.
+  /// Returns nil for a cookie without a name. The session still sends such a cookie, but does not expose it.
   init?(_ cookie: StoredCookie) {
     func text(_ bytes: some Collection<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
     guard !cookie.name.isEmpty else { return nil }
@@ -45,7 +60,9 @@ extension Cookie {
       isHTTPOnly: cookie.isHTTPOnly, expiresAtUnixSeconds: cookie.expiresAt.map { Int($0.milliseconds / 1000) })
   }
 
-  /// - Throws: `badArguments` for what no cookie can be.
+  /// Validates this cookie and converts it for the cookie jar.
+  ///
+  /// - Throws: `badArguments` if the name, value, domain or path is invalid.
   func stored() throws(TaskFailure) -> StoredCookie {
     for (what, text) in [("name", name), ("value", value), ("domain", domain), ("path", path)] {
       guard text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f && $0 != UInt8(ascii: ";") }) else {
@@ -55,7 +72,7 @@ extension Cookie {
     guard !name.isEmpty, !name.contains("=") else { throw refused("its name is empty or contains '='") }
     guard let host = Self.host(domain) else { throw refused("its domain '\(domain)' is not a valid host") }
     guard path.hasPrefix("/") else { throw refused("its path '\(path)' does not start with '/'") }
-    // Beyond thirty million years there is no telling apart, and milliseconds still fit.
+    // Clamps to about 35 million years on either side of the epoch, so that the milliseconds fit in an `Int64`.
     let end = expiresAtUnixSeconds.map { Int64(min(max($0, -1 << 50), 1 << 50)) * 1000 }
     return StoredCookie(
       name: name.utf8, value: value.utf8, domain: host.utf8, includesSubdomains: includesSubdomains,
@@ -63,7 +80,8 @@ extension Cookie {
       expiresAt: end.map(Timestamp.init))
   }
 
-  /// As it is dialled: an international name in its ASCII form.
+  /// Returns the host in the form that requests use, or nil if the domain is invalid. An internationalized name is
+  /// converted to ASCII (Punycode).
   private static func host(_ domain: String) -> String? {
     if domain.utf8.contains(UInt8(ascii: ":")) { return Authority("[\(domain)]:0")?.host }
     guard !domain.isEmpty, !domain.hasPrefix("."), !domain.contains(where: { " /@".contains($0) }) else { return nil }

@@ -1,39 +1,56 @@
 internal import Loop
 
-/// Tasks in the order in which they end, as `TaskContext.joinAsCompleted` gives them.
+/// An asynchronous sequence of child tasks in the order in which they finish, as returned by
+/// `TaskContext.joinAsCompleted(_:)`.
 ///
-/// Every iteration goes through all of them. Leave one whenever you like: nothing is kept for it.
+/// Each iteration starts over and yields every task once. You can stop iterating at any time, which does not cancel the
+/// remaining tasks. Iterate only from the task that created the sequence, or from one of its child tasks.
 public struct EndedTasks<Value: Sendable>: AsyncSequence, Sendable {
+  /// A finished task, with its index and its outcome.
   public typealias Element = EndedTask<Value>
 
   let handles: [TaskHandle<Value>]
   let loop: EventLoop
 
-  /// On the loop of the context that joined them.
+  /// Creates an iterator over all the tasks.
+  ///
+  /// - Precondition: The caller runs on the event loop of the task that created the sequence.
   public func makeAsyncIterator() -> Iterator { Iterator(pending: PendingEnds(handles, on: loop)) }
 
+  /// An iterator that yields each task when the task finishes.
   public struct Iterator: AsyncIteratorProtocol {
     let pending: PendingEnds<Value>
 
-    /// The next task that has ended; at once where one has ended that was not given yet. Nil behind the last one.
+    /// Waits for the next task to finish. Returns immediately if a finished task has not been yielded yet.
     ///
-    /// - Throws: `CancellationError` when the task that waits is cancelled; a task's own failure is in the element.
+    /// - Returns: The finished task, or `nil` after all tasks have been yielded.
+    /// - Throws: `CancellationError` if the calling task is cancelled. The error of a failed child task is not thrown
+    ///   here, but by `EndedTask.value`.
     public mutating func next() async throws -> EndedTask<Value>? { try await pending.next() }
 
+    /// Waits for the next task to finish, like `next()`, with the given actor isolation. A `for try await` loop calls
+    /// this method.
+    ///
+    /// - Returns: The finished task, or `nil` after all tasks have been yielded.
+    /// - Throws: `CancellationError` if the calling task is cancelled.
     public mutating func next(
       isolation: isolated (any Actor)?
     ) async throws -> EndedTask<Value>? { try await pending.next(isolation: isolation) }
   }
 }
 
-/// Handles whose ends are taken one by one.
+/// The state of one iteration over a set of child tasks. It returns each task once, in the order in which the tasks
+/// finish.
 ///
-/// Guarded by: the loop's thread; each entry asserts it. It may be let go of anywhere.
+/// Guarded by: the loop's thread; each entry point asserts that it runs there. The last reference may be released on
+/// any thread.
 final class PendingEnds<Value: Sendable>: @unchecked Sendable {
   private let loop: EventLoop
+  /// A queue of the indices of finished tasks that `next` has not returned yet.
   private let order: EndOrder
-  /// Each until its end was given: what it holds is its taker's from then on.
+  /// An element becomes nil when its task is returned, so that this object does not keep the task's value alive.
   private var handles: [TaskHandle<Value>?]
+  /// The number of tasks that have not been returned yet.
   private var remaining: Int
 
   init(_ handles: [TaskHandle<Value>], on loop: EventLoop) {
@@ -64,10 +81,11 @@ final class PendingEnds<Value: Sendable>: @unchecked Sendable {
     return EndedTask(index: index, handle: handle)
   }
 
-  /// Apart from its caller, which mostly finds one that has ended.
+  /// Waits for the next task to finish and returns its index. This slow path is separate from `next`, which usually
+  /// finds a task that has already finished.
   private func wait(isolation: isolated (any Actor)? = #isolation) async throws -> Int {
     try await withTaskCancellationHandler {
-      _ = isolation  // Mentioned, so that the closure is isolated like its caller: else it costs two enqueues.
+      _ = isolation  // The capture isolates the closure like its caller, which saves two executor hops.
       return try await withUnsafeThrowingContinuation { order.wait($0) }
     } onCancel: { [order] in
       order.cancel()

@@ -1,35 +1,47 @@
 internal import Clockwork
 internal import JSON
 
-/// A task for `TaskContext.add`, with the fields of a submitted task.
+/// The description of a task to add to the current batch with `TaskContext.add(_:once:)`. Its properties correspond to
+/// the JSON fields of a submitted task.
 ///
-/// Unless it sets them, it inherits `attempts`, `priority`, `where` and the rate limit from the task that adds it, and
-/// also its timeout if both have the same type.
+/// If `attempts`, `priority` or `nodeTags` is `nil`, the new task inherits that setting from the task that adds it. The
+/// new task also inherits the rate limit, and inherits the timeout if both tasks have the same type.
 public struct NewTask: Sendable {
-  /// The name of a task type. It need not be registered on this node.
+  /// The name of the task type. The type does not have to be registered on this node.
   public var type: String
+  /// The arguments that are passed to the task.
   public var arguments: AnyJSON
-  /// Echoed in the task's result, as `meta` is.
+  /// A name for the task, which is copied into the task's result. It does not have to be unique.
   public var id: String?
+  /// Arbitrary JSON that is copied into the task's result.
   public var meta: AnyJSON?
-  /// Tasks with the same key go to the same node.
+  /// A routing key. Tasks with the same key run on the same node.
   public var key: String?
-  /// The field `where`: only nodes that have all these tags run it.
+  /// The tags that a node must have to run the task, such as `["zone": "eu"]`. At most 16 tags are allowed. This is the
+  /// `where` field of a submitted task.
   public var nodeTags: [String: String]?
+  /// The maximum number of attempts, including the first, from 1 to 1,000.
   public var attempts: Int?
+  /// Whether the task may run again when it is unknown whether an attempt took effect. If `nil`, the task type decides.
   public var isRepeatable: Bool?
-  /// From -100 to 100; higher runs first.
+  /// The priority, from -100 to 100. Within a batch, tasks with a higher priority run first.
   public var priority: Int?
-  /// A limit on each attempt.
+  /// The timeout of each attempt.
   public var timeout: Duration?
-  /// It starts no sooner than this after it was added.
+  /// The minimum time from when the task is added to the batch until it starts. If `nil`, there is no delay.
   public var delay: Duration?
 
-  /// - Throws: `TaskFailure.Code.internal` for arguments that JSON cannot represent.
+  /// Creates a task description in which all optional properties are `nil`.
+  ///
+  /// - Parameters:
+  ///   - type: The name of the task type.
+  ///   - arguments: The task's arguments, which are encoded as JSON.
+  /// - Throws: A `TaskFailure` with the code `internal` if JSON cannot represent the arguments.
   public init(_ type: String, _ arguments: some Encodable) throws {
     (self.type, self.arguments) = (type, AnyJSON(try CodableArguments.encode(arguments)))
   }
 
+  /// The task in the JSON format in which clients submit tasks.
   var json: JSONValue {
     .object { task in
       task.member("task", type)

@@ -1,19 +1,24 @@
 internal import Loop
 internal import Role
 
-/// A node of the cluster: this process, with the task types that it was given.
+/// A cluster node that runs in this process and executes your task types.
 ///
-///     @main struct Shop {
-///       static func main() async throws {
-///         var tasks = TaskTypes.builtIn
-///         tasks.register("order", repeatable: false, summary: "orders a product") { (order: Order, context) in … }
-///         try await Node.main(tasks) { node in node.log("ready to sell") }
-///       }
-///     }
+/// Call `Node.main(_:arguments:started:)` to turn your program into a node. Its `started` closure receives the `Node`,
+/// which you can then use from any thread.
+///
+/// ```swift
+/// var tasks = TaskTypes.builtIn
+/// tasks.register("length", repeatable: true, summary: "measures a page") { (url: String, context) in
+///   try await context.session().get(url).checked().body.count
+/// }
+/// try await Node.main(tasks) { node in
+///   node.log("listening on \(node.httpAddress)")
+/// }
+/// ```
 public final class Node: Sendable {
-  /// Its name in the cluster.
+  /// The name of this node in the cluster.
   public let name: String
-  /// Where its HTTP API listens, as `127.0.0.1:55568`.
+  /// The address and port on which the node's HTTP API listens, such as `127.0.0.1:55568`.
   public let httpAddress: String
   private let lifecycle: RoleLifecycle
 
@@ -23,20 +28,27 @@ public final class Node: Sendable {
     self.lifecycle = lifecycle
   }
 
-  /// A line in the node's log, on standard error.
+  /// Writes a message at the `info` level to the node's log, on standard error. You can call this from any thread.
   public func log(_ message: String) { lifecycle.log.info("program_says", ["message": message]) }
 
-  /// As SIGTERM: what runs is finished, nothing new is taken, the cluster is left, and `main` returns.
+  /// Starts a graceful shutdown, as SIGTERM does, and returns immediately.
+  ///
+  /// The node stops accepting tasks, finishes the running ones and leaves the cluster. Then
+  /// `Node.main(_:arguments:started:)` returns. You can call this method from any thread, and more than once.
   public func drain() { lifecycle.requestDrain() }
 
-  /// Runs a node with the flags of `ignareo node` until it has drained after SIGTERM, SIGINT or `POST /drain`.
+  /// Runs a node, and returns after the node has shut down gracefully.
   ///
-  /// A node that cannot start ends the process with one line on standard error: status 2 for a usage error, else 1.
-  /// With `--help` among the flags, they are listed on standard output, and the process ends.
+  /// SIGTERM, SIGINT, `POST /drain` or `drain()` starts the shutdown. If the node cannot start, this method does not
+  /// throw. It prints the reason to standard error and exits the process, with status 2 for a usage error and 1
+  /// otherwise. If the arguments contain `--help` or `-h`, it prints the flags to standard output and exits the
+  /// process.
   ///
   /// - Parameters:
-  ///   - arguments: flags; by default the command line's.
-  ///   - started: called once, when the node can be used.
+  ///   - tasks: The task types that the node can run. Defaults to the built-in types.
+  ///   - arguments: The node's flags, which are the same as those of `ignareo node`. Defaults to the process's
+  ///     command-line arguments.
+  ///   - started: Called once, when the node is ready. The closure runs on an event loop, so it must not block.
   public static func main(
     _ tasks: TaskTypes = .builtIn, arguments: [String] = Array(CommandLine.arguments.dropFirst()),
     started: @escaping @Sendable (Node) -> Void = { _ in }

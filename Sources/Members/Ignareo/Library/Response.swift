@@ -5,13 +5,26 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// A whole answer.
+/// A complete HTTP response, with its body in memory.
+///
+/// A `Session` returns a response for any status. Call `checked()` to treat a status of 400 or higher as an error. You
+/// can use a `Response` from any thread.
+///
+/// ```swift
+/// struct Item: Decodable { let name: String }
+///
+/// let response = try await session.get(url).checked()
+/// let items = try response.json(as: [Item].self)
+/// context.log("\(response.url) lists \(items.count) items")
+/// ```
 public struct Response: Sendable {
+  /// The HTTP status code, such as 200.
   public let status: Int
-  /// Where the answer came from: after redirects not what was asked for.
+  /// The URL that returned this response. After a redirect, it differs from the requested URL.
   public let url: String
-  /// `1.0`, `1.1` or `2`.
+  /// The HTTP version of the response: `"1.0"`, `"1.1"` or `"2"`.
   public let httpVersion: String
+  /// The bytes of the body, after any decompression.
   public let body: [UInt8]
   private let fields: HTTPHeaders
   let wasRedirected: Bool
@@ -21,23 +34,29 @@ public struct Response: Sendable {
     (httpVersion, wasRedirected) = (response.httpVersion, response.wasRedirected)
   }
 
-  /// The fields in the order in which they came. A value that is not UTF-8 is read as ISO-8859-1, which keeps all.
+  /// The header fields, in the order in which they were received.
+  ///
+  /// A value that is not valid UTF-8 is decoded as ISO-8859-1, which preserves every byte.
   public var headers: [(name: String, value: String)] { fields.texts }
 
-  /// The value of a field, whatever the case of its name; its values joined by ", " where it came several times.
+  /// Returns the value of a header field, or `nil` if the response has no such field.
+  ///
+  /// If the field occurs more than once, its values are joined with `", "`. Use `headers` to get them separately.
+  ///
+  /// - Parameter name: The name of the field, which is compared case-insensitively.
   public func header(_ name: String) -> String? {
     let values = fields.texts(name)
     return values.isEmpty ? nil : values.joined(separator: ", ")
   }
 
-  /// Whether the status says that it went well, or elsewhere: below 400.
+  /// Whether the status is below 400. This includes redirects that were not followed.
   public var isOK: Bool { status < 400 }
 
-  /// This answer, if it is one of success.
+  /// Returns this response if its status is below 400, and throws otherwise.
   ///
-  /// - Throws: `TaskFailure.Code.httpStatus` when the status is 400 or more; it may be retried when the server is only
-  ///   busy or out of order (408, 425, 429, 500, 502, 503, 504, 529, or a 403 that is a rate limit), and no sooner
-  ///   than its `Retry-After` says.
+  /// - Throws: A `TaskFailure` with the code `httpStatus`. The failure is retryable if the status indicates a temporary
+  ///   condition: 408, 425, 500, 502, 503, 504, 529, or a 429 or 403 that reports a rate limit. In that case,
+  ///   `TaskFailure.retryAfter` holds any delay that the server requested, for example with `Retry-After`.
   @discardableResult
   public func checked() throws -> Response {
     guard !isOK else { return self }
@@ -49,16 +68,20 @@ public struct Response: Sendable {
     throw failure
   }
 
-  /// The body in the charset that a byte order mark, the `Content-Type` or the page itself names. What has no meaning
-  /// there is replaced by U+FFFD.
+  /// The body decoded as text.
   ///
-  /// It is read anew each time, on the loop's thread: keep what is long.
+  /// The charset comes from a byte order mark, the `Content-Type` header or the document itself, and is guessed if none
+  /// is declared. Invalid byte sequences are replaced with U+FFFD.
+  ///
+  /// Each access decodes the whole body again on the calling thread, so store the result if the body is large.
   public var text: String {
     let text = BodyText.read(body, type: fields.firstValue("content-type"))
     return String(decoding: text ?? body, as: UTF8.self)
   }
 
-  /// - Throws: `TaskFailure.Code.assertion` when the body is not JSON.
+  /// Parses the body as JSON of any shape, regardless of the response's media type.
+  ///
+  /// - Throws: A `TaskFailure` with the code `assertion` if the body is not valid JSON.
   public func json() throws -> AnyJSON {
     let text = BodyText.read(body, type: fields.firstValue("content-type"), isJSON: true)
     do { return AnyJSON(try JSONValue.parse(text ?? body)) } catch {
@@ -66,12 +89,15 @@ public struct Response: Sendable {
     }
   }
 
-  /// - Throws: `TaskFailure.Code.assertion` when the body is not JSON, or not of this shape.
+  /// Parses the body as JSON and decodes it as the given type.
+  ///
+  /// - Throws: A `TaskFailure` with the code `assertion` if the body is not valid JSON or does not match the type.
   public func json<Value: Decodable>(as type: Value.Type) throws -> Value {
     do { return try json().decode(as: type) } catch let error as DecodingError {
       throw TaskFailure(.assertion, "\(place) responded \(status) with JSON of an unexpected shape: \(error)")
     }
   }
 
+  /// The URL for error messages, without the user info, query and fragment, which may contain secrets.
   private var place: String { URLTarget.forPeople(url) }
 }

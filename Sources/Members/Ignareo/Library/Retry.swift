@@ -1,37 +1,46 @@
-/// How often something is tried, how long the pauses between the tries are, and after which errors there is another
-/// one.
+/// A retry policy for `TaskContext.retry(_:_:)`: how many times to try an operation, how long to back off between
+/// tries, and which errors to retry.
 ///
-///     let page = try await context.retry(Retry(tries: 5, delay: .milliseconds(200))) {
-///       try await session.get("/items/42").checked()
-///     }
+/// The delay grows exponentially, and is randomized by default.
+///
+/// ```swift
+/// let policy = Retry(tries: 5, delay: .milliseconds(500), maxDelay: .seconds(10))
+/// try await context.retry(policy) {
+///   try await session.get(url).checked()
+/// }
+/// ```
 public struct Retry: Sendable {
-  /// How chance shortens a pause.
+  /// How the delay between tries is randomized, so that clients that failed together do not retry together.
   public enum Jitter: Sendable, CaseIterable {
-    /// To anything between nothing and the whole pause: those that failed together spread out best.
+    /// Waits for a random time between zero and the full delay. This spreads out retries the most.
     case full
-    /// To anything between a half of the pause and the whole, for who must be left alone for a while.
+    /// Waits for a random time between half of the delay and the full delay. Use this to guarantee a minimum wait.
     case equal
-    /// Not at all.
+    /// Always waits for the full delay.
     case none
   }
 
-  /// How often it is tried in all, the first time included; less than 1 counts as 1.
+  /// The maximum number of tries, including the first. It is always at least 1.
   public let tries: Int
   let backoff: Backoff
   private let repeatable: Bool
   private let isTransient: @Sendable (any Error) -> Bool
 
+  /// Creates a retry policy.
+  ///
   /// - Parameters:
-  ///   - tries: how often in all, the first time included.
-  ///   - delay: the pause after the first failure, before jitter.
-  ///   - maxDelay: the longest pause, before jitter.
-  ///   - factor: how much longer each pause is than the one before; 1 keeps them alike.
-  ///   - jitter: how chance shortens a pause.
-  ///   - repeatable: whether it may be done again when nobody knows whether it took effect. If not, it is tried again
-  ///     only after failures that surely had none (`TaskFailure.mayHaveTakenEffect`), such as a connection that was
-  ///     refused: an order is then never placed twice. Try one request at a time so: a failure speaks of its own alone.
-  ///   - isTransient: whether another try may end better; by default `Retry.isTransient`. It is never asked about
-  ///     `CancellationError`, after which nothing is tried.
+  ///   - tries: The maximum number of tries, including the first. A value below 1 is treated as 1.
+  ///   - delay: The delay after the first failure, before jitter. Defaults to 200 milliseconds.
+  ///   - maxDelay: The maximum delay, before jitter. Defaults to 30 seconds.
+  ///   - factor: The factor by which the delay grows after each failure. Defaults to 2. A factor of 1 or less keeps the
+  ///     delay constant.
+  ///   - jitter: How the delay is randomized. Defaults to `.full`.
+  ///   - repeatable: Whether the operation is safe to repeat even if a failed try may have taken effect. Defaults to
+  ///     `true`. If `false`, only a failure whose `TaskFailure.mayHaveTakenEffect` is `false` is retried, such as a
+  ///     refused connection. In that case, make only one request in the operation, because a failure does not account
+  ///     for the effects of earlier requests.
+  ///   - isTransient: Returns whether another try may succeed after the given error. Defaults to
+  ///     `Retry.isTransient(_:)`. It is not called for `CancellationError`, which is never retried.
   public init(
     tries: Int, delay: Duration = .milliseconds(200), maxDelay: Duration = .seconds(30), factor: Double = 2,
     jitter: Jitter = .full, repeatable: Bool = true,
@@ -42,21 +51,23 @@ public struct Retry: Sendable {
     (self.repeatable, self.isTransient) = (repeatable, isTransient)
   }
 
-  /// A `TaskFailure` that says so of itself, as those of a session do: time-outs, connections that were refused or
-  /// broke, names that could not be resolved, and statuses such as 503 that `Response.checked` refuses. No other error:
-  /// what is not known is not repeated.
+  /// Returns whether an error is a `TaskFailure` whose `isRetryable` is `true`. This is the default test for which
+  /// errors to retry.
+  ///
+  /// For a `Session`, such errors include timeouts, refused or broken connections, DNS failures, and statuses such as
+  /// 503 for which `Response.checked()` throws. Errors of any other type are not considered transient.
   @Sendable public static func isTransient(_ error: any Error) -> Bool { (error as? TaskFailure)?.isRetryable ?? false }
 
-  /// The pause before the next try.
+  /// Returns how long to wait before the next try, including jitter.
   ///
   /// - Parameters:
-  ///   - failures: how many tries have failed, counted from 1.
-  ///   - generator: the same one gives the same pauses.
+  ///   - failures: The number of tries that have failed so far, starting at 1.
+  ///   - generator: The source of randomness for the jitter. A seeded generator produces reproducible delays.
   public func pause(afterFailures failures: Int, using generator: inout some RandomNumberGenerator) -> Duration {
     backoff.pause(afterFailures: failures, using: &generator)
   }
 
-  /// Whether there may be another try after this error.
+  /// Returns whether the policy allows a retry after this error. The caller checks the number of tries.
   func isWorthwhile(after error: any Error) -> Bool {
     if error is CancellationError { return false }
     if !repeatable, (error as? TaskFailure)?.mayHaveTakenEffect ?? true { return false }

@@ -3,17 +3,26 @@ internal import HTTP
 internal import Loop
 internal import Net
 
+/// Access to the session's cookies. Use these members only from the task that created the session or from its child
+/// tasks.
 extension Session {
-  /// The cookies that the session has at present, without those that have expired.
+  /// The session's current cookies. Expired cookies and cookies without a name are omitted.
+  ///
+  /// - Precondition: The caller runs on the event loop of the task that created the session.
   public var cookies: [Cookie] {
     runner.loop.assertCurrent()
     return jar.cookies.compactMap(Cookie.init)
   }
 
-  /// Takes cookies in; each takes the place of one of the same name, domain and path.
+  /// Adds cookies to the session.
   ///
-  /// - Throws: `badArguments` for one that no cookie can be, with nothing set; or, with the others set, for one that
-  ///   would never be sent, such as `__Secure-…` that is not for TLS only.
+  /// Each cookie replaces any existing cookie with the same `name`, `domain`, `includesSubdomains` and `path`. A cookie
+  /// that has already expired deletes the existing cookie instead.
+  ///
+  /// - Precondition: The caller runs on the event loop of the task that created the session.
+  /// - Throws: A `TaskFailure` with the code `badArguments` in two cases. If a cookie has an invalid name, value,
+  ///   domain or path, no cookie is set. If a cookie is well-formed but browsers would reject it, such as a `__Secure-`
+  ///   cookie without `isSecure`, the other cookies are still set.
   public func setCookies(_ cookies: [Cookie]) throws {
     runner.loop.assertCurrent()
     let stored = try cookies.map { try $0.stored() }
@@ -23,7 +32,9 @@ extension Session {
     }
   }
 
-  /// As for a visitor who was never here.
+  /// Removes all cookies from the session.
+  ///
+  /// - Precondition: The caller runs on the event loop of the task that created the session.
   public func removeCookies() {
     runner.loop.assertCurrent()
     jar.removeAll()

@@ -1,7 +1,13 @@
-// MARK: The methods by name
+// MARK: Convenience methods
 
-/// `request` with the method in its name; see there for what the parameters mean.
+/// Shorthands for `request` with the common HTTP methods. Call them only from the task that created the session or from
+/// its child tasks.
 extension Session {
+  /// Sends a `GET` request and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if the request fails, or `CancellationError` if the calling task is cancelled.
   public func get(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     timeout: Duration? = nil
@@ -9,6 +15,11 @@ extension Session {
     try await request("GET", url, query: query, headers: headers, timeout: timeout)
   }
 
+  /// Sends a `HEAD` request and returns the response, whatever its status. The response has an empty body.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if the request fails, or `CancellationError` if the calling task is cancelled.
   public func head(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     timeout: Duration? = nil
@@ -16,6 +27,11 @@ extension Session {
     try await request("HEAD", url, query: query, headers: headers, timeout: timeout)
   }
 
+  /// Sends a `DELETE` request and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if the request fails, or `CancellationError` if the calling task is cancelled.
   public func delete(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     timeout: Duration? = nil
@@ -23,6 +39,11 @@ extension Session {
     try await request("DELETE", url, query: query, headers: headers, timeout: timeout)
   }
 
+  /// Sends a `POST` request with an optional body, and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if the request fails, or `CancellationError` if the calling task is cancelled.
   public func post(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:], body: Body = .none,
     timeout: Duration? = nil
@@ -30,6 +51,12 @@ extension Session {
     try await request("POST", url, query: query, headers: headers, body: body, timeout: timeout)
   }
 
+  /// Sends a `POST` request with a JSON body, and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:json:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if encoding or the request fails, or `CancellationError` if the calling task is
+  ///   cancelled.
   public func post(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     json: some Encodable & Sendable, timeout: Duration? = nil
@@ -37,6 +64,11 @@ extension Session {
     try await request("POST", url, query: query, headers: headers, json: json, timeout: timeout)
   }
 
+  /// Sends a `PUT` request with an optional body, and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if the request fails, or `CancellationError` if the calling task is cancelled.
   public func put(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:], body: Body = .none,
     timeout: Duration? = nil
@@ -44,6 +76,12 @@ extension Session {
     try await request("PUT", url, query: query, headers: headers, body: body, timeout: timeout)
   }
 
+  /// Sends a `PUT` request with a JSON body, and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:json:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if encoding or the request fails, or `CancellationError` if the calling task is
+  ///   cancelled.
   public func put(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     json: some Encodable & Sendable, timeout: Duration? = nil
@@ -51,6 +89,11 @@ extension Session {
     try await request("PUT", url, query: query, headers: headers, json: json, timeout: timeout)
   }
 
+  /// Sends a `PATCH` request with an optional body, and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if the request fails, or `CancellationError` if the calling task is cancelled.
   public func patch(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:], body: Body = .none,
     timeout: Duration? = nil
@@ -58,6 +101,12 @@ extension Session {
     try await request("PATCH", url, query: query, headers: headers, body: body, timeout: timeout)
   }
 
+  /// Sends a `PATCH` request with a JSON body, and returns the complete response, whatever its status.
+  ///
+  /// For the parameters, see `request(_:_:query:headers:json:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if encoding or the request fails, or `CancellationError` if the calling task is
+  ///   cancelled.
   public func patch(
     _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     json: some Encodable & Sendable, timeout: Duration? = nil

@@ -5,36 +5,52 @@ internal import JSON
 internal import Loop
 internal import Net
 
-/// Requests with cookies of their own, as one visitor makes them, over connections that are kept alive.
+/// An HTTP client with its own cookies and default options. Create one with `TaskContext.session(_:)`.
 ///
-///     let session = context.session(Session.Options(baseURL: "https://shop.example/api"))
-///     try await session.post("/login", body: .form([("user", "ann"), ("password", secret)])).checked()
-///     let items = try await session.get("/items", query: [("page", "2")]).checked().json(as: [Item].self)
+/// ```swift
+/// let shop = context.session(Session.Options(baseURL: "https://shop.example/api"))
+/// try await shop.post("/login", body: .form([("user", "ann"), ("password", "secret")])).checked()
+/// let items = try await shop.get("/items", query: [("page", "2")]).checked().json()
+/// context.log(items.text)
+/// ```
 ///
-/// It belongs to the loop of the task that asked its context for it; that task's children may use it, too. Every
-/// request throws `TaskFailure` with one of the codes `dns`, `connect`, `lost`, `tls`, `timeout`, `tooLarge`,
-/// `httpStatus` (too many redirects) and `badArguments`, whose message names the host, and `CancellationError` when the
-/// task is cancelled, which ends the transfer. A status is never an error: see `Response.checked`.
-// Guarded by: the loop's thread; each entry that touches a variable asserts it.
+/// Sessions are cheap, because all sessions on an event loop share its keep-alive connections. A session is bound to
+/// the event loop of the task that created it. Use it only from that task and its child tasks. Using it from another
+/// thread traps.
+///
+/// A failed request throws a `TaskFailure` with the code `dns`, `connect`, `tls`, `lost`, `timeout`, `tooLarge`,
+/// `badArguments`, `httpStatus` (a redirect could not be followed) or `rejected` (the node's SSRF protection blocks the
+/// destination). Cancelling the calling task aborts the request, which then throws `CancellationError`. An error
+/// status, such as 404, does not throw unless you call `Response.checked()`.
+// Guarded by: the loop's thread; each entry point that accesses mutable state asserts that it runs there.
 public final class Session: @unchecked Sendable {
-  /// What a request carries.
+  /// The body of a request.
   public enum Body: Sendable {
+    /// No body.
     case none
+    /// Raw bytes. The session does not add a `Content-Type` header.
     case bytes([UInt8])
+    /// Text, encoded as UTF-8. The session does not add a `Content-Type` header.
     case text(String)
-    /// Percent-encoded, with its media type.
+    /// Form fields, percent-encoded in the given order. `Content-Type` defaults to `application/x-www-form-urlencoded`.
     case form([(name: String, value: String)])
   }
 
   let jar = CookieJar()
+  /// The state of the attempt that created this session, which the attempt shares with its child tasks.
   private let shared: TaskRun.Shared
   @exclusivity(unchecked) private var current: Options
 
   init(_ shared: TaskRun.Shared, _ options: Options) { (self.shared, current) = (shared, options) }
 
+  /// The object that runs the tasks of this session's event loop and owns the loop's HTTP client.
   var runner: LoopRunner { shared.runner }
 
-  /// What all requests from now on have in common: a login may add a header.
+  /// The defaults for this session's requests.
+  ///
+  /// A change applies to subsequent requests. For example, you can add an `Authorization` header after logging in.
+  ///
+  /// - Precondition: The caller runs on the event loop of the task that created the session.
   public var options: Options {
     get {
       runner.loop.assertCurrent()
@@ -46,16 +62,22 @@ public final class Session: @unchecked Sendable {
     }
   }
 
-  /// One request of any kind.
+  /// Sends a request and returns the complete response, whatever its status.
+  ///
+  /// Call this method only from the task that created the session or from its child tasks.
   ///
   /// - Parameters:
-  ///   - method: any that HTTP can carry.
-  ///   - url: a whole one, or what is appended to the session's base URL.
-  ///   - query: added to the URL's own, percent-encoded.
-  ///   - headers: each takes the place of the session's header of the same name. `Content-Length`,
-  ///     `Transfer-Encoding` and `Connection` are the client's own.
-  ///   - timeout: from the call to the last byte, redirects included; nil takes the session's.
-  ///   - followsRedirects: nil takes the session's.
+  ///   - method: The HTTP method, such as `"GET"`.
+  ///   - url: An absolute URL, or a path that is appended to `Options.baseURL`.
+  ///   - query: Query parameters, which are percent-encoded and appended to any query that the URL already has.
+  ///   - headers: Additional headers. Each replaces the session's header of the same name. `Content-Length`,
+  ///     `Transfer-Encoding` and `Connection` are managed by the HTTP client, and setting them is an error (except for
+  ///     `Connection: keep-alive`, which is ignored).
+  ///   - body: The request body. Defaults to no body.
+  ///   - timeout: The timeout for the whole request, including redirects. If `nil`, `Options.timeout` applies.
+  ///   - followsRedirects: Whether to follow redirects. If `nil`, `Options.followsRedirects` applies.
+  /// - Throws: A `TaskFailure` with one of the codes listed under `Session` if the request fails, or
+  ///   `CancellationError` if the calling task is cancelled.
   public func request(
     _ method: String, _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     body: Body = .none, timeout: Duration? = nil, followsRedirects: Bool? = nil
@@ -65,7 +87,13 @@ public final class Session: @unchecked Sendable {
     return try response(transfer, method)
   }
 
-  /// One request of any kind whose body is a value as JSON, with its media type.
+  /// Sends a request with a JSON body, and returns the complete response, whatever its status.
+  ///
+  /// The body is `json` encoded as JSON, and `Content-Type` defaults to `application/json`. In all other respects, this
+  /// method behaves like `request(_:_:query:headers:body:timeout:followsRedirects:)`.
+  ///
+  /// - Throws: A `TaskFailure` if the request fails, or with the code `internal` if JSON cannot represent the value.
+  ///   `CancellationError` if the calling task is cancelled.
   public func request(
     _ method: String, _ url: String, query: [(name: String, value: String)] = [], headers: [String: String] = [:],
     json: some Encodable & Sendable, timeout: Duration? = nil, followsRedirects: Bool? = nil
@@ -75,7 +103,8 @@ public final class Session: @unchecked Sendable {
     return try response(transfer, method)
   }
 
-  // Neither this nor `response` is to be inlined: the frames of a task that waits would hold what they work with.
+  // Builds the transfer (the HTTP client's object for one request and its redirects). This method and `response` must
+  // not be inlined, because their locals would enlarge the async frame of every task that waits for a response.
   @inline(never)
   private func transfer(
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
@@ -83,7 +112,7 @@ public final class Session: @unchecked Sendable {
   ) throws(TaskFailure) -> HTTPTransfer {
     let options = current
     runner.loop.assertCurrent()
-    // What throws comes first, so that the request is moved into the transfer instead of copied.
+    // The throwing calls come first, so that the request can be moved into the transfer instead of copied.
     let (whole, fields) = (try options.url(url, query), try options.fields(headers))
     var request = HTTPClientRequest(whole, method: method)
     request.headers = fields
@@ -100,11 +129,12 @@ public final class Session: @unchecked Sendable {
     return Transport.transfer(for: request, in: shared)
   }
 
+  /// Returns the response of a finished transfer or throws its error, and records any possible side effect.
   @inline(never)
   private func response(_ transfer: HTTPTransfer, _ method: String) throws -> Response {
     do throws(HTTPClientError) {
       var answer = try transfer.takeResponse()
-      // For how long a program keeps its answers is its own affair.
+      // Releases the body from the node's memory budget, because user code decides how long to keep a response.
       answer.reservation = nil
       let response = Response(answer)
       if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { noteEffect(of: method) }
@@ -116,13 +146,15 @@ public final class Session: @unchecked Sendable {
     }
   }
 
+  /// Records that the attempt may have had a side effect, unless the HTTP method is safe (read-only). A non-repeatable
+  /// task is not retried after that.
   private func noteEffect(of method: String) {
     guard !shared.hasActed else { return }
     shared.hasActed = !HTTPMethod.isSafe(method)
   }
 }
 
-/// A body as bytes, and its media type where that goes without saying.
+/// The encoded bytes of a request body, and the default `Content-Type` if the kind of body implies one.
 private struct Content {
   let bytes: [UInt8]
   var mediaType: String?

@@ -3,34 +3,64 @@ internal import HTTP
 internal import Net
 
 extension Session {
-  /// What all requests of a session have in common.
+  /// The defaults for all requests of a session.
+  ///
+  /// ```swift
+  /// var options = Session.Options(baseURL: "https://shop.example/api", headers: ["Accept": "application/json"])
+  /// options.timeout = .seconds(10)
+  /// options.maxBodyBytes = 1 << 20
+  /// try await context.session(options).get("/items").checked()
+  /// ```
   public struct Options: Sendable {
-    /// Where URLs without a scheme belong: they are appended to it with one `/` between. Without a query or fragment.
+    /// The URL to which request URLs without a scheme are appended, with one `/` in between. Defaults to `nil`, in
+    /// which case every request needs an absolute URL.
+    ///
+    /// The base URL must have a scheme, and must not have a query or a fragment. Its path is always kept: `/items` with
+    /// the base URL `https://shop.example/api` becomes `https://shop.example/api/items`.
     public var baseURL: String?
-    /// Sent with every request, to whatever host; a request's own header of the same name takes the place of one. A
-    /// redirect to another origin drops those that hold a secret or are named like a credential, such as `X-Api-Key`.
+    /// The headers that are sent with every request, to any host. Defaults to none.
+    ///
+    /// A request's own header replaces the session's header of the same name. A redirect to another origin drops
+    /// headers that contain one of the batch's secrets or are named like a credential, such as `X-Api-Key`.
     public var headers: [String: String] = [:]
-    /// From the call to the last byte of the answer, with every wait and redirect.
+    /// The timeout for a whole request, up to the last byte of the response and including redirects. Defaults to 60
+    /// seconds.
+    ///
+    /// Time that the request spends queued, for example for a free connection or under a rate limit, does not count.
+    /// When the timeout expires, the request throws a `TaskFailure` with the code `timeout`.
     public var timeout = Duration.seconds(60)
-    /// From dialling to the end of the TLS handshake; what takes longer is `connect`.
+    /// The timeout for establishing a connection, including the TLS handshake. Defaults to 10 seconds.
+    ///
+    /// When the timeout expires, the request throws a `TaskFailure` with the code `connect`.
     public var connectTimeout = Duration.seconds(10)
-    /// When false, an answer that points elsewhere is given as it is.
+    /// Whether to follow redirects. If `false`, the redirect response itself is returned. Defaults to `true`.
     public var followsRedirects = true
-    /// More of them in a row are `httpStatus`.
+    /// The maximum number of redirects to follow for one request. Defaults to 10.
+    ///
+    /// A request that exceeds the limit throws a `TaskFailure` with the code `httpStatus`.
     public var maxRedirects = 10
-    /// The largest body of an answer after decoding, in bytes; more is `tooLarge`.
+    /// The maximum size of a response body after decompression, in bytes. Defaults to 64 MiB.
+    ///
+    /// For a larger body, the request throws a `TaskFailure` with the code `tooLarge`.
     public var maxBodyBytes = 64 << 20
-    /// When false, anyone can pass for the host.
+    /// Whether to verify the server's TLS certificate. Defaults to `true`.
+    ///
+    /// - Warning: If this is `false`, an attacker can impersonate the server.
     public var verifiesTLS = true
-    /// `http://`, `https://`, `socks4a://` or `socks5h://` and `host:port`; nil: none, whatever the environment says.
+    /// The URL of a proxy, such as `http://proxy.example:3128`. The scheme can be `http`, `https`, `socks4a` or
+    /// `socks5h`.
+    ///
+    /// Defaults to `nil`, which means no proxy. Environment variables such as `HTTPS_PROXY` are ignored.
     public var proxy: String?
 
+    /// Creates options with the given base URL and headers. All other properties have their default values.
     public init(baseURL: String? = nil, headers: [String: String] = [:]) {
       (self.baseURL, self.headers) = (baseURL, headers)
     }
   }
 }
 
+/// Applies the session's options to an individual request.
 extension Session.Options {
   func apply(to request: inout HTTPClientRequest) {
     (request.timeout, request.connectTimeout) = (timeout, connectTimeout)
@@ -40,12 +70,13 @@ extension Session.Options {
 
   // MARK: URLs
 
-  /// The whole URL of a request.
+  /// Returns the absolute URL of a request, with the query parameters appended.
   func url(_ text: String, _ query: [(name: String, value: String)]) throws(TaskFailure) -> String {
     let whole = Self.hasScheme(text) ? text : try appended(text)
     return URLTarget.adding(query, to: whole)
   }
 
+  /// Appends a relative URL to `baseURL`.
   private func appended(_ text: String) throws(TaskFailure) -> String {
     guard let baseURL else {
       throw TaskFailure(.badArguments, "'\(text)' is not an absolute URL, and the session has no base URL")
@@ -59,7 +90,7 @@ extension Session.Options {
     return base + "/" + (text.hasPrefix("/") ? text.dropFirst() : text[...])
   }
 
-  /// RFC 3986, section 3.1, and the `//` in front of a host.
+  /// Returns whether the text starts with a URL scheme (RFC 3986, section 3.1) followed by `://`.
   private static func hasScheme(_ text: String) -> Bool {
     if text.hasPrefix("http://") || text.hasPrefix("https://") { return true }
     guard let colon = text.utf8.firstIndex(of: UInt8(ascii: ":")), colon > text.startIndex else { return false }
@@ -76,7 +107,8 @@ extension Session.Options {
 
   // MARK: Header fields
 
-  /// The session's and the request's own, in alphabetical order each.
+  /// Returns the session's headers followed by the request's headers, each group sorted by name. A request header
+  /// replaces the session's header of the same name.
   func fields(_ own: [String: String]) throws(TaskFailure) -> HTTPHeaders {
     var fields = HTTPHeaders()
     if headers.isEmpty, own.isEmpty { return fields }
@@ -86,7 +118,9 @@ extension Session.Options {
     return fields
   }
 
-  /// What HTTP cannot carry is refused: a line break in a value would be another field.
+  /// Validates a header and adds it to `fields`. Validation prevents header injection through a line break in a value.
+  /// A header that the HTTP client already implies (`Connection: keep-alive`) is skipped, and one that only the client
+  /// may set, such as `Content-Length`, is an error.
   private static func add(_ name: String, _ value: String, to fields: inout HTTPHeaders) throws(TaskFailure) {
     guard HTTPHeaders.isValidName(name) else {
       throw TaskFailure(.badArguments, "'\(name)' is not a valid header name")

@@ -3,21 +3,47 @@ internal import Messages
 // MARK: Adding tasks to the batch
 
 extension TaskContext {
-  /// Adds a task to this task's batch, where any node may run it and it gets a result of its own.
+  /// Adds a task to the current task's batch. Any node may run the new task, which has its own attempts and result.
   ///
-  /// The coordinator commits the added tasks together with this task's result, so an attempt that fails or is lost
-  /// adds none. A task started with `spawn` adds on behalf of the attempt that it is part of.
+  /// The coordinator commits added tasks together with the current task's result, so an attempt that fails or is lost
+  /// adds none. Tasks that a child task adds count as added by the attempt that spawned the child. Call this method
+  /// only from the task that received this context.
   ///
-  /// - Parameter once: the batch takes only the first task with this text, such as a URL.
-  /// - Throws: `TaskFailure.Code.badArguments` if this task was not sent by a coordinator; `tooLarge` for a task above
-  ///   1 MiB, and beyond 100,000 tasks or 32 MiB in one attempt.
+  /// ```swift
+  /// var task = try NewTask("http", ["url": url])
+  /// task.attempts = 3
+  /// task.delay = .seconds(60)
+  /// try context.add(task, once: url)
+  /// ```
+  ///
+  /// - Parameters:
+  ///   - task: The task to add.
+  ///   - once: A deduplication key, such as a URL. The batch accepts only the first task with each key, and ignores the
+  ///     others. Defaults to `nil`, which disables deduplication.
+  /// - Throws: A `TaskFailure`. Its code is `badArguments` if the current task is not part of a batch, because no
+  ///   coordinator sent it. Its code is `tooLarge` if the new task exceeds 1 MiB or is nested too deeply, or if the
+  ///   attempt would add more than 100,000 tasks or 32 MiB in total.
   public func add(_ task: NewTask, once: String? = nil) throws {
     try additions().add(ChildTask(.task(task.json), once: once.map { OnceKey($0.utf8) }))
   }
 
-  /// The same for a task that sets no fields of its own.
+  /// Adds a task with the given type and arguments to the current task's batch.
   ///
-  ///     for link in links { try context.add("page", Page(url: link), once: link) }
+  /// This is a shorthand for `add(_:once:)` with a `NewTask` that has no optional properties set.
+  ///
+  /// ```swift
+  /// let page = try await session.get(url).checked().json()
+  /// if let next = page["next"]?.string {
+  ///   try context.add("http", ["url": next], once: next)
+  /// }
+  /// ```
+  ///
+  /// - Parameters:
+  ///   - type: The name of the task type. The type does not have to be registered on this node.
+  ///   - arguments: The task's arguments, which are encoded as JSON.
+  ///   - once: A deduplication key. The batch accepts only the first task with each key. Defaults to `nil`.
+  /// - Throws: The same errors as `add(_:once:)`, or a `TaskFailure` with the code `internal` if JSON cannot represent
+  ///   the arguments.
   public func add(_ type: String, _ arguments: some Encodable, once: String? = nil) throws {
     try add(try NewTask(type, arguments), once: once)
   }

@@ -1,16 +1,27 @@
 internal import Loop
 
-// MARK: Waiting for tasks inside a task
+// MARK: Waiting for child tasks
 
-/// None of these ends a task that it does not wait for any longer: what is not needed any more is told so with
-/// `TaskHandle.cancel`, or ends when this task is left.
+/// Methods that wait for child tasks started with `spawn`. Call them only from the task that received this context.
+///
+/// None of these methods cancels a child task. A child keeps running until it finishes, until you call
+/// `TaskHandle.cancel()`, or until its parent task returns or throws.
 extension TaskContext {
-  /// Waits for all, and gives their values in the order of the handles.
+  /// Waits for all the given tasks, and returns their values in the order of the handles.
   ///
-  /// It looks at one after the other, so that a failure is told when those before it have ended: take
-  /// `joinAsCompleted` to hear of it at once.
+  /// The handles are awaited in order, so a task's error is thrown only after all the tasks before it have succeeded.
+  /// The remaining tasks are not cancelled. To handle each failure as soon as it happens, use `joinAsCompleted(_:)`.
   ///
-  /// - Throws: the first failure in that order, or `CancellationError`.
+  /// ```swift
+  /// let handles = (1...3).map { page in
+  ///   context.spawn { _ in try await session.get(url, query: [("page", "\(page)")]).text }
+  /// }
+  /// let pages = try await context.join(handles)
+  /// context.log("fetched \(pages.count) pages")
+  /// ```
+  ///
+  /// - Throws: The error of the first failed task in the order of the handles, or `CancellationError` if the calling
+  ///   task is cancelled.
   public func join<Value: Sendable>(_ handles: [TaskHandle<Value>]) async throws -> [Value] {
     var values: [Value] = []
     values.reserveCapacity(handles.count)
@@ -18,16 +29,24 @@ extension TaskContext {
     return values
   }
 
-  /// Waits for the first one that ends, whether it has succeeded or failed (JavaScript's `Promise.race`, Python's
-  /// `wait` with `FIRST_COMPLETED`): its element says which one it was, and has its value or throws its failure.
+  /// Waits for the first of the given tasks to finish, whether it succeeds or fails, like JavaScript's `Promise.race`.
   ///
-  ///     let first = try await context.joinFirst([page, tooLate])
-  ///     if first.index == 0 { return try first.value }
+  /// If several tasks have already finished, the one that comes first in `handles` is returned. The other tasks are not
+  /// cancelled. Each call takes time proportional to the number of handles, so use `joinAsCompleted(_:)` to process
+  /// many tasks one by one.
   ///
-  /// Where several have ended already, the first one of the list. Each call looks at all handles: to take many, one by
-  /// one, use `joinAsCompleted`.
+  /// ```swift
+  /// let handles = [url, "https://mirror.example/"].map { source in
+  ///   context.spawn { _ in try await session.get(source) }
+  /// }
+  /// let first = try await context.joinFirst(handles)
+  /// let response = try first.value
+  /// context.log("source \(first.index) responded first, with status \(response.status)")
+  /// ```
   ///
-  /// - Throws: `CancellationError` when this task is cancelled; `TaskFailure.Code.internal` without any handle.
+  /// - Returns: The finished task. Its `value` returns the task's value or throws the task's error.
+  /// - Throws: `CancellationError` if the calling task is cancelled, or a `TaskFailure` with the code `internal` if
+  ///   `handles` is empty.
   public func joinFirst<Value: Sendable>(_ handles: [TaskHandle<Value>]) async throws -> EndedTask<Value> {
     if let index = handles.firstIndex(where: \.task.hasEnded) {
       try Task.checkCancellation()
@@ -37,15 +56,24 @@ extension TaskContext {
     return first
   }
 
-  /// Waits for the first one that succeeds (JavaScript's `Promise.any`): for asking several who can answer alike.
+  /// Waits for the first of the given tasks to succeed, like JavaScript's `Promise.any`.
   ///
-  ///     let answers = mirrors.map { url in context.spawn { _ in try await session.get(url).checked() } }
-  ///     let answer = try await context.joinFirstSuccess(answers).value
-  ///     for other in answers { other.cancel() }
+  /// Use this method to query several equivalent sources, such as mirrors. The other tasks are not cancelled.
   ///
-  /// - Throws: when all have failed, a `TaskFailure` that counts them and has the code of the last one's; it may be
-  ///   retried, or have had an effect, as soon as one of them may. `CancellationError` when this task, or all of them,
-  ///   are cancelled; `TaskFailure.Code.internal` without any handle.
+  /// ```swift
+  /// let handles = [url, "https://mirror.example/"].map { source in
+  ///   context.spawn { _ in try await session.get(source).checked() }
+  /// }
+  /// let response = try await context.joinFirstSuccess(handles).value
+  /// for handle in handles { handle.cancel() }
+  /// context.log("using \(response.url)")
+  /// ```
+  ///
+  /// - Returns: The task that succeeded first.
+  /// - Throws: If no task succeeds, a `TaskFailure` with the code of the last failure. Its `isRetryable` and
+  ///   `mayHaveTakenEffect` are each `true` if they are for any of the failures, and a cancelled task counts as
+  ///   possibly having taken effect. `CancellationError` if the calling task or all the given tasks are cancelled. A
+  ///   `TaskFailure` with the code `internal` if `handles` is empty.
   public func joinFirstSuccess<Value: Sendable>(_ handles: [TaskHandle<Value>]) async throws -> EndedTask<Value> {
     guard !handles.isEmpty else { throw Self.nothingToJoin }
     var failures = JoinedFailures()
@@ -58,15 +86,26 @@ extension TaskContext {
     throw failures.error
   }
 
-  /// Gives tasks in the order of their ends, as they end (Python's `as_completed`); those that have ended already come
-  /// first, in the order of the handles.
+  /// Returns an asynchronous sequence that yields each of the given tasks when it finishes, like Python's
+  /// `as_completed`.
   ///
-  ///     for try await ended in context.joinAsCompleted(pages) {
-  ///       do { index.add(try ended.value, from: urls[ended.index]) } catch { context.log("\(error)") }
-  ///     }
+  /// Tasks that have already finished come first, in the order of the handles. A failed task does not end the sequence.
+  /// A full iteration takes time proportional to the number of handles.
   ///
-  /// The work is in proportion to the number of handles. A task that was given is not held on to, so that a value which
-  /// nobody keeps is freed.
+  /// ```swift
+  /// let handles = (1...3).map { page in
+  ///   context.spawn { _ in try await session.get(url, query: [("page", "\(page)")]).checked() }
+  /// }
+  /// for try await ended in context.joinAsCompleted(handles) {
+  ///   switch ended.result {
+  ///   case .success(let response): context.log("task \(ended.index) got \(response.body.count) bytes")
+  ///   case .failure(let error): context.log("task \(ended.index) failed: \(error)")
+  ///   }
+  /// }
+  /// ```
+  ///
+  /// The iterator releases each task after yielding it. A task's value is freed once nothing else, such as your array
+  /// of handles, refers to the task.
   public func joinAsCompleted<Value: Sendable>(_ handles: [TaskHandle<Value>]) -> EndedTasks<Value> {
     EndedTasks(handles: handles, loop: runner.loop)
   }
@@ -76,8 +115,9 @@ extension TaskContext {
   }
 }
 
-/// What is told when none of several tasks has succeeded.
+/// Combines the errors of several tasks into the one error that `joinFirstSuccess` throws if none succeeds.
 private struct JoinedFailures {
+  /// The number of tasks that have failed or were cancelled.
   private var count = 0
   private var cancelled = 0
   private var last: TaskFailure?

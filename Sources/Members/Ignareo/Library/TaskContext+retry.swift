@@ -1,23 +1,45 @@
 internal import Clockwork
 
-// MARK: Trying again inside a task
+// MARK: Retries
 
 extension TaskContext {
-  /// Tries until it succeeds, until its tries are made, or until an error comes after which there is no other try.
+  /// Runs an operation, and retries it with backoff after transient failures.
   ///
-  ///     let page = try await context.retry(Retry(tries: 5)) { try await session.get("/items/42").checked() }
+  /// Retrying stops when the operation succeeds, when it throws an error that the policy does not retry, or when no
+  /// tries remain. All tries are part of the current attempt. Call this method only from the task that received this
+  /// context.
   ///
-  /// A server that asks for a longer pause gets it. A pause that would outlast `timeLeft` is not begun: the failure is
-  /// told while there is time to do something else.
+  /// ```swift
+  /// let response = try await context.retry(Retry(tries: 5)) {
+  ///   try await session.get(url).checked()
+  /// }
+  /// context.log(response.text)
+  /// ```
   ///
-  /// - Throws: what the last try threw. A `TaskFailure` says besides why there was no other try, where it was not its
-  ///   own kind that forbade one. `CancellationError` when this task is cancelled.
+  /// If a failure's `TaskFailure.retryAfter` is longer than the policy's delay, the longer delay is used. If the delay
+  /// would use up `timeLeft`, the error is thrown immediately, so that the task still has time to handle it.
+  ///
+  /// - Parameters:
+  ///   - retry: The retry policy.
+  ///   - operation: The operation to try.
+  /// - Returns: The value of the first successful try.
+  /// - Throws: The error of the last try, or `CancellationError` if the calling task is cancelled. If retrying stopped
+  ///   because the tries or the time ran out, a note about that is appended to the message of a `TaskFailure`.
   @discardableResult
   public func retry<Value>(_ retry: Retry, _ operation: () async throws -> Value) async throws -> Value {
     try await self.retry(retry) { (_: Int) in try await operation() }
   }
 
-  /// The same for a function that wants to know which try it is, counted from 1.
+  /// Runs an operation that receives the number of the current try, and retries it with backoff after transient
+  /// failures.
+  ///
+  /// In all other respects, this method behaves like the overload whose operation has no parameter.
+  ///
+  /// - Parameters:
+  ///   - retry: The retry policy.
+  ///   - operation: The operation to try. Its argument is the number of the try, starting at 1.
+  /// - Returns: The value of the first successful try.
+  /// - Throws: The error of the last try, or `CancellationError` if the calling task is cancelled.
   @discardableResult
   public func retry<Value>(_ retry: Retry, _ operation: (_ number: Int) async throws -> Value) async throws -> Value {
     var number = 1
@@ -33,7 +55,9 @@ extension TaskContext {
     }
   }
 
-  /// - Throws: `error` when there is no time for the pause.
+  /// Sleeps for the backoff delay before the next try.
+  ///
+  /// - Throws: `error` if the delay would not end before the task's deadline.
   private func pause(_ retry: Retry, afterFailures number: Int, _ error: any Error) async throws {
     let own = retry.pause(afterFailures: number, using: &runner.generator)
     let pause = max(own, (error as? TaskFailure)?.retryAfter ?? .zero)
@@ -47,6 +71,7 @@ extension TaskContext {
     try await sleep(pause)
   }
 
+  /// Appends a note to the message of a `TaskFailure`. Any other error is returned unchanged.
   private static func told(_ error: any Error, _ note: String) -> any Error {
     guard var failure = error as? TaskFailure else { return error }
     failure.message += " (\(note))"

@@ -3,19 +3,35 @@ internal import Loop
 internal import Net
 
 extension TaskContext {
-  /// Runs a function as a task on an event loop of its own, without a node: for programs that only want what a task can
-  /// do, such as many requests at once.
+  /// Runs an operation as a task on a dedicated event loop, without a node or a cluster.
   ///
-  ///     let pages = try await TaskContext.run { context in
-  ///       let session = context.session()
-  ///       return try await context.join(urls.map { url in context.spawn { _ in try await session.get(url).text } })
-  ///     }
+  /// Use this method to get sessions, child tasks, timeouts and retries in an ordinary program. You can call it from
+  /// any asynchronous context.
   ///
-  /// What it has spawned ends with it, and so do its connections. Cancelling the task that waits here cancels it. The
-  /// next call takes its event loop over: a program has as many of them as calls were ever under way at once.
+  /// ```swift
+  /// let urls = ["https://example.com/", "https://example.org/"]
+  /// let pages = try await TaskContext.run { context in
+  ///   let session = context.session()
+  ///   let handles = urls.map { url in context.spawn { _ in try await session.get(url).text } }
+  ///   return try await context.join(handles)
+  /// }
+  /// print(pages.count)
+  /// ```
   ///
-  /// - Parameter connectionsPerHost: requests under way to one host and port; more wait their turn.
-  /// - Throws: what `operation` throws; `TaskFailure.Code.internal` when the process has no thread or descriptor left.
+  /// When the operation returns or throws, its remaining child tasks are cancelled and its connections are closed.
+  /// Cancelling the calling task cancels the operation.
+  ///
+  /// Event loops are reused by later calls and never shut down, so the process keeps as many loop threads as the peak
+  /// number of concurrent calls. This method also raises the process's limit on open files.
+  ///
+  /// - Parameters:
+  ///   - types: The task types that the operation can spawn by name. Defaults to the built-in types.
+  ///   - connectionsPerHost: The maximum number of concurrent requests to one host and port. Further requests are
+  ///     queued. Defaults to 256.
+  ///   - operation: The body of the task. It runs on the event loop, so it must not block.
+  /// - Returns: The value that `operation` returns.
+  /// - Throws: The error that `operation` throws, or a `TaskFailure` with the code `internal` if no event loop can be
+  ///   started because the process is out of threads or file descriptors.
   public static func run<Value: Sendable>(
     types: TaskTypes = .builtIn, connectionsPerHost: Int = 256,
     _ operation: @escaping @Sendable (TaskContext) async throws -> Value
@@ -43,8 +59,8 @@ extension TaskContext {
   }
 }
 
-/// The loops of a program's own tasks. A loop is for ever, because a task that resumes late must find it: they are
-/// lent out, not made anew.
+/// The pool of event loops for `TaskContext.run`. A loop is never shut down, because a Swift task that resumes late
+/// still needs its loop as an executor. Idle loops are therefore reused.
 private enum OwnLoops {
   private static let idle = Lock<[EventLoop]>([])
 
@@ -56,5 +72,7 @@ private enum OwnLoops {
   static func giveBack(_ loop: EventLoop) { idle.withLock { $0.append(loop) } }
 }
 
-/// What a program's own task is a child of. It runs nothing itself. Guarded by: as every run.
+/// The parent of the task that `TaskContext.run` starts. It is the root of the task tree, and runs no code itself.
+///
+/// Guarded by: the thread of its event loop.
 private final class RootRun: TaskRun, @unchecked Sendable {}

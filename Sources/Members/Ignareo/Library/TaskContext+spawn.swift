@@ -1,13 +1,30 @@
 internal import JSON
 internal import Loop
 
-// MARK: Tasks inside a task
+// MARK: Child tasks
 
 extension TaskContext {
-  /// Starts a function as a task of its own on this loop and gives its handle at once.
+  /// Starts a child task on the current event loop, and returns its handle immediately.
   ///
-  /// It may outlive neither this task nor its deadline: leaving this task cancels it and waits for its clean-up.
-  /// Task-local values are not handed on to it.
+  /// The child runs concurrently with the current task, as part of the same attempt and under the same deadline. When
+  /// the current task returns or throws, its remaining children are cancelled and awaited. A child's error does not
+  /// fail the current task unless you await the handle and rethrow the error. A child does not inherit task-local
+  /// values.
+  ///
+  /// Call this method only from the task that received this context. Calling it from another thread traps.
+  ///
+  /// ```swift
+  /// let page = context.spawn { _ in try await session.get(url).checked().text }
+  /// let ping = context.spawn { context in
+  ///   try await context.sleep(.seconds(1))
+  ///   return try await session.head(url).status
+  /// }
+  /// let (text, status) = try await (page.value, ping.value)
+  /// context.log("\(text.count) characters, status \(status)")
+  /// ```
+  ///
+  /// - Parameter operation: The body of the child task, which receives its own context. It must not block.
+  /// - Returns: A handle for awaiting or cancelling the child.
   @discardableResult
   public func spawn<Value: Sendable>(
     _ operation: @escaping @Sendable (TaskContext) async throws -> Value
@@ -17,9 +34,21 @@ extension TaskContext {
     return TaskHandle(child)
   }
 
-  /// Starts a task of a registered type and gives its handle at once.
+  /// Starts a child task of a registered type on the current event loop, and returns its handle immediately.
   ///
-  /// The handle's value throws `TaskFailure`: `unknownTask`, `badArguments`, or how the task failed.
+  /// The child follows the same rules as one that `spawn(_:)` starts. To let any node run the task instead, use
+  /// `add(_:_:once:)`.
+  ///
+  /// ```swift
+  /// let result = try await context.spawn("http", ["url": url]).value
+  /// context.log(result.text)
+  /// ```
+  ///
+  /// - Parameters:
+  ///   - type: The name of a task type that is registered on this node.
+  ///   - arguments: The task's arguments, which are encoded as JSON.
+  /// - Returns: A handle for awaiting or cancelling the child. Its `value` throws the child's error, or a `TaskFailure`
+  ///   with the code `unknownTask` or `badArguments` if the type or the arguments are invalid.
   @discardableResult
   public func spawn(_ type: String, _ arguments: some Encodable & Sendable) -> TaskHandle<AnyJSON> {
     spawn { context in
@@ -29,7 +58,8 @@ extension TaskContext {
     }
   }
 
-  /// What it may have done is remembered for the whole attempt.
+  /// Runs a task whose arguments have been validated. If the task is not repeatable and may have had a side effect,
+  /// this method marks the whole attempt as possibly having taken effect.
   private func perform(_ prepared: PreparedTask) async throws -> JSONValue {
     var hadNoEffect = prepared.isRepeatable
     defer { if !hadNoEffect { run.shared.hasActed = true } }

@@ -1,26 +1,36 @@
 internal import Loop
 
-// MARK: Time limits inside a task
+// MARK: Timeouts
 
 extension TaskContext {
-  /// Runs a function as a task inside this one, with a limit on its time, and gives its value.
+  /// Runs an operation as a child task with a timeout, and returns its value.
   ///
-  ///     let page = try await context.withTimeout(.seconds(600)) { context in
-  ///       while true {
-  ///         let page = try await session.get("/items/42")
-  ///         if page.text.contains("in stock") { return page }
-  ///         try await context.sleep(.milliseconds(200))
-  ///       }
-  ///     }
+  /// When the timeout expires, the operation and its child tasks are cancelled, and this method waits for them to
+  /// finish. Cancellation is cooperative: calls such as `sleep(_:)` and HTTP requests throw `CancellationError`. If the
+  /// operation returns a value despite the cancellation, this method returns that value.
   ///
-  /// When the limit is over, the function is cancelled: its next suspension throws `CancellationError`, its clean-up
-  /// runs, and what it has spawned ends with it. A value that it returns all the same counts. Limits may be nested, and
-  /// lie inside the limit on the attempt: the earliest one counts, `timeLeft` of the function's own context says how
-  /// long that is, and whoever set it is told.
+  /// ```swift
+  /// let page = try await context.withTimeout(.seconds(30)) { context -> Response in
+  ///   while true {
+  ///     let page = try await session.get(url)
+  ///     if page.text.contains("in stock") { return page }
+  ///     try await context.sleep(.milliseconds(200))
+  ///   }
+  /// }
+  /// context.log("in stock at \(page.url)")
+  /// ```
   ///
-  /// - Parameter limit: from this call on. With none, zero or less, nothing is started.
-  /// - Throws: `TaskFailure.Code.timeout`, with the limit in its message, when it was this limit that ended the
-  ///   function; `CancellationError` when this task was cancelled or its own time was up; else what the function threw.
+  /// Timeouts can be nested, and the attempt's own timeout still applies. The earliest deadline takes effect, and
+  /// `timeLeft` on the operation's context reports the time until that deadline. Call this method only from the task
+  /// that received this context.
+  ///
+  /// - Parameters:
+  ///   - limit: The timeout, measured from this call. If it is zero or negative, this method throws without starting
+  ///     the operation.
+  ///   - operation: The operation, which receives its own context.
+  /// - Throws: A `TaskFailure` with the code `timeout` if this call's timeout expired. Otherwise, the error that the
+  ///   operation threw, which is typically `CancellationError` if the calling task was cancelled or an enclosing
+  ///   timeout expired.
   @discardableResult
   public func withTimeout<Value: Sendable>(
     _ limit: Duration, _ operation: @escaping @Sendable (TaskContext) async throws -> Value

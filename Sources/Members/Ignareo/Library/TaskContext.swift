@@ -2,32 +2,54 @@ internal import Clockwork
 internal import Loop
 internal import Messages
 
-/// What a running task can do besides computing: sleep, start other tasks, make requests, say something.
+/// The interface through which a running task makes HTTP requests, starts child tasks, sleeps and logs.
 ///
-/// It belongs to one run of one task and to the event loop of that run; use it from the task's own code only.
+/// Each task's function receives its own context. The context is bound to the event loop on which the task runs, so use
+/// it only from that task's code. Do not use it from an unstructured `Task` or from another thread. To run work
+/// concurrently, use `spawn(_:)`.
+///
+/// ```swift
+/// context.log("attempt \(context.attempt), \(context.timeLeft) left")
+/// try await context.sleep(.milliseconds(100))
+/// let response = try await context.session().get(url).checked()
+/// context.log("received \(response.body.count) bytes")
+/// ```
 public struct TaskContext: Sendable {
+  /// The execution of the attempt or child task to which this context belongs.
   let run: TaskRun
 
   init(_ run: TaskRun) { self.run = run }
 
+  /// The object that runs the tasks of this context's event loop.
   var runner: LoopRunner { run.runner }
+  /// The reason why the task was cancelled, or nil if it has not been cancelled.
   var cancellation: TaskRun.Cancellation? { run.cancellation }
 
-  /// Which run this is, counted from 1.
+  /// The number of the current attempt, starting at 1. A child task has the same number as its parent.
   public var attempt: Int { run.shared.attempt }
 
-  /// Until the nearest limit on its time, that on the attempt or one of `withTimeout`; zero when it has passed.
+  /// The time until the task's deadline, or zero if the deadline has passed.
+  ///
+  /// The deadline is the earliest of the attempt's timeout and the timeouts of all enclosing `withTimeout(_:_:)` calls.
+  /// Without any timeout, as in `TaskContext.run`, the value is effectively infinite.
   public var timeLeft: Duration { max(.zero, run.deadline - MonotonicClock.now) }
 
-  /// Suspends on the loop's own timer.
+  /// Suspends the task for the given duration, without blocking the event loop.
   ///
-  /// - Throws: `CancellationError` at once when the task is cancelled.
+  /// Prefer this method to `Task.sleep`, because it uses the event loop's own timer.
+  ///
+  /// - Throws: `CancellationError` as soon as the task is cancelled or times out.
   public func sleep(_ duration: Duration) async throws { try await run.sleep(duration) }
 
-  /// A session of the task's own: its cookies, over the loop's kept-alive connections.
+  /// Creates an HTTP session that starts without cookies.
+  ///
+  /// Each call returns a new session. All sessions on an event loop share its keep-alive connections.
+  ///
+  /// - Parameter options: The defaults for the session's requests.
   public func session(_ options: Session.Options = Session.Options()) -> Session { Session(run.shared, options) }
 
-  /// A line in the node's log, on standard error.
+  /// Writes a message at the `info` level to the node's log, on standard error. Any of the batch's secrets that the
+  /// task received are redacted.
   public func log(_ message: String) {
     runner.log.info("task_says", ["message": run.shared.masks.reduce(message) { $1.text($0) }])
   }

@@ -2,15 +2,17 @@ internal import JSON
 internal import Messages
 internal import Net
 
+/// Creates a `TaskFailure` from other errors, and prepares a failure for being reported in a task's result.
 extension TaskFailure {
-  /// A `lost` attempt whose host has responded, but not usefully.
+  /// Returns a `lost` failure for a host that did respond, but with an unusable response.
   static func badResponse(_ message: String, isRetryable: Bool = true) -> TaskFailure {
     var failure = TaskFailure(.lost, message, isRetryable: isRetryable)
     failure.hadResponse = true
     return failure
   }
 
-  /// With its texts cut to what a result line carries.
+  /// A copy whose message, JSON pointer and response URL are each truncated to `Limits.messageBytes`, so that they fit
+  /// in a task's result.
   var bounded: TaskFailure {
     var failure = self
     failure.message = Self.bounded(message)
@@ -19,6 +21,7 @@ extension TaskFailure {
     return failure
   }
 
+  /// Returns a copy in which the secret values that `mask` knows are redacted from all text.
   func masked(by mask: SecretMask) -> TaskFailure {
     var failure = self
     failure.message = mask.text(message, mayBeTruncated: true)
@@ -36,7 +39,7 @@ extension TaskFailure {
 
   init(_ error: ArgumentError) { self.init(.badArguments, error.message, pointer: error.pointer) }
 
-  /// Whatever a task threw, as the failure that its submitter is told.
+  /// Converts any error that a task threw into the failure that is reported to the client.
   init(from error: any Error) {
     switch error {
     case let failure as TaskFailure: self = failure
@@ -47,15 +50,15 @@ extension TaskFailure {
     }
   }
 
-  /// nil for a transfer that was cancelled: that is no failure of its own.
+  /// Converts the error of an HTTP request. Returns nil for a cancelled request, because cancellation is not a failure.
   init?(_ error: HTTPClientError) {
     let code: Code? =
       switch error.code {
-      // A server's answer may have led there.
+      // If a request was already sent, the invalid URL or request resulted from a response, such as a redirect.
       case .badURL, .badRequest: error.isKnownUnprocessed ? .badArguments : .httpStatus
       case .dns: .dns
       case .connect: .connect
-      // `connect` promises that nothing was sent: a connection that broke later has its own word.
+      // `connect` guarantees that the server did not process the request, so any other broken connection is `lost`.
       case .closed, .protocolError: error.isKnownUnprocessed ? .connect : .lost
       case .tls: .tls
       case .timeout: .timeout

@@ -1,12 +1,17 @@
 internal import Messages
 
+/// Failures for tasks that exceed a size limit.
 extension TaskFailure {
+  /// The failure of an attempt that adds too many tasks, or too many bytes of tasks, to its batch.
   static let tooManyAdditions = TaskFailure(
     .tooLarge,
     "one task can add at most \(TaskAdditions.maxCount) tasks, of \(TaskAdditions.maxBytes >> 20) MiB in total; "
       + "add tasks that each add a part")
 
-  /// A value that nobody could read once it is inside a result line. The same attempt would fail in the same way.
+  /// Returns the failure for JSON that is nested so deeply that a parser would reject the result that contains it. The
+  /// failure is not retryable, because another attempt would fail in the same way.
+  ///
+  /// - Parameter subject: a description of the JSON for the message, such as "the task's value".
   static func tooDeep(_ subject: String) -> TaskFailure {
     TaskFailure(
       .internal,

@@ -1,85 +1,124 @@
-/// Why a task failed: a code of a closed list, a text for people, and what may be done about it.
+/// An error that describes why a task failed, and whether the task can safely be retried.
 ///
-/// A task throws one to choose its code; any other error that it throws becomes `internal`.
+/// Throw a `TaskFailure` from a task to choose the error code in the task's result. Any other error is reported with
+/// the code `internal`. The library's own operations, such as HTTP requests, also throw this type.
+///
+/// ```swift
+/// do {
+///   let page = try await session.get(url).checked()
+///   guard page.text.contains("in stock") else {
+///     throw TaskFailure(.assertion, "the item is sold out", isRetryable: true)
+///   }
+/// } catch let failure as TaskFailure where failure.code == .dns {
+///   context.log("skipping \(url): \(failure.message)")
+/// }
+/// ```
 public struct TaskFailure: Error, Sendable, Equatable {
-  /// The codes that a result's `error.code` can hold. The list is closed: programs may switch over it.
+  /// The kind of a failure. The raw value appears as `error.code` in the task's result.
+  ///
+  /// The set of cases is fixed, so you can switch over it exhaustively.
   public enum Code: String, Sendable, CaseIterable {
-    /// An attempt, or a transfer inside it, took longer than it may.
+    /// An attempt, a request or an operation in `TaskContext.withTimeout(_:_:)` timed out.
     case timeout
-    /// The node that ran the attempt went away, or a peer broke the connection off when it had the request.
+    /// The connection broke after the request was sent, or the node that ran the attempt was lost.
     case lost
-    /// No task type has this name.
+    /// No task type with the requested name is registered.
     case unknownTask = "unknown_task"
-    /// The arguments do not fit the task type.
+    /// The arguments of a task or of a library call are invalid.
     case badArguments = "bad_arguments"
-    /// The peer could not be reached.
+    /// No connection to the server could be established, or the connection failed before the server processed the
+    /// request.
     case connect
-    /// The host's name could not be resolved.
+    /// The host name could not be resolved.
     case dns
-    /// The TLS handshake failed.
+    /// The TLS handshake failed, for example because the server's certificate is not trusted.
     case tls
-    /// The answer's status was not an expected one.
+    /// The response had an unexpected status, or a redirect could not be followed.
     case httpStatus = "http_status"
-    /// The answer was larger than allowed.
+    /// A size limit was exceeded, for example by a response body or by the task's result.
     case tooLarge = "too_large"
-    /// What the task checks for did not hold.
+    /// A check in the task failed, for example because a response body was not the expected JSON.
     case assertion
-    /// The worker process that held the task died.
+    /// The worker process that was running the task exited unexpectedly.
     case workerCrashed = "worker_crashed"
-    /// Refused before it started.
+    /// The task or request was refused before it started.
+    ///
+    /// A request that the node's SSRF protection blocks also has this code, but appears as `forbidden_target` in the
+    /// task's result.
     case rejected
-    /// Anything else.
+    /// Any other failure, including a thrown error that is not a `TaskFailure`.
     case `internal`
   }
 
+  /// The kind of failure.
   public var code: Code
-  /// Names the cause, and the host where there is one.
+  /// A human-readable description of the cause. For a network failure, it includes the host.
   public var message: String
-  /// Whether another attempt may succeed. An attempt that failed otherwise is the task's last one.
+  /// Whether another attempt may succeed. If `false`, the task is not retried, even if it has attempts left.
   public var isRetryable: Bool
-  /// False when the attempt surely had no effect, so that even a task that is not repeatable may run again.
+  /// Whether the failed operation may have had a side effect.
+  ///
+  /// If `false`, the operation certainly had none, so even a task that is not repeatable can be retried.
   public var mayHaveTakenEffect: Bool
-  /// The JSON pointer (RFC 6901) of the argument at fault, for `badArguments`.
+  /// For `badArguments`, the JSON Pointer (RFC 6901) of the invalid argument, if known.
   public var pointer: String?
-  /// How long whoever was asked wants to be left alone: the next attempt comes no sooner.
+  /// The minimum delay before a retry, such as the one that a server requested with `Retry-After`. If `nil`, only the
+  /// usual backoff applies.
   public var retryAfter: Duration?
-  /// What an HTTP server answered, for `httpStatus`.
+  /// The URL and status of the HTTP response that is associated with the failure, if they were recorded.
+  ///
+  /// The built-in `http` task type sets this property for an unexpected status. `Response.checked()` does not set it.
   public var answer: Answer?
-  /// `rejected` by the node's own rules about targets. Told as a code of its own; `Code` cannot have one more, for
-  /// programs switch over it.
+  /// Whether the node's SSRF rules blocked the destination. Results report this as `forbidden_target`, but `code` is
+  /// `rejected`, because a new case in `Code` would break users' exhaustive switches.
   var isForbiddenTarget = false
-  /// Caused by an outage of the host under an adaptive limit, so the coordinator does not count the attempt.
+  /// Whether an outage of the target host caused the failure while an adaptive (self-adjusting) limit applied to that
+  /// host. The coordinator does not count such an attempt against the task's maximum.
   var isExcused = false
-  /// No task of the batch can succeed until an operator acts, as on a full disk. The coordinator pauses the batch, and
-  /// runs the task again on resume if that is safe.
+  /// Whether no task of the batch can succeed until an operator intervenes, for example because a disk is full. The
+  /// coordinator pauses the batch, and runs the task again after the batch resumes if that is safe.
   var pausesBatch = false
-  /// With `pausesBatch`: the directory store that failed. The coordinator tries other nodes before it pauses.
+  /// The download directory that failed, if that is the reason for `pausesBatch`. The coordinator tries other nodes
+  /// before it pauses the batch.
   var failedStore: String?
-  /// A timeout or a lost connection came after the head of a response, which `answer` does not always show.
+  /// Whether the response headers had arrived before the timeout or the connection loss. This can be true even if
+  /// `answer` is nil.
   var hadResponse = false
-  /// The worker could not load the task's shipped program. The coordinator tries other nodes.
+  /// Whether a worker process could not load the program that the client uploaded for the task. The coordinator then
+  /// tries other nodes.
   var hasFailedToLoad = false
-  /// The server refused the credentials, which counts toward the batch's `stop_after`.
+  /// Whether the server refused the credentials (401, 402 or 403). Such a failure counts toward the batch's
+  /// `stop_after` threshold, which stops a batch whose requests keep being denied.
   var isAccessDenied = false
-  /// The start of the body of `answer`.
+  /// The beginning of the body of the response that `answer` describes.
   var responseText: String?
-  /// A JSON object with a worker's `traceback` and `exception`.
+  /// The bytes of a JSON object with the `traceback` and `exception` that a worker process reported.
   var diagnostics: [UInt8]?
 
-  /// As results tell it.
+  /// The error code as it appears in a task's result.
   var codeName: String { isForbiddenTarget ? "forbidden_target" : code.rawValue }
 
-  /// Whose answer it was, after redirects, and its status.
+  /// The URL and status of an HTTP response that is associated with a failure.
   public struct Answer: Sendable, Equatable {
+    /// The URL that returned the response, after any redirects.
     public var url: String
+    /// The HTTP status code of the response.
     public var status: Int
 
+    /// Creates a value with the given URL and HTTP status code.
     public init(url: String, status: Int) { (self.url, self.status) = (url, status) }
   }
 
+  /// Creates a failure.
+  ///
   /// - Parameters:
-  ///   - isRetryable: by default what `code` suggests: yes unless the same attempt would fail in the same way.
-  ///   - mayHaveTakenEffect: by default what `code` suggests: no when nothing can have been sent yet.
+  ///   - code: The kind of failure.
+  ///   - message: A human-readable description of the cause.
+  ///   - isRetryable: Whether another attempt may succeed. Defaults to `false` for `unknownTask`, `badArguments`,
+  ///     `httpStatus`, `tooLarge` and `assertion`, and to `true` for all other codes.
+  ///   - mayHaveTakenEffect: Whether the failed operation may have had a side effect. Defaults to `false` for
+  ///     `unknownTask`, `badArguments`, `connect`, `dns`, `tls` and `rejected`, and to `true` for all other codes.
+  ///   - pointer: The JSON Pointer (RFC 6901) of the invalid argument, for `badArguments`.
   public init(
     _ code: Code, _ message: String, isRetryable: Bool? = nil, mayHaveTakenEffect: Bool? = nil, pointer: String? = nil
   ) {
@@ -91,6 +130,7 @@ public struct TaskFailure: Error, Sendable, Equatable {
   }
 }
 
+/// The defaults that each code implies for a new `TaskFailure`.
 extension TaskFailure.Code {
   fileprivate var isRetryable: Bool {
     switch self {
@@ -108,5 +148,7 @@ extension TaskFailure.Code {
 }
 
 extension TaskFailure: CustomStringConvertible {
+  /// The error code as it appears in a task's result, followed by the message, such as
+  /// `assertion: the item is sold out`.
   public var description: String { "\(codeName): \(message)" }
 }

@@ -1,22 +1,35 @@
 extension TaskTypes {
-  /// Adds a type that local processes of any language run, as `--worker NAME=COMMAND` does.
+  /// Registers a task type whose tasks run in local worker processes, like the node's `--worker NAME=COMMAND` flag.
   ///
-  ///     tasks.registerWorker("resize", command: "python3 resize.py", processes: 4)
+  /// A worker can be written in any language, and may block. Register it before you pass the task types to
+  /// `Node.main(_:arguments:started:)`. Workers run only on a node, not in `TaskContext.run`.
   ///
-  /// A process reads one line of JSON for each task on standard input, `{"id":"…","args":…}`, and writes one line for
-  /// each on standard output, in any order, `{"id":"…","value":…}` or `{"id":"…","error":{"message":"…"}}`. An error
-  /// may have a `code` of the closed list, say whether trying again makes sense (`"retryable":true`), and that nothing
-  /// had come of the task (`"effect":false`), so that it may run again although it is not repeatable. The process ends
-  /// when its standard input does. Standard error goes into the node's log.
+  /// ```swift
+  /// var tasks = TaskTypes.builtIn
+  /// tasks.registerWorker("resize", command: "python3 resize.py", processes: 4)
+  /// ```
+  ///
+  /// For each task, a worker process reads one line of JSON from standard input: `{"id":"…","args":…}`. It writes one
+  /// line for each task to standard output, in any order: either `{"id":"…","value":…}` or
+  /// `{"id":"…","error":{"message":"…"}}`. The error object can also have these members:
+  ///
+  /// - `code`: the raw value of a `TaskFailure.Code`.
+  /// - `retryable`: whether another attempt may succeed.
+  /// - `effect`: `false` if the task had no side effect, so that it can be retried even if it is not repeatable.
+  ///
+  /// The process must exit when its standard input is closed. Its standard error is copied to the node's log.
   ///
   /// - Parameters:
-  ///   - name: as for `register`.
-  ///   - command: a line for `/bin/sh -c`; an empty one is a mistake in the program and traps.
-  ///   - processes: 1 to 1,024; nil takes the cores, and at least two.
-  ///   - tasksPerProcess: how many tasks one process holds at once, 1 to 10,000. Ending one that takes too long ends
-  ///     its process, and with that what else the process holds.
-  ///   - repeatable: whether a task may run again when nobody knows whether it took effect.
-  ///   - timeout: the limit on one attempt where the task names none.
+  ///   - name: The name of the task type: 1 to 64 ASCII alphanumeric characters, `-`, `_` or `.`.
+  ///   - command: The command line that starts one process. It is run with `/bin/sh -c`.
+  ///   - processes: The number of processes, from 1 to 1,024. Defaults to the number of CPU cores, but at least 2.
+  ///   - tasksPerProcess: The number of tasks that one process runs concurrently, from 1 to 10,000. Defaults to 1.
+  ///     Unless the worker supports cancel messages, stopping one task terminates its process, which also interrupts
+  ///     the other tasks in that process.
+  ///   - repeatable: Whether a task may run again when it is unknown whether an attempt took effect. Defaults to
+  ///     `false`.
+  ///   - timeout: The timeout of one attempt, for tasks that do not set their own. Defaults to one hour.
+  /// - Precondition: `name` is valid and not yet registered, `command` is not blank, and both counts are in range.
   public mutating func registerWorker(
     _ name: String, command: String, processes: Int? = nil, tasksPerProcess: Int = 1, repeatable: Bool = false,
     timeout: Duration = .seconds(3600)

@@ -1,43 +1,64 @@
 internal import JSON
 internal import Loop
 
-/// The task types that a node can run, by name.
+/// A registry of the task types that a node can run, keyed by name.
 ///
-///     var tasks = TaskTypes.builtIn
-///     tasks.register("greet", repeatable: true, summary: "greets by name") { (name: String, context) in
-///       "Hello, \(name)!"
-///     }
+/// Start with `builtIn`, register your own types, and pass the result to `Node.main(_:arguments:started:)`. This is a
+/// value type, so later changes do not affect a running node.
+///
+/// ```swift
+/// var tasks = TaskTypes.builtIn
+/// tasks.register("greet", repeatable: true, summary: "greets by name") { (name: String, context) in
+///   "Hello, \(name)!"
+/// }
+/// try await Node.main(tasks)
+/// ```
 public struct TaskTypes: Sendable {
   private var types: [String: TaskType] = [:]
-  /// Whose processes a node starts.
+  /// The task types that run in external worker processes, which the node starts.
   private(set) var workers: [WorkerSpecification] = []
+  /// The runtime for tasks that are Python functions. Nil unless the node's flags enable it.
   private(set) var python: PythonRuntime?
 
-  /// No type at all.
+  /// Creates an empty registry, without even the built-in types.
   public init() {}
 
-  /// What every node has: `echo`, `sleep`, `fail`, `http` and `flow`.
+  /// A registry with the built-in task types: `echo`, `sleep`, `fail`, `http` and `flow`.
   public static var builtIn: TaskTypes {
     var types = TaskTypes()
     for type in [EchoTask.type, SleepTask.type, FailTask.type, HTTPTask.type, FlowTask.type] { types.add(type) }
     return types
   }
 
-  /// Adds a type of your own.
+  /// Registers a task type that a Swift function implements.
   ///
-  /// The function runs once for each attempt, on the node's event loop: it must suspend instead of blocking. What it
-  /// throws ends the attempt: a `TaskFailure` with its own code, any other error as `internal`. When the task is
-  /// cancelled or its time is up, the function's next suspension throws `CancellationError`.
+  /// The function is called once for each attempt, on one of the node's event loops, so it must never block. Its return
+  /// value is encoded as JSON and becomes the task's result. If it throws a `TaskFailure`, the attempt fails with that
+  /// failure's code. Any other error is reported with the code `internal`. When the task is cancelled or times out, its
+  /// sleeps and HTTP requests throw `CancellationError`.
+  ///
+  /// ```swift
+  /// struct Page: Decodable, Sendable { let url: String }
+  ///
+  /// var tasks = TaskTypes.builtIn
+  /// tasks.register("status", repeatable: true, summary: "checks a page", timeout: .seconds(10)) {
+  ///   (page: Page, context) in
+  ///   try await context.session().head(page.url).status
+  /// }
+  /// ```
   ///
   /// - Parameters:
-  ///   - name: 1 to 64 letters, digits, `-`, `_` and `.`; a name that is taken, or no name, is a mistake in the program
-  ///     and traps.
-  ///   - repeatable: whether a task may run again when nobody knows whether it took effect, as after a node's loss. If
-  ///     not, it runs again only after a failure that surely had none (`TaskFailure.mayHaveTakenEffect`); and never
-  ///     once one of its sessions, or a task that it spawned by its type's name, has done more than to read.
-  ///   - summary: one line for `GET /task-types`.
-  ///   - timeout: the limit on one attempt where the task names none.
-  ///   - run: arguments that cannot be decoded are refused as `bad_arguments` before anything runs.
+  ///   - name: The name by which tasks refer to the type: 1 to 64 ASCII alphanumeric characters, `-`, `_` or `.`.
+  ///   - repeatable: Whether a task may run again when it is unknown whether an attempt took effect, such as after the
+  ///     loss of a node. A submitted task can override this. If `false`, a task is retried only after a failure whose
+  ///     `TaskFailure.mayHaveTakenEffect` is `false`. Even then it is not retried if an earlier step of the attempt may
+  ///     have taken effect: a request with an unsafe HTTP method, such as `POST`, or a non-repeatable child task that
+  ///     was spawned by type name.
+  ///   - summary: A one-line description of the type, which `GET /task-types` returns.
+  ///   - timeout: The timeout of one attempt, for tasks that do not set their own. Defaults to 60 seconds.
+  ///   - run: The function, which receives the decoded arguments and the task's context. If the arguments cannot be
+  ///     decoded, the task fails with `badArguments` and the function is not called.
+  /// - Precondition: `name` is valid and not yet registered.
   public mutating func register<Arguments: Decodable & Sendable, Value: Encodable & Sendable>(
     _ name: String, repeatable: Bool, summary: String, timeout: Duration = .seconds(60),
     run: @escaping @Sendable (Arguments, TaskContext) async throws -> Value
@@ -65,7 +86,7 @@ public struct TaskTypes: Sendable {
     workers.append(worker)
   }
 
-  /// The types that a node's flags add.
+  /// Adds the worker and Python task types that the node's command-line flags configure.
   mutating func addTypes(of configuration: NodeConfiguration) throws(LoopError) {
     for worker in configuration.workers { add(worker) }
     guard let settings = configuration.python else { return }
@@ -76,13 +97,16 @@ public struct TaskTypes: Sendable {
 
   subscript(name: String) -> TaskType? { types[name] }
 
-  /// In alphabetical order.
+  /// The names of all types, in alphabetical order.
   package var names: [String] { types.keys.sorted() }
-  /// Of those whose tasks may all run again when nobody knows whether they took effect.
+  /// The sorted names of the types whose tasks are all repeatable (safe to run again when it is unknown whether an
+  /// attempt took effect).
   package var repeatableNames: [String] { types.values.filter(\.isRepeatable).map(\.name).sorted() }
+  /// All types, sorted by name.
   package var inOrder: [TaskType] { names.compactMap { types[$0] } }
 
-  /// Says which names there are: the usual cause is a slip of the pen, or a node that was not told of the type.
+  /// Returns the failure for an unregistered type name. The message lists the available names, because the usual cause
+  /// is a typo or a node on which the type was not registered.
   func unknown(_ name: String) -> TaskFailure {
     TaskFailure(
       .unknownTask, "unknown task type '\(name)'; available: \(names.joined(separator: ", "))", pointer: "/task")
