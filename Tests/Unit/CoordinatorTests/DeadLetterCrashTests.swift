@@ -78,7 +78,7 @@ import Testing
       shard.completeAll()
     }
     for _ in 0..<orders {
-      let batches = coordinator.service.dispatcher.book
+      let batches = coordinator.service.registry
       try await coordinator.until { batches.running.allSatisfy { $0.resultCount == $0.total } }
       try await consume(coordinator)
       if try await coordinator.get("/queues/q").json["dead_letters"]?.int == 0 { return runs }

@@ -23,7 +23,7 @@ struct DurableVisibilityTests {
         shard.begin()
         for task in shard.tasks where task["index"]?.int == 0 { shard.complete(task) }
       }
-      try await coordinator.until { coordinator.service.dispatcher.book.journal.engine.trouble != nil }
+      try await coordinator.until { coordinator.service.journal.engine.trouble != nil }
       #expect(try await coordinator.get("\(path)/results").text.isEmpty)
       let task = try await coordinator.get("\(path)/tasks/0").json
       #expect(task["state"]?.string == "running" && task["result"] == nil)
@@ -43,7 +43,7 @@ struct DurableVisibilityTests {
       let open = try await coordinator.submit("[]", query: "?open=true")
       let other = try await coordinator.submit(#"[{"task":"echo"}]"#)
       try Self.block("\(folder.path)\(other)/results.log")
-      let book = coordinator.service.dispatcher.book
+      let book = coordinator.service.registry
       let first = try #require(book.all.first { open.hasSuffix($0.id.text) })
       let second = try #require(book.all.first { other.hasSuffix($0.id.text) })
       let spec = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
@@ -63,7 +63,7 @@ struct DurableVisibilityTests {
     defer { folder.remove() }
     try await TestCoordinator.run(in: folder.path) { coordinator in
       let path = try await coordinator.submit("[]", query: "?open=true")
-      let batch = try #require(coordinator.service.dispatcher.book.all.first { path.hasSuffix($0.id.text) })
+      let batch = try #require(coordinator.service.registry.all.first { path.hasSuffix($0.id.text) })
       let log = "\(folder.path)\(path)/tasks.log"
       let before = Self.size(log)
       let spec = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
@@ -92,7 +92,7 @@ struct DurableVisibilityTests {
       try await coordinator.until { ofPool.problems.count == 2 }
       #expect(ofPool.problems[0] == ofPool.problems[1] && pool.intake.isClosed == (ofPool.problems[0] == nil))
       let path = try await coordinator.submit("[]", query: "?open=true")
-      let batch = try #require(coordinator.service.dispatcher.book.all.first { path.hasSuffix($0.id.text) })
+      let batch = try #require(coordinator.service.registry.all.first { path.hasSuffix($0.id.text) })
       let ofBatch = Answers()
       batch.intake?.close { ofBatch.take($0) }
       batch.intake?.close { ofBatch.take($0) }

@@ -86,10 +86,10 @@ import Testing
       try await coordinator.until { node.begun.count == 3 }
       // Only a result shows that the response has arrived, from which the coordinator knows that the node obeyed.
       node.shards[0].complete(node.shards[0].tasks[0])
-      try await coordinator.until { coordinator.service.dispatcher.book.all.contains { $0.journal.resultCount == 1 } }
+      try await coordinator.until { coordinator.service.registry.all.contains { $0.journal.resultCount == 1 } }
       #expect(coordinator.service.callbacks.mayCall)
       for shard in node.shards { shard.cut() }
-      try await coordinator.until { coordinator.service.dispatcher.isFenced }
+      try await coordinator.until { coordinator.service.fencing.isFenced }
       for (method, target) in [("GET", "/readyz"), ("POST", "/batches"), ("DELETE", path), ("POST", "/pools/p/close")] {
         let response = try await coordinator.send(method, target)
         #expect(response.status == 503 && response.text.contains("urn:ignareo:problem:deposed"), "\(method) \(target)")

@@ -112,7 +112,7 @@ import Testing
       #expect(try await coordinator.get("/queues/q").json["segments"]?.elements?.count == 1)
 
       disk.empty()
-      try await coordinator.until { coordinator.service.dispatcher.book.journal.engine.trouble == nil }
+      try await coordinator.until { coordinator.service.journal.engine.trouble == nil }
       #expect(try await add(to: coordinator).status == 202)
     }
     try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in

@@ -133,7 +133,7 @@ import Testing
       peer.send(
         "POST \(path)/tasks HTTP/1.1\r\nHost: c\r\nContent-Type: application/x-ndjson\r\nIdempotency-Key: k\r\n"
           + "Content-Length: 1000\r\n\r\n{\"task\":\"echo\"}\n")
-      let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
+      let batch = try #require(coordinator.service.registry.all.first { _ in true })
       try await coordinator.until { batch.intake?.keys[ScopedKey("k", owner: nil)] != nil }
       let busy = try await coordinator.send(
         "POST", "\(path)/tasks", body: #"[{"task":"echo"}]"#, headers: ["Idempotency-Key": "k"])
@@ -200,12 +200,12 @@ import Testing
       let path = try await Self.open(coordinator)
       let follower = coordinator.loop.spawn { try await coordinator.get("\(path)/results?follow=true").lines }
       let events = coordinator.loop.spawn { try await coordinator.get("\(path)/events").text }
-      try await coordinator.until { coordinator.service.dispatcher.readers == 1 }
+      try await coordinator.until { coordinator.service.keeper.readers == 1 }
       for _ in 0..<3 {
         _ = try await coordinator.send("POST", "\(path)/tasks", body: #"[{"task":"echo"}]"#)
       }
       _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 3 }
-      #expect(coordinator.service.dispatcher.readers == 1)
+      #expect(coordinator.service.keeper.readers == 1)
       _ = try await coordinator.send("POST", "\(path)/close")
       #expect(try await follower.value.map { $0["index"]?.int } == [0, 1, 2])
       #expect(try await events.value.contains("event: end"))
@@ -287,7 +287,7 @@ import Testing
       { coordinator, _ in
         let path =
           try await coordinator.send("POST", "/batches?open=true", body: "{}").headers["Location"] ?? ""
-        let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
+        let batch = try #require(coordinator.service.registry.all.first { _ in true })
         let intake = try #require(batch.intake)
         let refusals = Refusals()
         for type in ["first", "second"] {
@@ -317,10 +317,10 @@ import Testing
   func cancelledBehindACall() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await coordinator.send("POST", "/batches?open=true", body: "{}").headers["Location"] ?? ""
-      let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
+      let batch = try #require(coordinator.service.registry.all.first { _ in true })
       let task = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
       batch.intake?.add(TaskOffer([task])) { #expect($0 == nil) }
-      coordinator.service.dispatcher.cancel(batch) {}
+      coordinator.service.controller.cancel(batch) {}
       let done = try await coordinator.done(path)
       #expect(done["state"]?.string == "cancelled" && done["cancelled"]?.int == 1 && done["total"]?.int == 1, "\(done)")
     }

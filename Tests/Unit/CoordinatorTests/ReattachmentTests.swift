@@ -189,7 +189,7 @@ import Testing
       // The intent to send it stays on its way to the disk.
       try DurableVisibilityTests.block("\(folder.path)\(path)/results.log")
       let gone = try coordinator.node("n1")
-      try await coordinator.until { !dispatcher.bodies.isEmpty }
+      try await coordinator.until { coordinator.service.transport.hasShards }
       dispatcher.nodeGone("n1")
       rmdir("\(folder.path)\(path)/results.log")
       let other = try coordinator.node("n2")

@@ -68,8 +68,8 @@ import Testing
     try await TestCoordinator.run(in: folder.path, expecting: nil) { coordinator in
       let dispatcher = coordinator.service.dispatcher
       let before = try await coordinator.get(path).json
-      #expect(dispatcher.machine.takeover.count == 1 && before["waiting_for"]?.string == "capacity", "\(before)")
-      dispatcher.expectedNodes = { ["n1"] }
+      #expect(dispatcher.recoveringBatches == 1 && before["waiting_for"]?.string == "capacity", "\(before)")
+      coordinator.service.nodes.expectedNodes = { ["n1"] }
       let batch = path.split(separator: "/").last ?? ""
       let node = try coordinator.node("n1", held: [(sent.texts[0], String(batch), [0, 1])]) { _, exchange in
         RestartTests.complete(0..<2, on: exchange)
@@ -92,7 +92,7 @@ import Testing
     try await TestCoordinator.run(in: folder.path, expecting: nil) { coordinator in
       _ = try await coordinator.send("DELETE", paths[0])
       #expect(try await coordinator.done(paths[0])["state"]?.string == "cancelled")
-      #expect(coordinator.service.dispatcher.machine.takeover.count == 1)
+      #expect(coordinator.service.dispatcher.recoveringBatches == 1)
     }
   }
 }

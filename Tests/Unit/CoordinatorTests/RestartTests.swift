@@ -53,10 +53,10 @@ import Testing
         try coordinator.node("n1") { _ in }
         let path = try await coordinator.submit(#"[{"task":"echo","args":1}]"#)
         _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
-        let book = coordinator.service.dispatcher.book
+        let book = coordinator.service.registry
         let batch = try #require(book.all.first { path.hasSuffix($0.id.text) })
         let told = Told()
-        coordinator.service.dispatcher.cancel(batch) { told.count += 1 }
+        coordinator.service.controller.cancel(batch) { told.count += 1 }
         try await coordinator.until { told.count == 1 }
         return path
       },
@@ -283,10 +283,10 @@ import Testing
         }
         let path = try await coordinator.submit(#"[{"task":"echo","attempts":3}]"#)
         _ = try await coordinator.wait(for: path) { $0["retried"]?.int == 1 }
-        let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
+        let batch = try #require(coordinator.service.registry.all.first { _ in true })
         // The note of it must be durable before the end: a later result carries it there.
         await withUnsafeContinuation { continuation in
-          coordinator.service.dispatcher.keeper.mark(batch) { continuation.resume() }
+          coordinator.service.keeper.mark(batch) { continuation.resume() }
         }
         return path
       },

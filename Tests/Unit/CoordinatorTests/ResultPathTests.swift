@@ -28,7 +28,7 @@ import Testing
       var receipts: [String] = []
       node.onReceipt = {
         receipts += $0
-        #expect(coordinator.service.dispatcher.book.all.map(\.resultCount) == [2])
+        #expect(coordinator.service.registry.all.map(\.resultCount) == [2])
       }
       _ = try await coordinator.submit(Self.tasks(3))
       try await coordinator.until { !receipts.isEmpty }
@@ -42,9 +42,8 @@ import Testing
       let page = String(repeating: #"<a href=\"é\">\n"#, count: 8_000)
       let node = try coordinator.node("n1") { $0.begin() }
       let path = try await coordinator.submit(Self.tasks(4))
-      let dispatcher = coordinator.service.dispatcher
-      let following = dispatcher.loop.spawn { try await coordinator.get("\(path)/results?follow=true").text }
-      try await coordinator.until { dispatcher.readers == 1 && node.begun.count == 4 }
+      let following = coordinator.service.loop.spawn { try await coordinator.get("\(path)/results?follow=true").text }
+      try await coordinator.until { coordinator.service.keeper.readers == 1 && node.begun.count == 4 }
       for (index, text) in [(3, page), (0, "short"), (1, page + #"\x"# + page), (2, page)] {
         node.shards[0].write(Self.line(index, text))
       }
@@ -56,7 +55,7 @@ import Testing
       #expect(lines.map { $0["id"]?.string } == ["t3", "t0", "t1", "t2"])
       #expect(lines.map { $0["status"]?.string } == ["ok", "ok", "error", "ok"])
       let kept = try await coordinator.get("\(path)/summary").json
-      for batch in dispatcher.book.all { batch.summary = ResultSummary(by: []) }
+      for batch in coordinator.service.registry.all { batch.summary = ResultSummary(by: []) }
       #expect(try await coordinator.get("\(path)/summary").json == kept)
     }
   }

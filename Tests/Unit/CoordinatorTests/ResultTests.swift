@@ -104,8 +104,8 @@ import Testing
       peer.send(
         "POST /batches?follow=true HTTP/1.1\r\nHost: c\r\nContent-Type: application/x-ndjson\r\n"
           + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
-      try await coordinator.until { coordinator.service.dispatcher.book.all.first { _ in true } != nil }
-      let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
+      try await coordinator.until { coordinator.service.registry.all.first { _ in true } != nil }
+      let batch = try #require(coordinator.service.registry.all.first { _ in true })
       try await coordinator.until { batch.outcome != nil }
       #expect(batch.resultCount == 2_000)
       #expect((1...1_000_000).contains(coordinator.service.queuedBytes), "\(coordinator.service.queuedBytes)")

@@ -14,7 +14,7 @@ import Testing
     _ coordinator: TestCoordinator, _ node: FakeNode
   ) async -> Result<[RetainedShard], RetainedShard.ListError> {
     await withUnsafeContinuation { continuation in
-      coordinator.service.dispatcher.keptShards(of: "n", at: node.authority) { continuation.resume(returning: $0) }
+      coordinator.service.transport.keptShards(of: "n", at: node.authority) { continuation.resume(returning: $0) }
     }
   }
 

@@ -65,7 +65,8 @@ import Testing
       #expect(try await client.fetch(request).status == 202, "\(body)")
     }
     var objects: [AnyObject] = [service, view, service.dispatcher, service.pools, service.journal.writer, engine]
-    for batch in service.dispatcher.book.all { objects.append(batch) }
+    objects += [service.registry, service.keeper, service.fencing, service.leases, service.transport, service.queues]
+    for batch in service.registry.all { objects.append(batch) }
     view.close()
     await service.close()
     return objects.map { Watched(name: "\(type(of: $0))", object: $0) }

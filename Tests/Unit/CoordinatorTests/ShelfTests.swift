@@ -16,7 +16,7 @@ import Testing
 
   /// Submits one after another, so that all but two leave the memory.
   private static func fill(_ coordinator: TestCoordinator, _ count: Int) async throws -> [String] {
-    let book = coordinator.service.dispatcher.book
+    let book = coordinator.service.registry
     book.endedInMemory = 2
     try coordinator.node("n1")
     var paths: [String] = []
@@ -52,7 +52,7 @@ import Testing
     try await RestartTests.run(
       { coordinator, _ in
         let paths = try await Self.fill(coordinator, 7)
-        let book = coordinator.service.dispatcher.book
+        let book = coordinator.service.registry
         #expect(paths.contains { book.isShelved(Self.id($0)) })
         try await Self.check(coordinator, paths)
         return paths.joined(separator: " ")
@@ -92,7 +92,7 @@ import Testing
       { coordinator, path in
         #expect(try await again(coordinator).status == 410)
         #expect(try await coordinator.get(path).status == 404)
-        let book = coordinator.service.dispatcher.book
+        let book = coordinator.service.registry
         book.worked = WorkedTime(before: book.worked.now + CoordinatorLimits.keysKept, on: coordinator.loop)
         book.dropOld()
         let answer = try await again(coordinator)
@@ -106,7 +106,7 @@ import Testing
     try await RestartTests.run(
       { coordinator, _ in
         let paths = try await Self.fill(coordinator, 4)
-        let book = coordinator.service.dispatcher.book
+        let book = coordinator.service.registry
         book.worked = WorkedTime(before: 3_500_000, on: coordinator.loop)
         book.dropOld()
         #expect(try await Self.count(coordinator) == 4)
@@ -114,7 +114,7 @@ import Testing
         return paths[0]
       },
       { coordinator, path in
-        let book = coordinator.service.dispatcher.book
+        let book = coordinator.service.registry
         #expect(book.worked.now >= 3_500_000)
         book.worked = WorkedTime(before: 3_700_000, on: coordinator.loop)
         book.dropOld()
@@ -130,7 +130,7 @@ import Testing
     defer { folder.remove() }
     try await TestCoordinator.run(in: folder.path) { coordinator async throws in
       let paths = try await Self.fill(coordinator, 5)
-      try #require(coordinator.service.dispatcher.book.isShelved(Self.id(paths[1])))
+      try #require(coordinator.service.registry.isShelved(Self.id(paths[1])))
       unlink("\(folder.path)\(paths[1])/ended")
       let listed = try await coordinator.get("/batches").json["batches"]?.elements ?? []
       #expect(listed.count == 5 && listed[3]["damaged"]?.bool == true)

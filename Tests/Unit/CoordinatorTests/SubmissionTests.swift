@@ -151,7 +151,7 @@ import Testing
         "POST /batches HTTP/1.1\r\nHost: c\r\nContent-Type: application/x-ndjson\r\nIdempotency-Key: k\r\n"
           + "Content-Length: 1000\r\n\r\n{\"task\":\"echo\"}\n")
       try await coordinator.until {
-        if case .reading? = coordinator.service.dispatcher.book.use(ofKey: ScopedKey("k", owner: nil)) {
+        if case .reading? = coordinator.service.registry.use(ofKey: ScopedKey("k", owner: nil)) {
           true
         } else {
           false
@@ -161,7 +161,7 @@ import Testing
         "POST", "/batches", body: #"{"tasks":[{"task":"echo"}]}"#, headers: ["Idempotency-Key": "k"])
       #expect(busy.status == 409 && busy.headers["Retry-After"] != nil)
       peer.close()
-      try await coordinator.until { coordinator.service.dispatcher.book.use(ofKey: ScopedKey("k", owner: nil)) == nil }
+      try await coordinator.until { coordinator.service.registry.use(ofKey: ScopedKey("k", owner: nil)) == nil }
       try await expectNothingKept(coordinator)
     }
   }
@@ -228,7 +228,7 @@ import Testing
       _ = try await coordinator.done(path)
       let peer = try await coordinator.connect()
       peer.send("GET \(path)/results HTTP/1.1\r\nHost: c\r\n\r\n")
-      try await coordinator.until { coordinator.service.dispatcher.readers == 1 }
+      try await coordinator.until { coordinator.service.keeper.readers == 1 }
       let ending = Ending()
       let drained = coordinator.loop.spawn {
         await coordinator.service.drain()
@@ -236,7 +236,7 @@ import Testing
       }
       try await coordinator.until { coordinator.service.isDraining }
       for _ in 0..<20 { _ = try await coordinator.get("/healthz") }
-      #expect(!ending.hasCome && coordinator.service.dispatcher.readers == 1)
+      #expect(!ending.hasCome && coordinator.service.keeper.readers == 1)
       peer.read()
       await drained.value
       try await coordinator.until { peer.received.suffix(5).elementsEqual("0\r\n\r\n".utf8) }
@@ -251,9 +251,9 @@ import Testing
       let peer = try await coordinator.connect()
       peer.read()
       peer.send("GET \(path)/results?follow=true HTTP/1.1\r\nHost: c\r\n\r\n")
-      try await coordinator.until { coordinator.service.dispatcher.readers == 1 }
+      try await coordinator.until { coordinator.service.keeper.readers == 1 }
       await coordinator.service.drain()
-      #expect(coordinator.service.dispatcher.readers == 0)
+      #expect(coordinator.service.keeper.readers == 0)
       peer.close()
     }
   }

@@ -46,7 +46,7 @@ final class TestCoordinator: @unchecked Sendable {
     client = HTTPClient(loop: loop)
     address = try service.listen(SocketAddress(ip: "127.0.0.1", port: 0)!)
     service.restore(opening.readBatches())
-    service.dispatcher.expectedNodes = { nodes }
+    service.nodes.expectedNodes = { nodes }
     service.serve(
       CoordinatorAPI.Surroundings(
         status: { Array("{}".utf8) }, metrics: { _ in },

@@ -73,7 +73,7 @@ import Testing
       let log = "\(folder.path)\(path)/tasks.log"
       Self.block(log)
       // With the id in the cache, the log would not be read.
-      coordinator.service.dispatcher.keeper.ids.forget(try #require(UUIDv7(String(path.dropFirst("/batches/".count)))))
+      coordinator.service.keeper.ids.forget(try #require(UUIDv7(String(path.dropFirst("/batches/".count)))))
       for task in begun.shard?.tasks ?? [] { begun.shard?.complete(task) }
       begun.shard?.end()
       try await coordinator.loop.sleep(for: .milliseconds(200))
@@ -96,7 +96,7 @@ import Testing
       // The dashboard loads batches in the background, and would take a log that is being blocked for a missing one.
       #expect(try await coordinator.get(path).status == 200)
       for log in ["tasks", "results"].map({ "\(folder.path)\(path)/\($0).log" }) {
-        for batch in coordinator.service.dispatcher.book.all { batch.journal.forgetIndex() }
+        for batch in coordinator.service.registry.all { batch.journal.forgetIndex() }
         Self.block(log)
         for page in ["\(path)/tasks/0", "\(path)/summary"] {
           let answer = try await coordinator.get(page)
@@ -110,7 +110,7 @@ import Testing
         let lines = try await reading.value
         #expect(lines.compactMap { $0["id"]?.string } == ["a", "b"], "\(lines)")
       }
-      for batch in coordinator.service.dispatcher.book.all { batch.journal.forgetIndex() }
+      for batch in coordinator.service.registry.all { batch.journal.forgetIndex() }
       let task = try await coordinator.get("\(path)/tasks/1")
       #expect(task.status == 200, "\(task.text)")
       #expect(try await add().status == 200)

@@ -117,7 +117,7 @@ import Testing
     mkdir(path, 0o700)
     Self.write(writer.bytes, to: "\(path)/tasks.log")
     try await TestCoordinator.run(in: folder.path) { coordinator in
-      let batch = try #require(coordinator.service.dispatcher.book[manifest.id])
+      let batch = try #require(coordinator.service.registry[manifest.id])
       let age = coordinator.loop.now - batch.createdInstant
       #expect(age >= .seconds(1) && age < .seconds(3_600), "\(age)")
     }

@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import HTTP
+import Loop
 import Messages
 import Net
 
@@ -8,11 +9,16 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class AdditionEndpoint {
-  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let renderer: BatchRenderer
   private let admission: TaskAddition.Admission
+  private let log: Log
 
-  init(dispatcher: Dispatcher, admission: TaskAddition.Admission) {
-    (self.dispatcher, self.admission) = (dispatcher, admission)
+  init(registry: BatchBook, renderer: BatchRenderer, admission: TaskAddition.Admission, log: Log) {
+    self.registry = registry
+    self.renderer = renderer
+    self.admission = admission
+    self.log = log
   }
 
   func take(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
@@ -23,11 +29,11 @@ final class AdditionEndpoint {
       switch intake.keys[key] {
       case .reading?: throw .keyInUse
       case .taken(let earlier, _)?: return compare(exchange, options, with: earlier, batch)
-      case nil: try dispatcher.book.lostKeys.check(key.within(batch: batch.id))
+      case nil: try registry.lostKeys.check(key.within(batch: batch.id))
       }
     }
     guard intake.state == .open else { throw .closedBatch(batch) }
-    let target = OpenBatch(batch: batch, intake: intake, dispatcher: dispatcher)
+    let target = OpenBatch(batch: batch, intake: intake, writer: registry.journal.writer, renderer: renderer)
     let addition = try TaskAddition(exchange, options, to: target, admission)
     if let key = options.scopedKey(of: exchange) { intake.reserve(key: key) }
     addition.start()
@@ -35,15 +41,14 @@ final class AdditionEndpoint {
 
   func close(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     guard batch.manifest.isOpen else { throw .closedBatch(batch) }
-    let dispatcher = dispatcher
     guard let intake = batch.intake else {
-      return exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher))
+      return exchange.respond(json: renderer.bytes(of: batch))
     }
-    if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
-    dispatcher.log.audit(.closeBatch, batch.id.text, by: exchange)
-    intake.close { problem in
+    if let trouble = registry.journal.engine.trouble { throw .noSpace(trouble) }
+    log.audit(.closeBatch, batch.id.text, by: exchange)
+    intake.close { [renderer] problem in
       if let problem { return exchange.respond(problem) }
-      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher))
+      exchange.respond(json: renderer.bytes(of: batch))
     }
   }
 
@@ -63,9 +68,9 @@ final class AdditionEndpoint {
   private func compare(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with earlier: BatchManifest.Addition, _ batch: BatchRecord
   ) {
-    options.compareBody(of: exchange, with: earlier.digest) { [dispatcher] isSame in
+    options.compareBody(of: exchange, with: earlier.digest) { [renderer] isSame in
       guard isSame else { return exchange.respond(.otherBody) }
-      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher, receipt: earlier.receipt))
+      exchange.respond(json: renderer.bytes(of: batch, receipt: earlier.receipt))
     }
   }
 
@@ -80,13 +85,14 @@ final class AdditionEndpoint {
 private struct OpenBatch: AdditionTarget {
   let batch: BatchRecord
   let intake: BatchIntake
-  let dispatcher: Dispatcher
+  let writer: JournalWriter
+  let renderer: BatchRenderer
 
   var defaults: [UInt8]? { batch.manifest.defaults }
   var refusal: Problem? { nil }
 
   /// Without its code, which would use up the exemption of a Python program before its first task.
-  var heldBytes: Int { batch.journal.account.footprint.stored - dispatcher.writer.machine.code(of: batch.id).byteCount }
+  var heldBytes: Int { batch.journal.account.footprint.stored - writer.machine.code(of: batch.id).byteCount }
 
   var overQuota: Problem {
     AdditionQuota.refusal(
@@ -100,7 +106,7 @@ private struct OpenBatch: AdditionTarget {
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
     intake.add(offer) { problem in
       if let problem { return completion(.failure(problem)) }
-      let document = BatchDocument.bytes(of: batch, dispatcher, receipt: intake.latestReceipt)
+      let document = renderer.bytes(of: batch, receipt: intake.latestReceipt)
       completion(.success(("/batches/\(batch.id.text)", document)))
     }
   }

@@ -1,7 +1,6 @@
 import Batch
 import Clockwork
 import JSON
-import Loop
 
 /// `awaited` in a batch's document: one host that holds the batch up, and why.
 struct AwaitedHost {
@@ -13,8 +12,7 @@ struct AwaitedHost {
   private let reason: WaitingReason?
 
   /// Also nil while the host's name is being read; a later call has it.
-  init?(of batch: BatchRecord, _ dispatcher: Dispatcher) {
-    let now = dispatcher.loop.now
+  init?(of batch: BatchRecord, _ dispatcher: Dispatcher, _ keyNames: KeyNames, at now: Instant) {
     guard batch.outcome == nil, now - batch.createdInstant >= Self.minimumAge else { return nil }
     let progress = dispatcher.progress(of: batch)
     let reason: WaitingReason? =
@@ -29,11 +27,11 @@ struct AwaitedHost {
       }
     case .hostDown, .limit, .dns, .connection, nil: break
     }
-    guard let index = dispatcher.machine.scheduler.exampleTask(of: batch.id, waitingFor: reason) ?? retried,
-      let key = dispatcher.machine.scheduler.status(ofTask: index, in: batch.id)?.key
+    guard let index = dispatcher.scheduler.exampleTask(of: batch.id, waitingFor: reason) ?? retried,
+      let key = dispatcher.scheduler.status(ofTask: index, in: batch.id)?.key
     else { return nil }
-    dispatcher.keyNames.learn([KeyNames.Example(key: key, batch: batch.id, index: index)])
-    guard let known = dispatcher.keyNames[key] else { return nil }
+    keyNames.learn([KeyNames.Example(key: key, batch: batch.id, index: index)])
+    guard let known = keyNames[key] else { return nil }
     (host, self.reason) = (known.name, reason)
   }
 

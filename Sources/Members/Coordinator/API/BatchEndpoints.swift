@@ -9,20 +9,30 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class BatchEndpoints {
-  let dispatcher: Dispatcher
-  private var book: BatchBook { dispatcher.book }
+  private let registry: BatchBook
+  private let controller: BatchController
+  private let renderer: BatchRenderer
+  private let taskRenderer: TaskRenderer
+  private let log: Log
 
-  init(dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+  init(registry: BatchBook, controller: BatchController, renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log)
+  {
+    self.registry = registry
+    self.controller = controller
+    self.renderer = renderer
+    self.taskRenderer = taskRenderer
+    self.log = log
+  }
 
   func find(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) -> BatchRecord {
-    guard let id, let batch = book[id] else { throw .noBatch(exchange.request.path) }
+    guard let id, let batch = registry[id] else { throw .noBatch(exchange.request.path) }
     return batch
   }
 
   func show(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
-    batch.journal.check { [dispatcher] in
-      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher, isDetailed: true))
+    batch.journal.check { [renderer] in
+      exchange.respond(json: renderer.bytes(of: batch, isDetailed: true))
     }
   }
 
@@ -38,7 +48,7 @@ final class BatchEndpoints {
       after = id
     }
     let segments = try query.choice("segments", of: ["true", "false"]) != "false"
-    BatchListing(exchange, dispatcher, state: state, segments: segments, limit: limit, after: after).go()
+    BatchListing(exchange, registry, renderer, state: state, segments: segments, limit: limit, after: after).go()
   }
 
   func index(_ text: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) -> Int {
@@ -55,7 +65,7 @@ final class BatchEndpoints {
   func showTask(_ id: UUIDv7?, index text: String, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
     let index = try index(text, in: batch, exchange)
-    TaskDocument.read(index, of: batch, dispatcher, redactsValue: exchange.needsRedaction) { document in
+    taskRenderer.read(index, of: batch, redactsValue: exchange.needsRedaction) { document in
       if let document { exchange.respond(json: document) } else { exchange.respond(.unreadable) }
     }
   }
@@ -64,7 +74,7 @@ final class BatchEndpoints {
   func delete(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let isPurge = try RequestQuery(exchange).flag("purge")
     // One that cannot be read can be deleted.
-    if isPurge, let id, book.isShelved(id) { return purge(id, exchange) }
+    if isPurge, let id, registry.isShelved(id) { return purge(id, exchange) }
     let batch = try find(id, exchange)
     if isPurge {
       guard batch.outcome != nil else {
@@ -76,16 +86,16 @@ final class BatchEndpoints {
       return purge(batch.id, exchange)
     }
     guard batch.outcome == nil else { return try show(id, exchange) }
-    dispatcher.log.audit(.cancelBatch, batch.id.text, by: exchange)
-    let answer = CancelAnswer(batch, dispatcher, exchange)
-    dispatcher.cancel(batch) { answer.isKept = true }
+    log.audit(.cancelBatch, batch.id.text, by: exchange)
+    let answer = CancelAnswer(batch, registry.journal, renderer, exchange)
+    controller.cancel(batch) { answer.isKept = true }
     answer.wait()
   }
 
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
-    dispatcher.log.audit(.purgeBatch, id.text, by: exchange)
-    let remove = { [book] in book.remove(id) { exchange.respond(status: 204) } }
-    if let queues = book.queues { queues.updateDeadLetters(of: id, remove) } else { remove() }
+    log.audit(.purgeBatch, id.text, by: exchange)
+    let remove = { [registry] in registry.remove(id) { exchange.respond(status: 204) } }
+    if let queues = registry.queues { queues.updateDeadLetters(of: id, remove) } else { remove() }
   }
 }
 
@@ -95,14 +105,20 @@ final class BatchEndpoints {
 /// Guarded by: the loop's thread. It lives in its batch's followers and its timer.
 private final class CancelAnswer: BatchFollower {
   private let batch: BatchRecord
-  private let dispatcher: Dispatcher
+  private let journal: Journal
+  private let renderer: BatchRenderer
+  private let loop: EventLoop
   private var exchange: HTTPExchange?
   private var timer: LoopTimer?
   /// Whether the wish is durable.
   var isKept = false
 
-  init(_ batch: BatchRecord, _ dispatcher: Dispatcher, _ exchange: HTTPExchange) {
-    (self.batch, self.dispatcher, self.exchange) = (batch, dispatcher, exchange)
+  init(_ batch: BatchRecord, _ journal: Journal, _ renderer: BatchRenderer, _ exchange: HTTPExchange) {
+    self.batch = batch
+    self.journal = journal
+    self.renderer = renderer
+    self.exchange = exchange
+    loop = exchange.loop
   }
 
   func wait() {
@@ -112,9 +128,9 @@ private final class CancelAnswer: BatchFollower {
   }
 
   private func awaitKeeping() {
-    timer = dispatcher.loop.schedule(after: CoordinatorLimits.cancelAnswer) { [self] in
+    timer = loop.schedule(after: CoordinatorLimits.cancelAnswer) { [self] in
       if isKept { return give() }
-      guard let trouble = dispatcher.book.journal.engine.trouble else { return awaitKeeping() }
+      guard let trouble = journal.engine.trouble else { return awaitKeeping() }
       batch.unfollow(self)
       exchange?.respond(Problem.cancelNotKept(trouble))
       exchange = nil
@@ -128,7 +144,7 @@ private final class CancelAnswer: BatchFollower {
   private func give() {
     batch.unfollow(self)
     timer?.cancel()
-    exchange?.respond(json: BatchDocument.bytes(of: batch, dispatcher))
+    exchange?.respond(json: renderer.bytes(of: batch))
     exchange = nil
   }
 }

@@ -10,7 +10,8 @@ import Net
 /// Guarded by: the loop's thread; each turn hands it to the next.
 final class BatchListing: @unchecked Sendable {
   private let exchange: HTTPExchange
-  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let renderer: BatchRenderer
   private let state: String?
   private let includesSegments: Bool
   private let limit: Int
@@ -20,16 +21,21 @@ final class BatchListing: @unchecked Sendable {
   private var documents: [[UInt8]] = []
   private var hasMore = false
 
-  init(_ exchange: HTTPExchange, _ dispatcher: Dispatcher, state: String?, segments: Bool, limit: Int, after: UUIDv7?) {
+  init(
+    _ exchange: HTTPExchange, _ registry: BatchBook, _ renderer: BatchRenderer, state: String?, segments: Bool,
+    limit: Int, after: UUIDv7?
+  ) {
     includesSegments = segments
-    (self.exchange, self.dispatcher) = (exchange, dispatcher)
+    self.exchange = exchange
+    self.registry = registry
+    self.renderer = renderer
     (self.state, self.limit, place) = (state, limit, after)
   }
 
   /// One more than is shown tells whether there are more.
   func go() {
     guard exchange.isOpen else { return }
-    let (found, last) = dispatcher.book.list(
+    let (found, last) = registry.list(
       before: place, state: state, segments: includesSegments, upTo: limit + 1 - ids.count,
       looks: CoordinatorLimits.batchesSwept)
     ids += found
@@ -42,10 +48,10 @@ final class BatchListing: @unchecked Sendable {
   private func describeNext() {
     guard exchange.isOpen else { return }
     guard documents.count < min(limit, ids.count) else { return answer() }
-    dispatcher.book.find(ids[documents.count]) { [self] batch in
+    registry.find(ids[documents.count]) { [self] batch in
       guard let batch else {
         // Dropped since it was found, or it cannot be read now.
-        guard dispatcher.book.isShelved(ids[documents.count]) else {
+        guard registry.isShelved(ids[documents.count]) else {
           ids.remove(at: documents.count)
           return later()
         }
@@ -53,7 +59,7 @@ final class BatchListing: @unchecked Sendable {
         documents.append(BatchDocument.unreadable(ids[documents.count]))
         return later()
       }
-      documents.append(BatchDocument.bytes(of: batch, dispatcher))
+      documents.append(renderer.bytes(of: batch))
       later()
     }
   }

@@ -12,20 +12,30 @@ final class CancellationEndpoint {
   private static let longestPoll = Duration.milliseconds(20)
 
   private let dispatcher: Dispatcher
+  private let keeper: ResultKeeper
+  private let renderer: BatchRenderer
+  private let taskRenderer: TaskRenderer
+  private let log: Log
 
-  init(dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+  init(dispatcher: Dispatcher, keeper: ResultKeeper, renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log) {
+    self.dispatcher = dispatcher
+    self.keeper = keeper
+    self.renderer = renderer
+    self.taskRenderer = taskRenderer
+    self.log = log
+  }
 
   /// Responds with the task once it is known how the cancellation went, or after a while with 202.
   func cancel(_ index: Int, of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     try cancel([index], listed: "\(index)", of: batch, exchange)
-    awaitOutcome(of: index, in: batch, exchange, until: dispatcher.loop.now + CoordinatorLimits.cancelAnswer)
+    awaitOutcome(of: index, in: batch, exchange, until: exchange.loop.now + CoordinatorLimits.cancelAnswer)
   }
 
   /// Does not wait: the tasks' results show how it went.
   func cancelMany(of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let list = RequestQuery(exchange)["index"] ?? ""
     try cancel(try Self.indexes(list), listed: list, of: batch, exchange)
-    exchange.respond(status: 202, json: BatchDocument.bytes(of: batch, dispatcher))
+    exchange.respond(status: 202, json: renderer.bytes(of: batch))
   }
 
   /// - Parameter list: the indexes for the audit log; nil when a request that was logged is applied again.
@@ -33,11 +43,11 @@ final class CancellationEndpoint {
     _ indexes: [Int], listed list: String?, of batch: BatchRecord, _ exchange: HTTPExchange
   ) throws(Problem) {
     let isConditional = try RequestQuery(exchange).choice("if", of: ["queued"]) != nil
-    guard !dispatcher.machine.takeover.holds(batch.id) else { throw .recovering }
+    guard !dispatcher.isRecovering(batch.id) else { throw .recovering }
     guard batch.outcome == nil else { return }
     if let list {
       let detail = "index=\(list)\(isConditional ? " if=queued" : "")"
-      dispatcher.log.audit(.cancelTasks, batch.id.text, detail: detail, by: exchange)
+      log.audit(.cancelTasks, batch.id.text, detail: detail, by: exchange)
     }
     dispatcher.feed(.cancelTasks(batch.id, TaskCancellation(indexes, isConditional ? .ifQueued : .always)))
   }
@@ -48,8 +58,8 @@ final class CancellationEndpoint {
     pause: Duration = .milliseconds(1)
   ) {
     guard let progress = dispatcher.task(index, of: batch), !progress.state.hasEnded else {
-      dispatcher.keeper.mark(batch) { [self] in respond(200, index, batch, exchange) }
-      return dispatcher.keeper.flush(batch)
+      keeper.mark(batch) { [self] in respond(200, index, batch, exchange) }
+      return keeper.flush(batch)
     }
     guard exchange.isOpen else { return }
     guard progress.isBeingCancelled || !progress.hasStarted || dispatcher.progress(of: batch).isCancelled else {
@@ -58,16 +68,16 @@ final class CancellationEndpoint {
           status: 409, code: "task_started", title: "The task has started",
           detail: "It keeps running; without ?if=queued it is interrupted.", instance: exchange.request.path))
     }
-    guard dispatcher.loop.now < deadline else { return respond(202, index, batch, exchange) }
+    guard exchange.loop.now < deadline else { return respond(202, index, batch, exchange) }
     // A task that is queued again has lost the request.
     if !progress.isBeingCancelled { try? cancel([index], listed: nil, of: batch, exchange) }
-    dispatcher.loop.schedule(after: pause) { [self] in
+    exchange.loop.schedule(after: pause) { [self] in
       awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 5 / 4, Self.longestPoll))
     }
   }
 
   private func respond(_ status: Int, _ index: Int, _ batch: BatchRecord, _ exchange: HTTPExchange) {
-    TaskDocument.read(index, of: batch, dispatcher, redactsValue: false) { document in
+    taskRenderer.read(index, of: batch, redactsValue: false) { document in
       if let document { exchange.respond(status: status, json: document) } else { exchange.respond(.unreadable) }
     }
   }

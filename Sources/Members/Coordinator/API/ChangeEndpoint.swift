@@ -76,10 +76,24 @@ struct ChangeDocument: Equatable {
   }
 }
 
-extension BatchEndpoints {
+/// `PATCH /batches/{id}`.
+///
+/// Guarded by: the loop's thread.
+final class ChangeEndpoint {
+  private let dispatcher: Dispatcher
+  private let leases: LeaseBroker
+  private let renderer: BatchRenderer
+  private let changer: BatchChanger
+
+  init(dispatcher: Dispatcher, leases: LeaseBroker, renderer: BatchRenderer, changer: BatchChanger) {
+    self.dispatcher = dispatcher
+    self.leases = leases
+    self.renderer = renderer
+    self.changer = changer
+  }
+
   /// Changes a batch that runs, and answers once a coordinator that is started again would know of it.
-  func change(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
-    let batch = try find(id, exchange)
+  func change(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     try exchange.requireJSONBody()
     exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { [self] result in
       do throws(Problem) {
@@ -100,14 +114,14 @@ extension BatchEndpoints {
     }
     // The target of redirects is in no task, but has a lease.
     let named = batch.isOpen ? [] : document.change.limits.keys.filter { $0 != BatchOverride.wildcardKey }
-    let keys = named.filter { !dispatcher.leases.isLeased(key: $0) }.sorted()
-    if let key = dispatcher.machine.scheduler.unknownKeys(among: keys, in: batch.id).first {
+    let keys = named.filter { !leases.isLeased(key: $0) }.sorted()
+    if let key = dispatcher.scheduler.unknownKeys(among: keys, in: batch.id).first {
       throw .badRequest(
         "No task of the batch has the key '\(key)'. The key is a task's `key` field; with \"@host\" or --limit, "
           + "it is the host of the task's URL, without the port.",
         pointer: JSONPointer(tokens: ["limits", key]).description)
     }
-    let request = ChangeRequest(document, dispatcher, exchange) { batch.outcome == nil ? [batch] : [] }
-    try request.start(auditedAs: .batch(batch.id)) { [dispatcher] in BatchDocument.bytes(of: batch, dispatcher) }
+    let request = ChangeRequest(document: document, exchange: exchange) { batch.outcome == nil ? [batch] : [] }
+    try changer.start(request, auditedAs: .batch(batch.id)) { [renderer] in renderer.bytes(of: batch) }
   }
 }

@@ -33,7 +33,7 @@ final class CodeEndpoint {
       switch body {
       case .failure(let error): finish(Problem(error))
       case .success(let bytes):
-        BackgroundThread.offloadIfLarge(bytes.count, on: dispatcher.loop, { Digest.sha256(bytes) }) { [self] actual in
+        BackgroundThread.offloadIfLarge(bytes.count, on: exchange.loop, { Digest.sha256(bytes) }) { [self] actual in
           guard actual == hash else { return finish(.badRequest("The body's SHA-256 is \(actual); use that path.")) }
           store(ShippedCode(hash: hash, bytes: bytes), in: batch, finish)
         }

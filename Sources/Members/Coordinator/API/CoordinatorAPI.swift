@@ -3,6 +3,7 @@ import Clockwork
 import Gossip
 import HTTP
 import JSON
+import Loop
 import Net
 
 /// The coordinator's HTTP API: finds what a request is about and hands it there.
@@ -28,18 +29,12 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     var hasDatabase = false
   }
 
-  private let batches: BatchEndpoints
-  private let submissions: SubmissionEndpoint
-  private let additions: AdditionEndpoint
-  private let cancellations: CancellationEndpoint
-  private let code: CodeEndpoint
-  private let results: ResultEndpoints
-  private let pools: PoolEndpoints
-  private let queues: QueueEndpoints
-  private let hosts: HostListing
-  private let backups: BackupEndpoint
-  let problems: ProblemWatch
-  let feed: DashboardFeed
+  let endpoints: Endpoints
+  private let registry: BatchBook
+  private let pools: PoolBook
+  private let fencing: Fencing
+  private let renderer: BatchRenderer
+  private let log: Log
   /// `GET /openapi.json`, made when it is first asked for: a coordinator starts sooner without it.
   private lazy var description = CoordinatorDescription.json()
   /// Nil until the coordinator has found its place in the cluster.
@@ -47,29 +42,19 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private(set) var isDraining = false
 
   init(
-    dispatcher: Dispatcher, journal: Journal, creator: BatchCreator, pools book: PoolBook,
-    queues registry: QueueRegistry, memory: Int,
-    folder: JournalFolder?
+    _ endpoints: Endpoints, registry: BatchBook, pools: PoolBook, fencing: Fencing, renderer: BatchRenderer, log: Log
   ) {
-    let (room, quota) = (CallRoom(memory: memory), AdditionQuota(journal: journal, keep: dispatcher.book.keep))
-    batches = BatchEndpoints(dispatcher: dispatcher)
-    submissions = SubmissionEndpoint(dispatcher: dispatcher, journal: journal, creator: creator, pools: book)
-    let admission = TaskAddition.Admission(book: dispatcher.book, room: room, quota: quota)
-    additions = AdditionEndpoint(dispatcher: dispatcher, admission: admission)
-    queues = QueueEndpoints(registry, admission: admission)
-    cancellations = CancellationEndpoint(dispatcher: dispatcher)
-    code = CodeEndpoint(dispatcher: dispatcher, journal: journal, room: room)
-    results = ResultEndpoints(dispatcher: dispatcher)
-    pools = PoolEndpoints(book, journal: journal, room: room, quota: quota)
-    backups = BackupEndpoint(folder: folder, pools: book)
-    hosts = HostListing(dispatcher, dispatcher.keyNames)
-    problems = ProblemWatch(dispatcher, registry, quota)
-    feed = DashboardFeed(dispatcher, problems)
+    self.endpoints = endpoints
+    self.registry = registry
+    self.pools = pools
+    self.fencing = fencing
+    self.renderer = renderer
+    self.log = log
   }
 
   func serve(_ surroundings: Surroundings) {
     self.surroundings = surroundings
-    feed.begin(surroundings)
+    endpoints.dashboard.begin(surroundings)
   }
 
   /// The surroundings hold the service, which holds this API.
@@ -77,16 +62,16 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   /// The journal got into trouble, or out of it.
   func journalChanged() {
-    let journal = pools.book.journal
+    let journal = registry.journal
     if let trouble = journal.engine.trouble { journal.writer.refusePending(trouble) }
-    pools.book.journalChanged()
-    backups.journalChanged()
+    pools.journalChanged()
+    endpoints.backups.journalChanged()
   }
 
   /// New batches are refused from here on.
   func drain() {
     isDraining = true
-    pools.book.drain()
+    pools.drain()
   }
 
   func role(for request: HTTPRequestHead) -> AccessRole? {
@@ -99,9 +84,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     guard let caller = exchange.caller, caller.role < .operate, !exchange.request.isSafe, let id = route.batch else {
       return
     }
-    let book = batches.dispatcher.book
-    guard let batch = book[id] else {
-      if book.isShelved(id) { throw .forbidden(caller, requiring: .operate) }
+    guard let batch = registry[id] else {
+      if registry.isShelved(id) { throw .forbidden(caller, requiring: .operate) }
       return
     }
     if batch.manifest.owner != caller.name { throw .others("batch", caller) }
@@ -109,7 +93,6 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   /// While another coordinator is in charge, this one is not ready, and its batches and pools are read-only.
   private func checkStanding(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
-    let fencing = batches.dispatcher.fencing
     guard let refusal = fencing.refusal else { return }
     switch (route, fencing.standing) {
     case (.ready, _): throw refusal
@@ -134,11 +117,10 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       return exchange.respond(json: Self.alive)
     }
     if DashboardPage.isWanted(at: route, by: exchange) { return DashboardPage.respond(to: exchange) }
-    let book = batches.dispatcher.book
-    guard let id = route.batch, book.isShelved(id) else { return serve(exchange, route, surroundings) }
-    book.find(id) { [self] batch in
+    guard let id = route.batch, registry.isShelved(id) else { return serve(exchange, route, surroundings) }
+    registry.find(id) { [self] batch in
       // One that cannot be read can be deleted.
-      if batch == nil, book.isShelved(id), exchange.request.method != "DELETE" {
+      if batch == nil, registry.isShelved(id), exchange.request.method != "DELETE" {
         exchange.respond(.unreadable)
       } else {
         serve(exchange, route, surroundings)
@@ -150,7 +132,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     do throws(Problem) {
       try checkOwner(exchange, route)
       try checkStanding(exchange, route)
-      try queues.checkSegment(route, method: exchange.request.method)
+      try endpoints.queues.checkSegment(route, method: exchange.request.method)
       try answer(exchange, route, surroundings)
     } catch { exchange.respond(error) }
   }
@@ -161,58 +143,58 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     switch (route, exchange.request.method) {
     case (.batches, "POST"):
       guard !isDraining else { throw .draining }
-      try submissions.take(exchange)
+      try endpoints.submissions.take(exchange)
     case (.batches, _):
-      guard let key = RequestQuery(exchange)["idempotency_key"] else { return try batches.list(exchange) }
-      try submissions.lookUp(key: key, exchange)
-    case (.batch(let id), "DELETE"): try batches.delete(id, exchange)
-    case (.batch(let id), "PATCH"): try batches.change(id, exchange)
-    case (.batch(let id), _): try batches.show(id, exchange)
-    case (.results(let id), _): try results.list(batches.find(id, exchange), exchange)
-    case (.summary(let id), _): try results.summarize(batches.find(id, exchange), exchange)
-    case (.errors(let id), _): try results.listErrors(batches.find(id, exchange), exchange)
+      guard let key = RequestQuery(exchange)["idempotency_key"] else { return try endpoints.batches.list(exchange) }
+      try endpoints.submissions.lookUp(key: key, exchange)
+    case (.batch(let id), "DELETE"): try endpoints.batches.delete(id, exchange)
+    case (.batch(let id), "PATCH"): try endpoints.changes.change(find(id, exchange), exchange)
+    case (.batch(let id), _): try endpoints.batches.show(id, exchange)
+    case (.results(let id), _): try endpoints.results.list(find(id, exchange), exchange)
+    case (.summary(let id), _): try endpoints.results.summarize(find(id, exchange), exchange)
+    case (.errors(let id), _): try endpoints.results.listErrors(find(id, exchange), exchange)
     case (.retry(let id), _):
       guard !isDraining else { throw .draining }
-      try submissions.retry(batches.find(id, exchange), exchange)
-    case (.retries(let id), _): try RetryListing.respond(to: exchange, source: id, batches.dispatcher.book)
+      try endpoints.submissions.retry(find(id, exchange), exchange)
+    case (.retries(let id), _): try RetryListing.respond(to: exchange, source: id, registry)
     case (.retryable(let id), _):
-      try RetryPreview.start(of: batches.find(id, exchange), batches.dispatcher.book, exchange)
-    case (.clusterEvents, _): feed.add(exchange)
-    case (.problems, _): exchange.respond(json: problems.document)
-    case (.hosts, _): try hosts.list(exchange)
-    case (.activity(let id), _): results.showActivity(try batches.find(id, exchange), exchange)
-    case (.report(let id), _): results.report(try batches.find(id, exchange), exchange)
+      try RetryPreview.start(of: find(id, exchange), registry, exchange)
+    case (.clusterEvents, _): endpoints.dashboard.add(exchange)
+    case (.problems, _): exchange.respond(json: endpoints.problems.document)
+    case (.hosts, _): try endpoints.hosts.list(exchange)
+    case (.activity(let id), _): endpoints.reports.showActivity(try find(id, exchange), exchange)
+    case (.report(let id), _): endpoints.reports.report(try find(id, exchange), exchange)
     case (.dashboard, _): DashboardPage.respond(to: exchange)
     case (.asset(let name), _): try DashboardPage.respond(to: exchange, asset: name)
-    case (.events(let id), _): EventStream.start(try batches.find(id, exchange), batches.dispatcher, exchange)
+    case (.events(let id), _): EventStream.start(try find(id, exchange), renderer, exchange)
     case (.task(let id, let index), "DELETE"):
-      let batch = try batches.find(id, exchange)
-      try cancellations.cancel(batches.index(index, in: batch, exchange), of: batch, exchange)
-    case (.task(let id, let index), _): try batches.showTask(id, index: index, exchange)
-    case (.tasks(let id), "DELETE"): try cancellations.cancelMany(of: batches.find(id, exchange), exchange)
+      let batch = try find(id, exchange)
+      try endpoints.cancellations.cancel(endpoints.batches.index(index, in: batch, exchange), of: batch, exchange)
+    case (.task(let id, let index), _): try endpoints.batches.showTask(id, index: index, exchange)
+    case (.tasks(let id), "DELETE"): try endpoints.cancellations.cancelMany(of: find(id, exchange), exchange)
     case (.code(let id, let hash), _):
       guard !isDraining else { throw .drainingOpen }
-      try code.store(hash, in: batches.find(id, exchange), exchange)
-    case (.tasks(let id), "GET"), (.tasks(let id), "HEAD"): try TaskSearch(batches.find(id, exchange), exchange).go()
+      try endpoints.code.store(hash, in: find(id, exchange), exchange)
+    case (.tasks(let id), "GET"), (.tasks(let id), "HEAD"): try TaskSearch(find(id, exchange), exchange).go()
     case (.tasks(let id), _):
       guard !isDraining else { throw .drainingOpen }
-      try additions.take(batches.find(id, exchange), exchange)
-    case (.close(let id), _): try additions.close(batches.find(id, exchange), exchange)
-    case (.pools, _): try pools.list(exchange)
-    case (.pool(let name), "DELETE"): try pools.delete(name, exchange)
-    case (.pool(let name), _): try pools.show(name, exchange)
+      try endpoints.additions.take(find(id, exchange), exchange)
+    case (.close(let id), _): try endpoints.additions.close(find(id, exchange), exchange)
+    case (.pools, _): try endpoints.pools.list(exchange)
+    case (.pool(let name), "DELETE"): try endpoints.pools.delete(name, exchange)
+    case (.pool(let name), _): try endpoints.pools.show(name, exchange)
     case (.poolItems(let name), _):
       guard !isDraining else { throw .drainingPool }
-      try pools.take(name, exchange)
-    case (.poolClose(let name), _): try pools.close(name, exchange)
+      try endpoints.pools.take(name, exchange)
+    case (.poolClose(let name), _): try endpoints.pools.close(name, exchange)
     case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _), (.queueErrors, _),
       (.queueRetry, _), (.queueRetryable, _):
-      try queues.serve(exchange, route, isDraining: isDraining)
+      try endpoints.queues.serve(exchange, route, isDraining: isDraining)
     case (.nodes, _): surroundings.nodes(exchange)
     case (.node(let name), _): surroundings.node(exchange, name)
     case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)
     case (.keys, _): surroundings.keys(exchange)
-    case (.backup, _): try backups.start(exchange)
+    case (.backup, _): try endpoints.backups.start(exchange)
     case (.takeover, _): try takeOver(exchange)
     case (.taskTypes, _): surroundings.taskTypes(exchange)
     case (.status, _): exchange.respond(json: surroundings.status())
@@ -224,6 +206,10 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     }
   }
 
+  private func find(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) -> BatchRecord {
+    try endpoints.batches.find(id, exchange)
+  }
+
   private func reportReadiness(_ exchange: HTTPExchange, _ surroundings: Surroundings) throws(Problem) {
     guard !isDraining else { throw .draining }
     if let problem = surroundings.unready() { throw problem }
@@ -231,9 +217,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   }
 
   private func takeOver(_ exchange: HTTPExchange) throws(Problem) {
-    let fencing = batches.dispatcher.fencing
     let reusesItems = try RequestQuery(exchange).flag("reuse_items")
-    batches.dispatcher.log.audit(.takeover, "self", detail: reusesItems ? "reuse_items" : nil, by: exchange)
+    log.audit(.takeover, "self", detail: reusesItems ? "reuse_items" : nil, by: exchange)
     fencing.feed(.takeOver(reusesItems: reusesItems))
     exchange.respond(status: 202, json: Array(#"{"standing":"\#(fencing.standing.name)"}"#.utf8))
   }

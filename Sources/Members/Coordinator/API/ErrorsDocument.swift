@@ -1,7 +1,6 @@
 import Batch
 import Clockwork
 import JSON
-import Loop
 import Messages
 
 /// `GET /batches/{id}/errors` as JSON.
@@ -13,14 +12,14 @@ struct ErrorsDocument {
   /// Those of results, then those of failing attempts. Redaction replaces them one for one.
   var groups: [JSONValue]
 
-  init(_ errors: ErrorGroups, of batch: BatchRecord, _ dispatcher: Dispatcher) {
+  init(_ errors: ErrorGroups, of batch: BatchRecord, _ dispatcher: Dispatcher, at now: Instant) {
     (self.batch, self.errors) = (batch, errors)
     let progress = dispatcher.progress(of: batch)
-    let failing = batch.failingAttempts(progress, at: dispatcher.loop.now)?.groups ?? []
-    let suspended = dispatcher.machine.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
+    let failing = batch.failingAttempts(progress, at: now)?.groups ?? []
+    let suspended = dispatcher.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
     let blame = NodeBlame(
       errors, ok: progress.counts.ok, resultsByNode: batch.figures.nodeCounts,
-      ejected: dispatcher.machine.scheduler.ejectedNodes.map(\.name),
+      ejected: dispatcher.scheduler.ejectedNodes.map(\.name),
       suspended: Dictionary(uniqueKeysWithValues: suspended))
     let listed =
       errors.groups.sorted { $0.count > $1.count } + failing.sorted { $0.count > $1.count }.prefix(Self.mostFailing)

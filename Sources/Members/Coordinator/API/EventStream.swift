@@ -18,16 +18,18 @@ final class EventStream: BatchFollower, @unchecked Sendable {
 
   private let exchange: HTTPExchange
   private let batch: BatchRecord
-  private let dispatcher: Dispatcher
+  private let renderer: BatchRenderer
   private var timer: LoopTimer?
   private var sentAt = Instant.zero
 
-  static func start(_ batch: BatchRecord, _ dispatcher: Dispatcher, _ exchange: HTTPExchange) {
-    EventStream(batch, dispatcher, exchange).start()
+  static func start(_ batch: BatchRecord, _ renderer: BatchRenderer, _ exchange: HTTPExchange) {
+    EventStream(batch, renderer, exchange).start()
   }
 
-  private init(_ batch: BatchRecord, _ dispatcher: Dispatcher, _ exchange: HTTPExchange) {
-    (self.batch, self.dispatcher, self.exchange) = (batch, dispatcher, exchange)
+  private init(_ batch: BatchRecord, _ renderer: BatchRenderer, _ exchange: HTTPExchange) {
+    self.batch = batch
+    self.renderer = renderer
+    self.exchange = exchange
   }
 
   private func start() {
@@ -57,7 +59,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
     if isLast || !exchange.isCongested {
       let id = isLast ? Self.lastID : "\(batch.resultCount)"
       var bytes = Array("event: \(isLast ? "end" : "progress")\ndata: ".utf8)
-      bytes += BatchDocument.bytes(of: batch, dispatcher)
+      bytes += renderer.bytes(of: batch)
       bytes += "\nid: \(id)\n\n".utf8
       exchange.write(bytes)
     }

@@ -8,13 +8,18 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class PoolEndpoints {
-  let book: PoolBook
+  fileprivate let book: PoolBook
+  private let registry: BatchBook
   fileprivate let journal: Journal
   fileprivate let room: CallRoom
   fileprivate let quota: AdditionQuota
 
-  init(_ book: PoolBook, journal: Journal, room: CallRoom, quota: AdditionQuota) {
-    (self.book, self.journal, self.room, self.quota) = (book, journal, room, quota)
+  init(_ book: PoolBook, registry: BatchBook, journal: Journal, room: CallRoom, quota: AdditionQuota) {
+    self.book = book
+    self.registry = registry
+    self.journal = journal
+    self.room = room
+    self.quota = quota
   }
 
   private func find(_ name: String, _ exchange: HTTPExchange) throws(Problem) -> PoolRecord {
@@ -76,7 +81,7 @@ final class PoolEndpoints {
       switch book.use(ofKey: key, name) {
       case .reading?: throw .keyInUse
       case .taken(let earlier, _)?: return compare(exchange, options, with: earlier.digest, name)
-      case nil: try book.dispatcher.book.lostKeys.check(key.within(pool: name))
+      case nil: try registry.lostKeys.check(key.within(pool: name))
       }
     }
     let call = ItemCall(exchange, options, to: name, self)
@@ -87,7 +92,7 @@ final class PoolEndpoints {
 
   fileprivate var trouble: Problem? { journal.engine.trouble.map { .noSpace($0) } }
 
-  fileprivate var isFull: Bool { !book.dispatcher.book.makeRoom() }
+  fileprivate var isFull: Bool { !registry.makeRoom() }
 
   /// The key was used before: the same call is answered as it was, another one is refused.
   private func compare(

@@ -6,9 +6,30 @@ import Loop
 import Net
 
 /// `/batches/{id}/activity`, and `/batches/{id}/report`, which has that inside.
-extension ResultEndpoints {
+///
+/// Guarded by: the loop's thread.
+final class ReportEndpoints {
   /// Failed tasks that a report shows whole: one of each kind, the most frequent ones'.
   private static let mostExamples = 20
+
+  private let dispatcher: Dispatcher
+  private let nodes: NodeRegistry
+  private let results: ResultEndpoints
+  private let renderer: BatchRenderer
+  private let taskRenderer: TaskRenderer
+  private let loop: EventLoop
+
+  init(
+    dispatcher: Dispatcher, nodes: NodeRegistry, results: ResultEndpoints, renderer: BatchRenderer,
+    taskRenderer: TaskRenderer, loop: EventLoop
+  ) {
+    self.dispatcher = dispatcher
+    self.nodes = nodes
+    self.results = results
+    self.renderer = renderer
+    self.taskRenderer = taskRenderer
+    self.loop = loop
+  }
 
   func showActivity(_ batch: BatchRecord, _ exchange: HTTPExchange) {
     gatherActivity(of: batch) { exchange.respond(json: $0) }
@@ -16,14 +37,14 @@ extension ResultEndpoints {
 
   /// All that is known of the batch as a page that needs no server.
   func report(_ batch: BatchRecord, _ exchange: HTTPExchange) {
-    gatherErrors(of: batch, for: exchange, redacts: true) { [self] errors in
+    results.gatherErrors(of: batch, for: exchange, redacts: true) { [self] errors in
       let kinds = (batch.errors?.groups ?? []).sorted { $0.count > $1.count }.prefix(Self.mostExamples)
       gatherTasks(kinds.compactMap(\.examples.first), of: batch) { [self] examples in
-        gatherActivity(of: batch) { [dispatcher] activity in
+        gatherActivity(of: batch) { [renderer] activity in
           var writer = JSONWriter()
           writer.object {
             $0.member("at", WallClock.now.rfc3339)
-            $0.member("batch", raw: BatchDocument.bytes(of: batch, dispatcher)[...])
+            $0.member("batch", raw: renderer.bytes(of: batch)[...])
             $0.member("errors", raw: errors[...])
             $0.member("activity", raw: activity[...])
             $0.object("examples") { object in
@@ -37,7 +58,7 @@ extension ResultEndpoints {
   }
 
   private func gatherActivity(of batch: BatchRecord, _ then: @escaping ([UInt8]) -> Void) {
-    let activity = BatchActivity(batch, dispatcher)
+    let activity = BatchActivity(batch, dispatcher.scheduler, nodeMarks: nodes.marks, at: loop.now)
     // What cannot be read now lacks its name, and nothing else.
     batch.journal.readTasks(activity.tasks) { read in then(activity.json((try? read.get()) ?? JournalTasks())) }
   }
@@ -48,7 +69,7 @@ extension ResultEndpoints {
     _ then: @escaping ([(Int, [UInt8])]) -> Void
   ) {
     guard let index = indexes.first else { return then(found) }
-    TaskDocument.read(index, of: batch, dispatcher, redactsValue: true) { [self] document in
+    taskRenderer.read(index, of: batch, redactsValue: true) { [self] document in
       let found = found + (document.map { [(index, $0)] } ?? [])
       gatherTasks(Array(indexes.dropFirst()), of: batch, found: found, then)
     }

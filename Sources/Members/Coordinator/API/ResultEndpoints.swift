@@ -9,9 +9,19 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class ResultEndpoints {
-  let dispatcher: Dispatcher
+  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let fencing: Fencing
+  private let renderer: BatchRenderer
 
-  init(dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer) {
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.keeper = keeper
+    self.fencing = fencing
+    self.renderer = renderer
+  }
 
   func list(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
@@ -31,8 +41,20 @@ final class ResultEndpoints {
     guard !sendsHeartbeats || selection.format == .lines else {
       throw .badRequest("?heartbeat= sends empty lines, which would be rows in CSV; omit it with ?format=csv.")
     }
-    ResultStream(exchange, batch, dispatcher, order: order, selection: selection, follows: follows)
-      .start(sendsHeartbeats: sendsHeartbeats)
+    let options = ResultStream.Options(order: order, selection: selection, follows: follows)
+    stream(batch, options, to: exchange).start(sendsHeartbeats: sendsHeartbeats)
+  }
+
+  /// Responds to a submission with all results of its batch as they arrive, and then with the batch's summary.
+  func follow(_ batch: BatchRecord, _ exchange: HTTPExchange, headers: HTTPHeaders) {
+    stream(batch, ResultStream.Options(follows: true, endsWithSummary: true), to: exchange).start(headers: headers)
+  }
+
+  private func stream(_ batch: BatchRecord, _ options: ResultStream.Options, to exchange: HTTPExchange) -> ResultStream
+  {
+    ResultStream(
+      exchange, batch, options, dispatcher: dispatcher, registry: registry, keeper: keeper, fencing: fencing,
+      renderer: renderer)
   }
 
   func summarize(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
@@ -70,7 +92,7 @@ final class ResultEndpoints {
     of batch: BatchRecord, for exchange: HTTPExchange, redacts: Bool, _ then: @escaping ([UInt8]) -> Void
   ) {
     let finish = { [dispatcher] (errors: ErrorGroups) in
-      var document = ErrorsDocument(errors, of: batch, dispatcher)
+      var document = ErrorsDocument(errors, of: batch, dispatcher, at: exchange.loop.now)
       guard redacts else { return then(document.bytes) }
       ResultRedaction(
         document.groups.map { ($0["examples"]?.elements?.first?.int ?? 0, $0) }, of: batch, on: exchange.loop

@@ -13,6 +13,14 @@ import Net
 final class ResultStream: BatchFollower, @unchecked Sendable {
   enum Order { case completion(after: Int), index(from: Int) }
 
+  struct Options {
+    var order = Order.completion(after: 0)
+    var selection = ResultSelection.all
+    /// Whether the stream waits for further results until the batch ends.
+    var follows: Bool
+    var endsWithSummary = false
+  }
+
   private enum Position {
     /// The results up to this `seq` were written.
     case seq(Int)
@@ -28,6 +36,10 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private let exchange: HTTPExchange
   private let batch: BatchRecord
   private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let fencing: Fencing
+  private let renderer: BatchRenderer
   private let selection: ResultSelection
   private let follows: Bool
   private let endsWithSummary: Bool
@@ -41,14 +53,21 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private var heartbeat: LoopTimer?
 
   init(
-    _ exchange: HTTPExchange, _ batch: BatchRecord, _ dispatcher: Dispatcher,
-    order: Order = .completion(after: 0), selection: ResultSelection = .all, follows: Bool,
-    endsWithSummary: Bool = false
+    _ exchange: HTTPExchange, _ batch: BatchRecord, _ options: Options, dispatcher: Dispatcher, registry: BatchBook,
+    keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer
   ) {
-    (self.exchange, self.batch, self.dispatcher, self.selection) = (exchange, batch, dispatcher, selection)
-    (self.follows, self.endsWithSummary) = (follows, endsWithSummary)
+    self.exchange = exchange
+    self.batch = batch
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.keeper = keeper
+    self.fencing = fencing
+    self.renderer = renderer
+    selection = options.selection
+    follows = options.follows
+    endsWithSummary = options.endsWithSummary
     position =
-      switch order {
+      switch options.order {
       case .completion(let after): .seq(after)
       case .index(let first): .index(first)
       }
@@ -61,9 +80,9 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     // Who asks for the head alone is not kept waiting for the body's end.
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
     exchange.startStream(status: 200, headers: headers)
-    dispatcher.readers += 1
+    keeper.readers += 1
     batch.reads.streams += 1
-    batch.reads.latest = dispatcher.book.worked.now
+    batch.reads.latest = registry.worked.now
     exchange.onAbort { [self] in end() }
     exchange.write(selection.header)
     if follows { batch.follow(self) }
@@ -117,11 +136,11 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       }
     // In the order of index, all results come from the journal.
     let read = if case .seq(let seq) = position { seq } else { Int.max }
-    dispatcher.keeper.didRead(batch, through: read)
+    keeper.didRead(batch, through: read)
     guard !hasNext else { return true }
     if wasOver || !follows {
       finish()
-    } else if dispatcher.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
+    } else if fencing.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
       // The batch has not ended and will not continue here. An aborted response tells the client so.
       end()
       exchange.abort()
@@ -133,7 +152,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     let last = batch.resultCount
     guard seq < last else { return false }
     isReading = true
-    if let lines = dispatcher.keeper.recent.lines(of: batch.id, after: seq, upTo: CoordinatorLimits.readBytes) {
+    if let lines = keeper.recent.lines(of: batch.id, after: seq, upTo: CoordinatorLimits.readBytes) {
       position = .seq(seq + lines.count)
       take(lines)
       return true
@@ -179,7 +198,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   private func take(_ lines: [ResultLine]) {
     failedReads = 0
-    batch.reads.latest = dispatcher.book.worked.now
+    batch.reads.latest = registry.worked.now
     let chosen = selection.statuses.map { statuses in lines.filter { statuses.contains($0.status) } } ?? lines
     guard exchange.needsRedaction else { return send(chosen) }
     ResultRedaction(lines: chosen, of: batch, on: exchange.loop) { [self] redacted in
@@ -209,7 +228,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     if batch.outcome != nil, selection.statuses == nil { batch.reads.reachedEnd = true }
     if endsWithSummary, batch.outcome != nil {
       var writer = JSONWriter()
-      writer.object { $0.member("summary") { BatchDocument.write(batch, dispatcher, into: &$0) } }
+      writer.object { $0.member("summary") { renderer.write(batch, into: &$0) } }
       writer.endLine()
       exchange.write(writer.bytes)
     }
@@ -222,9 +241,9 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     isOver = true
     heartbeat?.cancel()
     heartbeat = nil
-    dispatcher.readers -= 1
+    keeper.readers -= 1
     batch.reads.streams -= 1
     batch.unfollow(self)
-    dispatcher.keeper.unfollowed(batch)
+    keeper.unfollowed(batch)
   }
 }

@@ -10,13 +10,29 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class SubmissionEndpoint {
-  private let dispatcher: Dispatcher
+  private let registry: BatchBook
   private let journal: Journal
   private let creator: BatchCreator
   private let pools: PoolBook
+  private let secrets: SecretStore
+  private let fencing: Fencing
+  private let renderer: BatchRenderer
+  private let results: ResultEndpoints
+  private let log: Log
 
-  init(dispatcher: Dispatcher, journal: Journal, creator: BatchCreator, pools: PoolBook) {
-    (self.dispatcher, self.journal, self.creator, self.pools) = (dispatcher, journal, creator, pools)
+  init(
+    registry: BatchBook, journal: Journal, creator: BatchCreator, pools: PoolBook, secrets: SecretStore,
+    fencing: Fencing, renderer: BatchRenderer, results: ResultEndpoints, log: Log
+  ) {
+    self.registry = registry
+    self.journal = journal
+    self.creator = creator
+    self.pools = pools
+    self.secrets = secrets
+    self.fencing = fencing
+    self.renderer = renderer
+    self.results = results
+    self.log = log
   }
 
   /// `GET /batches?idempotency_key=`: what became of a submission whose response was lost.
@@ -24,22 +40,22 @@ final class SubmissionEndpoint {
     func respond(_ batch: BatchRecord?) {
       var writer = JSONWriter()
       writer.object { page in
-        page.array("batches") { if let batch { $0.raw(BatchDocument.bytes(of: batch, dispatcher)) } }
+        page.array("batches") { if let batch { $0.raw(renderer.bytes(of: batch)) } }
         page.member("idempotency_key", key)
       }
       exchange.respond(json: writer.bytes)
     }
     // A coordinator with stale data may lack the batch.
-    if let refusal = dispatcher.fencing.refusal { throw refusal }
+    if let refusal = fencing.refusal { throw refusal }
     let scoped = ScopedKey(key, owner: exchange.caller?.name)
-    switch dispatcher.book.use(ofKey: scoped) {
+    switch registry.use(ofKey: scoped) {
     case nil:
-      try dispatcher.book.lostKeys.check(scoped)
+      try registry.lostKeys.check(scoped)
       respond(nil)
     case .reading?: throw .keyInUse
     case .gone?: throw .batchGone(key)
     case .taken(_, let id)?:
-      dispatcher.book.find(id) { if $0 == nil { exchange.respond(.unreadable) } else { respond($0) } }
+      registry.find(id) { if $0 == nil { exchange.respond(.unreadable) } else { respond($0) } }
     }
   }
 
@@ -49,7 +65,7 @@ final class SubmissionEndpoint {
   {
     guard let text = RequestQuery(exchange)["inherit"] else { return try body(nil) }
     guard let id = UUIDv7(text) else { throw .badParameter("inherit", text, "a batch ID") }
-    dispatcher.book.find(id) { batch in
+    registry.find(id) { batch in
       do throws(Problem) {
         guard let batch else { throw .noBatch("/batches/\(text)") }
         try Self.checkOwner(of: batch, exchange)
@@ -80,7 +96,7 @@ final class SubmissionEndpoint {
       (draft.resultsTo, draft.tasks.defaults) = (options.resultsTo, options.defaults)
       (draft.secrets, draft.change.stopAfter) = (options.secrets, options.stopAfter)
       func read(by lines: some LineDraft) {
-        let submission = BatchSubmission(exchange, options, draft, readBy: lines, self, journal, room: dispatcher.book)
+        let submission = BatchSubmission(exchange, options, draft, readBy: lines, self, journal, room: registry)
         TaskReading(exchange, options, for: submission).start()
       }
       if hasLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
@@ -93,12 +109,12 @@ final class SubmissionEndpoint {
   func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)
     -> Problem?
   {
-    if isExclusive, let rival = dispatcher.book.retries.rival(of: draft.id, draft.retryLinks, for: owner) {
+    if isExclusive, let rival = registry.retries.rival(of: draft.id, draft.retryLinks, for: owner) {
       return Problem(
         status: 409, code: "already_retried", title: "Another batch has retried some of these tasks",
         detail: "The batch \(rival.text) has taken them over, so nothing was sent. Try again for the others.")
     }
-    dispatcher.book.retries.note(
+    registry.retries.note(
       draft.id, RetryRecord(selection: draft.retry, links: draft.retryLinks, owner: exchange.caller?.name))
     return nil
   }
@@ -131,7 +147,7 @@ final class SubmissionEndpoint {
     _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ list: RetryList?, _ exchange: HTTPExchange
   ) throws(Problem) {
     try withAncestor(exchange) { [self] ancestor throws(Problem) in
-      try dispatcher.book.withRetryChoice(of: batch, exchange) { [self] choice throws(Problem) in
+      try registry.withRetryChoice(of: batch, exchange) { [self] choice throws(Problem) in
         try open(exchange, options) { [self] options, draft in
           draft.name = options.name ?? batch.name ?? options.defaultName
           draft.secrets = secrets
@@ -154,8 +170,8 @@ final class SubmissionEndpoint {
       pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
     }
     // Two who ask at once do not both send.
-    dispatcher.book.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
-    let obstacle = { [self] in dispatcher.book.obstacle(journal) }
+    registry.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
+    let obstacle = { [self] in registry.obstacle(journal) }
     RetriedTasks(of: batch, choice, list, for: draft, exchange, obstacle: obstacle) { [self] problem in
       let problem =
         problem
@@ -163,7 +179,7 @@ final class SubmissionEndpoint {
       if let problem {
         refuse(exchange, options, draft, problem)
       } else {
-        dispatcher.log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
+        log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
         accept(exchange, options, draft, options.digest)
       }
     }.read()
@@ -175,15 +191,15 @@ final class SubmissionEndpoint {
   ) throws(Problem) {
     if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
     if let key = options.scopedKey(of: exchange) {
-      switch dispatcher.book.use(ofKey: key) {
+      switch registry.use(ofKey: key) {
       case .reading?: throw .keyInUse
       case .taken(let digest, let id)?: return compare(exchange, options, with: digest, of: id)
       case .gone?: throw .batchGone(key.text)
-      case nil: try dispatcher.book.lostKeys.check(key)
+      case nil: try registry.lostKeys.check(key)
       }
     }
-    try dispatcher.book.admitBatch(of: exchange.caller)
-    if let key = options.scopedKey(of: exchange) { dispatcher.book.reserve(key: key) }
+    try registry.admitBatch(of: exchange.caller)
+    if let key = options.scopedKey(of: exchange) { registry.reserve(key: key) }
     read(options, creator.makeDraft())
   }
 
@@ -196,18 +212,18 @@ final class SubmissionEndpoint {
   }
 
   private func forget(_ draft: BatchDraft) {
-    dispatcher.book.retries.forget(draft.id)
-    dispatcher.secrets.erase(draft.id)
+    registry.retries.forget(draft.id)
+    secrets.erase(draft.id)
   }
 
   private func respond(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ problem: Problem) {
-    if let key = options.scopedKey(of: exchange) { dispatcher.book.release(key: key) }
+    if let key = options.scopedKey(of: exchange) { registry.release(key: key) }
     exchange.respond(problem)
   }
 
   /// The secrets are durable first, so that no accepted batch lacks them.
   func accept(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ digest: BodyDigest) {
-    dispatcher.secrets.store(draft.secrets, for: draft.id) { [self] failure in
+    secrets.store(draft.secrets, for: draft.id) { [self] failure in
       if let failure { return refuse(exchange, options, draft, .secretsNotStored(failure)) }
       commit(exchange, options, draft, digest)
     }
@@ -268,7 +284,7 @@ final class SubmissionEndpoint {
 
   /// A retry responds afterwards, because its client may delete the batch, which until then is the only record.
   private func settleDeadLetters(retriedBy batch: BatchRecord, _ then: @escaping () -> Void) {
-    guard let queues = dispatcher.book.queues else { return then() }
+    guard let queues = registry.queues else { return then() }
     if let source = batch.manifest.retry?.of { return queues.updateDeadLetters(of: source, then) }
     for source in RetryRecord(batch.manifest).sources { queues.updateDeadLetters(of: source) }
     then()
@@ -280,12 +296,10 @@ final class SubmissionEndpoint {
     let location = "/batches/\(batch.id.text)"
     guard options.follows else {
       let receipt = duplicates > 0 ? TaskReceipt(first: 0, duplicates: duplicates) : nil
-      let document = BatchDocument.bytes(of: batch, dispatcher, receipt: receipt)
+      let document = renderer.bytes(of: batch, receipt: receipt)
       return exchange.respond(status: status, headers: ["Location": location], json: document)
     }
-    ResultStream(exchange, batch, dispatcher, follows: true, endsWithSummary: true).start(headers: [
-      "Location": location
-    ])
+    results.follow(batch, exchange, headers: ["Location": location])
   }
 
   /// The key was used before: the same submission gets its batch again, another one is refused.
@@ -294,7 +308,7 @@ final class SubmissionEndpoint {
   ) {
     options.compareBody(of: exchange, with: digest) { [self] isSame in
       guard isSame else { return exchange.respond(.otherBody) }
-      dispatcher.book.find(id) { [self] batch in
+      registry.find(id) { [self] batch in
         guard let batch else { return exchange.respond(.unreadable) }
         answer(exchange, options, batch, status: 200)
       }

@@ -4,8 +4,58 @@ import JSON
 import Loop
 import Messages
 
+/// Writes a task's JSON document, from the journal and the scheduler's state.
+///
+/// Guarded by: the loop's thread.
+final class TaskRenderer {
+  private let dispatcher: Dispatcher
+  private let keeper: ResultKeeper
+  private let leases: LeaseBroker
+  private let loop: EventLoop
+
+  init(dispatcher: Dispatcher, keeper: ResultKeeper, leases: LeaseBroker, loop: EventLoop) {
+    self.dispatcher = dispatcher
+    self.keeper = keeper
+    self.leases = leases
+    self.loop = loop
+  }
+
+  /// Gives its JSON; nil where the journal cannot be read now.
+  ///
+  /// - Parameter redactsValue: credentials are masked in the result's value too. In everything else they always are.
+  func read(
+    _ index: Int, of batch: BatchRecord, redactsValue: Bool,
+    _ then: @escaping ([UInt8]?) -> Void
+  ) {
+    let progress = dispatcher.task(index, of: batch)
+    let position = dispatcher.scheduler.queuePosition(of: index, in: batch.id)
+    let key = dispatcher.scheduler.status(ofTask: index, in: batch.id)?.key
+    let silentLease = key.flatMap(leases.silentLease)
+    batch.journal.readTasks([index]) { [keeper, loop] tasks in
+      batch.journal.readResult(of: index) { line in
+        guard case .success(let tasks) = tasks, case .success(let line) = line else { return then(nil) }
+        // One that is not durable may be taken back yet: nobody sees it.
+        let result = line.flatMap { $0.seq <= batch.resultCount ? $0 : nil }.map {
+          JSONValue(trusted: $0.bytes.dropLast())
+        }
+        // A long value is walked through and copied beside the loop.
+        let count = result?.bytes.count ?? 0
+        BackgroundThread.offloadIfLarge(count, on: loop, { result?.fields }) { fields in
+          let document = TaskDocument(
+            batch: batch, index: index, task: tasks[index], result: fields, progress: progress, position: position,
+            silentLease: silentLease, times: keeper.keys)
+          let head = document.head
+          let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
+          BackgroundThread.offloadIfLarge(
+            .max, on: loop, { TaskDocument.whole(head, task, result, redactsValue: redactsValue) }, then: then)
+        }
+      }
+    }
+  }
+}
+
 /// `GET /batches/{id}/tasks/{index}`: where a task stands, its attempts, and why it waits.
-struct TaskDocument {
+private struct TaskDocument {
   let batch: BatchRecord
   let index: Int
   /// Nil where the journal has lost it.
@@ -20,41 +70,10 @@ struct TaskDocument {
   /// How long tasks take of late, by their keys.
   let times: KeyTally
 
-  /// Gives its JSON; nil where the journal cannot be read now.
-  ///
-  /// - Parameter redactsValue: credentials are masked in the result's value too. In everything else they always are.
-  static func read(
-    _ index: Int, of batch: BatchRecord, _ dispatcher: Dispatcher, redactsValue: Bool,
-    _ then: @escaping ([UInt8]?) -> Void
-  ) {
-    let progress = dispatcher.task(index, of: batch)
-    let position = dispatcher.machine.scheduler.queuePosition(of: index, in: batch.id)
-    let key = dispatcher.machine.scheduler.status(ofTask: index, in: batch.id)?.key
-    let silentLease = key.flatMap(dispatcher.leases.silentLease)
-    batch.journal.readTasks([index]) { tasks in
-      batch.journal.readResult(of: index) { line in
-        guard case .success(let tasks) = tasks, case .success(let line) = line else { return then(nil) }
-        // One that is not durable may be taken back yet: nobody sees it.
-        let result = line.flatMap { $0.seq <= batch.resultCount ? $0 : nil }.map {
-          JSONValue(trusted: $0.bytes.dropLast())
-        }
-        // A long value is walked through and copied beside the loop.
-        let (count, loop) = (result?.bytes.count ?? 0, dispatcher.loop)
-        BackgroundThread.offloadIfLarge(count, on: loop, { result?.fields }) { fields in
-          let document = TaskDocument(
-            batch: batch, index: index, task: tasks[index], result: fields, progress: progress, position: position,
-            silentLease: silentLease, times: dispatcher.keeper.keys)
-          let head = document.head
-          let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
-          BackgroundThread.offloadIfLarge(
-            .max, on: loop, { Self.whole(head, task, result, redactsValue: redactsValue) }, then: then)
-        }
-      }
-    }
-  }
-
   /// The document, with the result as its last member.
-  private static func whole(_ head: [UInt8], _ task: JSONValue?, _ result: JSONValue?, redactsValue: Bool) -> [UInt8] {
+  fileprivate static func whole(_ head: [UInt8], _ task: JSONValue?, _ result: JSONValue?, redactsValue: Bool)
+    -> [UInt8]
+  {
     let task = task.map(RedactedTask.init)
     let redactor = task?.redactor ?? Redactor()
     var writer = JSONWriter()
@@ -69,7 +88,7 @@ struct TaskDocument {
   private var spec: TaskSpec? { task.flatMap { try? TaskSpec(JSONValue(trusted: $0.bytes)) } }
 
   /// All but the task and the result.
-  private var head: [UInt8] {
+  fileprivate var head: [UInt8] {
     var writer = JSONWriter()
     // Until its result is durable, it runs for all to see.
     let known = progress.map { $0.state.hasEnded ? TaskState.running : $0.state }

@@ -12,10 +12,17 @@ final class BackupEndpoint {
 
   /// Nil for a journal in memory.
   private let folder: JournalFolder?
+  private let registry: BatchBook
   private let pools: PoolBook
+  private let log: Log
   private var exchanges: [ObjectIdentifier: HTTPExchange] = [:]
 
-  init(folder: JournalFolder?, pools: PoolBook) { (self.folder, self.pools) = (folder, pools) }
+  init(folder: JournalFolder?, registry: BatchBook, pools: PoolBook, log: Log) {
+    self.folder = folder
+    self.registry = registry
+    self.pools = pools
+    self.log = log
+  }
 
   func start(_ exchange: HTTPExchange) throws(Problem) {
     guard let folder else { throw .nothingToBackUp }
@@ -25,17 +32,17 @@ final class BackupEndpoint {
       "Content-Disposition": "attachment; filename=\"ignareo-backup.tar\"",
     ]
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
-    pools.log.audit(.backup, "self", by: exchange)
+    log.audit(.backup, "self", by: exchange)
     exchange.startStream(status: 200, headers: headers)
     exchanges[ObjectIdentifier(exchange)] = exchange
     exchange.onAbort { [self] in exchanges[ObjectIdentifier(exchange)] = nil }
-    let snapshot = JournalSnapshot(pools.dispatcher.book, pools)
+    let snapshot = JournalSnapshot(registry, pools)
     send(BackupSource(snapshot, in: folder, at: WallClock.now), to: exchange, on: thread)
   }
 
   /// When writes fail, additions that were not acknowledged are truncated, and their bytes may be in a snapshot.
   func journalChanged() {
-    guard let trouble = pools.journal.engine.trouble else { return }
+    guard let trouble = registry.journal.engine.trouble else { return }
     for exchange in Array(exchanges.values) { fail(exchange, trouble.text) }
   }
 
@@ -51,7 +58,7 @@ final class BackupEndpoint {
         exchange.onDrain { [self] in send(source, to: exchange, on: thread, sent: sent + piece.count) }
       case .success(nil):
         thread.run(on: exchange.loop, { source.missingBatches }) { [self] missing in
-          let lost = missing.filter(pools.dispatcher.book.isThere)
+          let lost = missing.filter(registry.isThere)
           thread.run(on: exchange.loop, { source.finish(lost: lost) }) { [self] end in
             finish(exchange, with: end.bytes, after: sent, omitted: end.omitted)
           }
@@ -65,14 +72,14 @@ final class BackupEndpoint {
     guard exchanges.removeValue(forKey: ObjectIdentifier(exchange)) != nil else { return }
     exchange.write(end)
     exchange.finish()
-    pools.log.info("backup_sent", ["bytes": "\(sent + end.count)", "to": "\(exchange.peer)"])
+    log.info("backup_sent", ["bytes": "\(sent + end.count)", "to": "\(exchange.peer)"])
     guard let first = omitted.first else { return }
-    pools.log.error("backup_incomplete", ["omitted": "\(omitted.count)", "first": first])
+    log.error("backup_incomplete", ["omitted": "\(omitted.count)", "first": first])
   }
 
   private func fail(_ exchange: HTTPExchange, _ cause: String) {
     exchanges[ObjectIdentifier(exchange)] = nil
-    pools.log.warning(
+    log.warning(
       "backup_failed", ["cause": cause, "effect": "the client gets a truncated archive, and refuses it"])
     exchange.abort()
   }

@@ -8,16 +8,22 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class BatchCreator {
-  private let dispatcher: Dispatcher
+  private let registry: BatchBook
   private let journal: Journal
   private let callbacks: Callbacks
+  private let loop: EventLoop
+  private let log: Log
   private var random = SystemRandomNumberGenerator()
   /// Submissions that wait for the disk.
   private var drafts: [UUIDv7: (draft: BatchDraft, since: Instant)] = [:]
   private var latest: (time: Timestamp, id: UUIDv7)?
 
-  init(dispatcher: Dispatcher, callbacks: Callbacks) {
-    (self.dispatcher, journal, self.callbacks) = (dispatcher, dispatcher.book.journal, callbacks)
+  init(registry: BatchBook, callbacks: Callbacks, loop: EventLoop, log: Log) {
+    self.registry = registry
+    self.callbacks = callbacks
+    self.loop = loop
+    self.log = log
+    journal = registry.journal
     journal.writer.onAccepted = { [weak self] in self?.register($0) }
   }
 
@@ -31,16 +37,17 @@ final class BatchCreator {
   func commit(
     _ draft: BatchDraft, as manifest: BatchManifest, _ completion: @escaping (Result<BatchRecord, Problem>) -> Void
   ) {
-    drafts[draft.id] = (draft, dispatcher.loop.now)
+    drafts[draft.id] = (draft, loop.now)
     let request = journal.writer.request { [self] refusal in
       drafts[draft.id] = nil
-      guard refusal == nil, let batch = dispatcher.book[draft.id] else {
+      guard refusal == nil, let batch = registry[draft.id] else {
         return completion(.failure(.noSpace(journal.writer.lastTrouble)))
       }
       completion(.success(batch))
     }
-    let (log, table) = (draft.journal.takeDraft(), draft.takeTable(isOpen: manifest.isOpen))
-    journal.writer.feed(.submit(JournalMachine.Submission(manifest, log, table, change: draft.change), request))
+    let tasks = draft.journal.takeDraft()
+    let table = draft.takeTable(isOpen: manifest.isOpen)
+    journal.writer.feed(.submit(JournalMachine.Submission(manifest, tasks, table, change: draft.change), request))
   }
 
   /// Later batches have greater ids, also within a millisecond: RFC 9562, section 6.2, method 3 (the time runs ahead).
@@ -61,11 +68,11 @@ final class BatchCreator {
     let batch = BatchRecord(manifest, journal: draft.journal, instant: instant)
     batch.change = draft.change
     if let trace = manifest.trace {
-      dispatcher.log.info("batch_traced", ["batch": batch.id.text, "trace": trace.traceID])
+      log.info("batch_traced", ["batch": batch.id.text, "trace": trace.traceID])
     }
-    dispatcher.book.add(batch)
-    dispatcher.book.bindKey(of: manifest)
+    registry.add(batch)
+    registry.bindKey(of: manifest)
     callbacks.watch(batch)
-    if manifest.isOpen { batch.intake = BatchIntake(batch, dispatcher) }
+    if manifest.isOpen { batch.intake = BatchIntake(batch, journal.writer, on: loop) }
   }
 }

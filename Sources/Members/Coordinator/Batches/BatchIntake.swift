@@ -9,7 +9,8 @@ import Net
 final class BatchIntake: @unchecked Sendable {
   private let id: UUIDv7
   private unowned let batch: BatchRecord
-  private let dispatcher: Dispatcher
+  private let writer: JournalWriter
+  private let loop: EventLoop
   /// Told when nothing more is taken.
   var onStopped: () -> Void = {}
   /// Keys of calls, and what came under them. A segment has none, because its queue keeps them.
@@ -18,12 +19,14 @@ final class BatchIntake: @unchecked Sendable {
   private(set) var latestReceipt: TaskReceipt?
 
   /// - Parameter additions: those that an earlier coordinator accepted.
-  init(_ batch: BatchRecord, _ dispatcher: Dispatcher, additions: [BatchManifest.Addition] = []) {
-    (id, self.batch, self.dispatcher) = (batch.id, batch, dispatcher)
+  init(_ batch: BatchRecord, _ writer: JournalWriter, on loop: EventLoop, additions: [BatchManifest.Addition] = []) {
+    id = batch.id
+    self.batch = batch
+    self.writer = writer
+    self.loop = loop
     keys = AdditionKeys(batch.manifest.queue == nil ? additions : [])
   }
 
-  private var writer: JournalWriter { dispatcher.book.journal.writer }
   var state: IntakeState { writer.machine.intakeState(of: id) }
 
   func reserve(key: ScopedKey) { keys.reserve(key) }
@@ -37,7 +40,7 @@ final class BatchIntake: @unchecked Sendable {
   /// - Parameter answer: told once the tasks are durable, or why none of them was kept.
   func add(_ offer: consuming TaskOffer, _ answer: @escaping (Problem?) -> Void) {
     // By the calendar of the batch's creation: the clock may have been set since.
-    writer.feed(.addTasks(id, offer, at: batch.timestamp(of: dispatcher.loop.now), request(answer)))
+    writer.feed(.addTasks(id, offer, at: batch.timestamp(of: loop.now), request(answer)))
   }
 
   /// Closes it for good; `answer` is told once that is durable.

@@ -253,7 +253,7 @@ final class BatchRecord {
     tellFollowers()
   }
 
-  /// For a closed service: each of these holds the batch, directly or through the dispatcher.
+  /// For a closed service: each of these holds the batch, directly or through the registry.
   func detach() { (intake, feeder, delivery, followers) = (nil, nil, nil, [:]) }
 
   // MARK: Followers

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import JSON
 import Messages
@@ -13,6 +14,12 @@ final class SecretStore {
   init(_ vault: (any SecretVault)?) { self.vault = vault }
 
   subscript(batch: UUIDv7) -> Secrets? { secrets[batch] }
+
+  /// The names of the batch's secrets whose values are neither stored nor given.
+  func missingNames(for batch: BatchRecord, given: Secrets? = nil) -> [String] {
+    let known = (secrets[batch.id]?.names ?? []) + (given?.names ?? [])
+    return batch.manifest.secretNames.filter { !known.contains($0) }
+  }
 
   /// Replaces a batch's secrets.
   ///

@@ -33,9 +33,12 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     case ending
   }
 
-  private let dispatcher: Dispatcher
-  private let rules: CallbackRules
+  private let renderer: BatchRenderer
+  private let fencing: Fencing
+  private let journal: Journal
+  private let loop: EventLoop
   private let log: Log
+  private let rules: CallbackRules
   private let client: HTTPClient
   private var random = SystemRandomNumberGenerator()
   private var callbacks: [UUIDv7: Callback] = [:]
@@ -56,11 +59,19 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   private(set) var callsFailedTotal = 0
 
   /// - Parameter targets: where it may call; nil: anywhere.
-  init(dispatcher: Dispatcher, rules: CallbackRules, targets: TargetGuard? = nil, log: Log) {
-    (self.dispatcher, self.rules, self.log) = (dispatcher, rules, log)
+  init(
+    rules: CallbackRules, targets: TargetGuard?, renderer: BatchRenderer, fencing: Fencing, journal: Journal,
+    loop: EventLoop, log: Log
+  ) {
+    self.rules = rules
+    self.renderer = renderer
+    self.fencing = fencing
+    self.journal = journal
+    self.loop = loop
+    self.log = log
     var configuration = HTTPClientConfiguration()
     configuration.targetGuard = targets
-    client = HTTPClient(loop: dispatcher.loop, configuration: configuration)
+    client = HTTPClient(loop: loop, configuration: configuration)
   }
 
   /// Those that are not delivered yet and not given up.
@@ -68,7 +79,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
 
   /// A batch that runs, or has ended and not told so: its URL, if it has one, is called when it has ended.
   func watch(_ batch: BatchRecord) {
-    dispatcher.loop.assertCurrent()
+    loop.assertCurrent()
     guard batch.callback?.isPending == true, !isClosed else { return }
     newestBatch = max(newestBatch ?? batch.id, batch.id)
     if batch.outcome == nil { batch.follow(self) } else { begin(batch) }
@@ -99,7 +110,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   func close() {
     isClosed = true
     if !callbacks.isEmpty {
-      let effect = dispatcher.book.journal.engine.isDurable ? "they resume at the next start" : "they are lost"
+      let effect = journal.engine.isDurable ? "they resume at the next start" : "they are lost"
       log.warning("callbacks_cut_off", ["callbacks": "\(callbacks.count)", "effect": effect])
     }
     for callback in callbacks.values { if case .pausing(let timer) = callback.place { timer.cancel() } }
@@ -128,7 +139,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   }
 
   private func callNext() {
-    let doubt = dispatcher.fencing.dataDoubt
+    let doubt = fencing.dataDoubt
     while mayCall, callsUnderWay < rules.atOnce,
       let place = queue.firstIndex(where: {
         !doubt.covers(batch: $0.batch.id) && calling[$0.url.authority, default: 0] < rules.atOnceToOne
@@ -156,7 +167,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   }
 
   private func request(_ callback: Callback) -> HTTPClientRequest {
-    let body = BatchDocument.bytes(of: callback.batch, dispatcher)
+    let body = renderer.bytes(of: callback.batch)
     var request = HTTPClientRequest(
       callback.url.text, method: "POST", headers: ["Content-Type": "application/json"], body: .bytes(body))
     if let secret = rules.secret {
@@ -210,7 +221,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
         "callback_failed", ["batch": callback.batch.id.text, "to": callback.url.authority, "cause": error])
     }
     callback.place = .pausing(
-      dispatcher.loop.schedule(after: pause) { [weak self] in self?.enqueue(callback) })
+      loop.schedule(after: pause) { [weak self] in self?.enqueue(callback) })
   }
 
   private func end(_ callback: Callback, error: String?) {

@@ -15,12 +15,12 @@ struct BatchActivity {
   private let running: [RunningTask]
   private let marks: [Mark]
 
-  init(_ batch: BatchRecord, _ dispatcher: Dispatcher) {
+  init(_ batch: BatchRecord, _ scheduler: Scheduler, nodeMarks: Marks, at now: Instant) {
     self.batch = batch
-    now = dispatcher.loop.now
+    self.now = now
     hosts = batch.figures.hosts.busiest.prefix(HostTimes.shown)
-    running = dispatcher.machine.scheduler.oldestRunning(of: batch.id, upTo: Self.mostRunning)
-    marks = (dispatcher.marks.all + batch.marks.all).sorted { $0.at < $1.at }
+    running = scheduler.oldestRunning(of: batch.id, upTo: Self.mostRunning)
+    marks = (nodeMarks.all + batch.marks.all).sorted { $0.at < $1.at }
   }
 
   /// Tasks that say what hosts are called, and what runs.

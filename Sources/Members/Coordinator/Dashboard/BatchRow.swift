@@ -9,15 +9,16 @@ enum BatchRow {
   /// Of a long name, or a host's, what a list has room for.
   private static let nameLetters = 80
 
-  static func make(of batch: BatchRecord, _ dispatcher: Dispatcher) -> (key: UUIDv7, row: ToldRows<UUIDv7>.Row) {
-    let progress = dispatcher.progress(of: batch)
-    let pace = BatchDocument.pace(of: batch, progress, at: dispatcher.loop.now)
+  static func make(of batch: BatchRecord, _ progress: BatchProgress, isSegment: Bool, at now: Instant) -> (
+    key: UUIDv7, row: ToldRows<UUIDv7>.Row
+  ) {
+    let pace = BatchDocument.pace(of: batch, progress, at: now)
     var writer = JSONWriter()
     writer.object {
       $0.member("id", batch.id.text)
       $0.member("name", ifPresent: batch.name.map { String($0.prefix(nameLetters)) })
       $0.member("owner", ifPresent: batch.manifest.owner)
-      if dispatcher.book.isSegment(batch.id) { $0.member("queue", ifPresent: batch.manifest.queue?.name) }
+      if isSegment { $0.member("queue", ifPresent: batch.manifest.queue?.name) }
       $0.member("state", BatchDocument.state(of: batch))
       $0.member("paused", progress.isPaused && batch.outcome == nil)
       $0.member("total", batch.total)
@@ -28,7 +29,7 @@ enum BatchRow {
       $0.key("eta_s")
       if let left = pace.left { $0.double(left) } else { $0.null() }
       $0.member("waiting_for", ifPresent: progress.waitingFor?.name)
-      let causes = [batch.errors, batch.failingAttempts(progress, at: dispatcher.loop.now)].compactMap { $0?.largest }
+      let causes = [batch.errors, batch.failingAttempts(progress, at: now)].compactMap { $0?.largest }
       $0.member("errors_top", ifPresent: causes.max { $0.count < $1.count }.map(text))
     }
     return (batch.id, ToldRows.Row(state: batch.outcome == nil ? 0 : 1, json: writer.bytes))

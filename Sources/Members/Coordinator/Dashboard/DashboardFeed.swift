@@ -23,18 +23,19 @@ final class DashboardFeed: @unchecked Sendable {
   /// About so many nodes fit into one frame. A larger fleet is read less often, since its changes take several frames.
   private static let nodesPerFrame = 400
 
-  private let dispatcher: Dispatcher
+  private let loop: EventLoop
   private let watch: ProblemWatch
   private var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
   private var viewers: [ObjectIdentifier: Viewer] = [:]
-  private var frame = DashboardFrame()
+  private var frame: DashboardFrame
   private var number = 0
   /// The `number` of the frame for which the members are read again.
   private var nextReport = 0
   private var timer: LoopTimer?
 
-  init(_ dispatcher: Dispatcher, _ watch: ProblemWatch) {
-    self.dispatcher = dispatcher
+  init(_ frame: DashboardFrame, _ watch: ProblemWatch, on loop: EventLoop) {
+    self.frame = frame
+    self.loop = loop
     self.watch = watch
   }
 
@@ -66,13 +67,13 @@ final class DashboardFeed: @unchecked Sendable {
 
   private func tick() {
     let isDue = number >= nextReport || viewers.values.allSatisfy(\.lacksFrame)
-    let report = watch.look(at: dispatcher.loop.now, members: isDue ? self.report : nil)
+    let report = watch.look(at: loop.now, members: isDue ? self.report : nil)
     if let report { nextReport = number + 1 + report.members.count / Self.nodesPerFrame }
     timer?.cancel()
-    timer = dispatcher.loop.schedule(after: viewers.isEmpty ? idlePeriod : period) { [weak self] in self?.tick() }
+    timer = loop.schedule(after: viewers.isEmpty ? idlePeriod : period) { [weak self] in self?.tick() }
     guard !viewers.isEmpty else { return }
     number += 1
-    frame.take(dispatcher, report, problems: watch.summary)
+    frame.take(report, problems: watch.summary, at: loop.now)
     tell()
   }
 

@@ -15,6 +15,10 @@ struct DashboardFrame {
     var omitted = 0
   }
 
+  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let fencing: Fencing
   /// Members that are told whole when anything of them has changed.
   private var parts: [(name: String, json: [UInt8])] = []
   private var toldParts: [String: [UInt8]] = [:]
@@ -26,24 +30,33 @@ struct DashboardFrame {
   private var rates: [Double] = []
   private var time = ""
 
+  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, fencing: Fencing) {
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.keeper = keeper
+    self.fencing = fencing
+  }
+
   /// - Parameter report: nil keeps the members as they were.
-  mutating func take(_ dispatcher: Dispatcher, _ report: NodesReport?, problems: Problems) {
+  mutating func take(_ report: NodesReport?, problems: Problems, at now: Instant) {
     if let report {
-      cluster = Self.cluster(dispatcher, report)
+      cluster = cluster(report)
       nodes.take(report)
     }
-    let now = dispatcher.loop.now
     time = WallClock.now.rfc3339
-    rates = dispatcher.keeper.tally.rates(at: now)
+    rates = keeper.tally.rates(at: now)
     parts = [
       ("cluster", cluster), ("problems", problems.json), ("problems_omitted", Self.json { $0.int(problems.omitted) }),
-      ("segments", Self.json { $0.int(dispatcher.book.queues?.segmentCount ?? 0) }),
-      ("rate_per_s", Self.json { $0.double(Self.tenths(dispatcher.keeper.tally.rate(at: now))) }),
-      ("storage", Self.json { $0.object { StorageUsage(dispatcher.book).write(into: &$0) } }),
+      ("segments", Self.json { $0.int(registry.queues?.segmentCount ?? 0) }),
+      ("rate_per_s", Self.json { $0.double(Self.tenths(keeper.tally.rate(at: now))) }),
+      ("storage", Self.json { $0.object { StorageUsage(registry).write(into: &$0) } }),
     ]
-    parts += Self.sums(dispatcher, at: now)
-    batchCount = dispatcher.book.count
-    batches.replace(by: Self.shown(in: dispatcher.book).map { BatchRow.make(of: $0, dispatcher) })
+    parts += sums(at: now)
+    batchCount = registry.count
+    let rows = Self.shown(in: registry).map {
+      BatchRow.make(of: $0, dispatcher.progress(of: $0), isSegment: registry.isSegment($0.id), at: now)
+    }
+    batches.replace(by: rows)
   }
 
   /// `top` lists segments too. The dashboard leaves them out, and gets other batches in their place.
@@ -54,14 +67,14 @@ struct DashboardFrame {
     return newest + others.filter { batch in !newest.contains { $0 === batch } }
   }
 
-  private static func cluster(_ dispatcher: Dispatcher, _ report: NodesReport) -> [UInt8] {
-    json {
+  private func cluster(_ report: NodesReport) -> [UInt8] {
+    Self.json {
       $0.object {
-        $0.member("name", report.members.first { $0.isSelf }?.name ?? dispatcher.sender.name)
+        $0.member("name", report.members.first { $0.isSelf }?.name ?? fencing.sender.name)
         $0.member("version", Release.version)
         $0.member("draining", dispatcher.isDraining)
         $0.key("journal")
-        if let trouble = dispatcher.book.journal.engine.trouble { $0.string(trouble.text) } else { $0.null() }
+        if let trouble = registry.journal.engine.trouble { $0.string(trouble.text) } else { $0.null() }
         if case let outdated = report.outdated, !outdated.isEmpty {
           $0.object("outdated") {
             $0.member("count", outdated.count)
@@ -78,17 +91,17 @@ struct DashboardFrame {
     }
   }
 
-  private static func sums(_ dispatcher: Dispatcher, at now: Instant) -> [(name: String, json: [UInt8])] {
-    let running = RunningTotals(dispatcher)
-    var counts = dispatcher.keeper.tally.endedLately(at: now)
+  private func sums(at now: Instant) -> [(name: String, json: [UInt8])] {
+    let running = RunningTotals(of: registry.running, dispatcher)
+    var counts = keeper.tally.endedLately(at: now)
     counts.add(running.counts)
-    let tasks = json {
+    let tasks = Self.json {
       $0.object {
         $0.member("total", counts.total)
         BatchDocument.write(counts, into: &$0)
       }
     }
-    let reasons = json { writer in
+    let reasons = Self.json { writer in
       writer.object { for (name, count) in running.waiting.sorted(by: { $0.key < $1.key }) { $0.member(name, count) } }
     }
     return [("tasks", tasks), ("waiting", reasons)]

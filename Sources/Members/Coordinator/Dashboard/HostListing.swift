@@ -23,26 +23,33 @@ final class HostListing {
   private static let orderedInSecond = 20_000
 
   private let dispatcher: Dispatcher
+  private let keeper: ResultKeeper
+  private let loop: EventLoop
   private let names: KeyNames
   private var order: [TaskKey] = []
   private var orderedAt: Instant?
 
-  init(_ dispatcher: Dispatcher, _ names: KeyNames) { (self.dispatcher, self.names) = (dispatcher, names) }
+  init(dispatcher: Dispatcher, keeper: ResultKeeper, names: KeyNames, loop: EventLoop) {
+    self.dispatcher = dispatcher
+    self.keeper = keeper
+    self.names = names
+    self.loop = loop
+  }
 
   func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
     let limit = try query.whole(
       "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
     let after = try query.whole("after", in: 0...Int.max, otherwise: 0)
-    let now = dispatcher.loop.now
+    let now = loop.now
     putInOrder(at: now) { [self] in answer(exchange, after: after, limit: limit) }
   }
 
   private func answer(_ exchange: HTTPExchange, after: Int, limit: Int) {
-    let now = dispatcher.loop.now
+    let now = loop.now
     let (count, page) = (order.count, order.dropFirst(after).prefix(limit))
     let (next, isLast) = (page.endIndex, page.endIndex >= count)
-    let hosts = page.compactMap { HostRow($0, dispatcher, at: now) }
+    let hosts = page.compactMap { HostRow($0, dispatcher.scheduler, keeper.keys, at: now) }
     names.learn(hosts.map(\.example)) { [names] in
       var writer = JSONWriter()
       writer.object { object in
@@ -58,8 +65,8 @@ final class HostListing {
     let pause = max(Self.orderKept, .milliseconds(order.count * 1_000 / Self.orderedInSecond))
     if let orderedAt, now - orderedAt < pause { return then() }
     orderedAt = now
-    let activity = dispatcher.machine.scheduler.keyActivity
-    let known = Array(dispatcher.keeper.keys.keys(at: now))
+    let activity = dispatcher.scheduler.keyActivity
+    let known = Array(keeper.keys.keys(at: now))
     let sort: @Sendable () -> [TaskKey] = {
       var rows = activity.filter { !$0.isIdle }.map { Row(key: $0.key, running: $0.running, waiting: $0.waiting) }
       let inUse = Set(rows.map(\.key))
@@ -69,7 +76,7 @@ final class HostListing {
     }
     // Tens of thousands of hosts take tens of milliseconds: others are not to wait for that.
     let bytes = (activity.count + known.count) * MemoryLayout<Row>.stride
-    BackgroundThread.offloadIfLarge(bytes, on: dispatcher.loop, sort) { [self] in
+    BackgroundThread.offloadIfLarge(bytes, on: loop, sort) { [self] in
       order = $0
       then()
     }
@@ -83,8 +90,8 @@ private struct HostRow {
   private let lately: HostLately
 
   /// Nil for a key that nobody has turned to meanwhile.
-  init?(_ key: TaskKey, _ dispatcher: Dispatcher, at now: Instant) {
-    let (scheduler, row) = (dispatcher.machine.scheduler, dispatcher.keeper.keys[key])
+  init?(_ key: TaskKey, _ scheduler: Scheduler, _ tally: KeyTally, at now: Instant) {
+    let row = tally[key]
     let last = row.map { KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }
     use = scheduler.status(of: key) ?? last.flatMap { scheduler.status(ofTask: $0.index, in: $0.batch) }
     guard let example = use.map({ KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }) ?? last else {

@@ -5,8 +5,8 @@ struct RunningTotals {
   private(set) var counts = TaskCounts()
   private(set) var waiting: [String: Int] = [:]
 
-  init(_ dispatcher: Dispatcher) {
-    for batch in dispatcher.book.running {
+  init(of batches: some Sequence<BatchRecord>, _ dispatcher: Dispatcher) {
+    for batch in batches {
       let progress = dispatcher.progress(of: batch)
       counts.add(progress.counts)
       waiting.merge(progress.waiting.byName, uniquingKeysWith: +)

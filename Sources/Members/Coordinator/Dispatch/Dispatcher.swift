@@ -4,91 +4,55 @@ import Gossip
 import HTTP
 import Loop
 import Messages
-import Net
 
-/// The dispatch machine's shell: tells it what happens and does what it asks for.
+/// The shell of the `DispatchMachine`: passes it the events of batches and nodes, hands its effects to the parts that
+/// perform them, and serves queries about its state.
 ///
 /// Guarded by: the loop's thread; each entry asserts it.
-final class Dispatcher: @unchecked Sendable {
-  let loop: EventLoop
-  let book: BatchBook
-  let log: Log
-  /// How nodes are asked.
-  let calls: MemberRequestBuilder
-  /// For shards: their exchanges may take all of a node's connections.
-  let client: HTTPClient
-  /// For what is short and must not wait behind them.
-  let control: HTTPClient
-  let keeper: ResultKeeper
-  let secrets: SecretStore
-  let acknowledgements: Acknowledgements
-  let distributor: CodeDistributor
-  /// Otherwise no node gets code to run from here.
+final class Dispatcher: FencingDelegate, @unchecked Sendable {
+  /// Whether clients must authenticate. If not, this coordinator sends no uploaded code to nodes.
   var authenticatesClients = false
-  var lostTasks = LostTasks()
-  private(set) lazy var receipts = makeReceipts()
-  private(set) lazy var leases = LeaseBroker(
-    on: loop, client: control, calls: calls, log: log,
-    sender: { [weak self] in self?.sender }, expectedNodes: { [weak self] in self?.expectedNodes() },
-    onRefused: { [weak self] in self?.fencing.feed(.refused(by: $0, $1)) })
-  private(set) lazy var keyNames = KeyNames(book)
-  private(set) lazy var fencing = Fencing(self)
-  /// Counts the changes to batches, which orders their overrides.
-  var changeCount = 0
-  /// For what all exchanges bring together.
-  let readingBudget: TurnBudget
-  let resultReader = try? BackgroundThread("result-lines")
-  private(set) var machine: DispatchMachine
+  /// Called after each input, because the scheduler may then have capacity for more tasks.
+  var onFed: () -> Void = {}
+  /// The coordinator is shutting down, so the result streams of idle batches end, and their clients reconnect.
+  private(set) var isDraining = false
+
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let secrets: SecretStore
+  private let nodes: NodeRegistry
+  private let fencing: Fencing
+  private let leases: LeaseBroker
+  private let controller: BatchController
+  private let transport: ShardTransport
+  private let loop: EventLoop
+  private let log: Log
+  private var machine = DispatchMachine(seed: .random(in: 0 ... .max))
   @exclusivity(unchecked) private var inputs: [DispatchMachine.Input] = []
   private var isFeeding = false
   private var timer: LoopTimer?
-  var random = SystemRandomNumberGenerator()
-  /// Who sends the shards.
-  var sender: ShardSender { fencing.sender }
-  /// Where the nodes' APIs are, by name.
-  private(set) var authorities: [String: Authority] = [:]
-  /// Requests for shards that are under way.
-  var exchanges: [ShardID: ShardExchange] = [:]
-  /// What requests are to carry that wait for an intent to be durable.
-  var bodies: [ShardID: ShardBody] = [:]
-  /// From the choice of a shard's node until that has answered.
-  var dispatchTimes = DurationHistogram()
-  /// Nodes that are in the cluster now, as far as it knows; nil while it has heard of none: then nothing could be sent
-  /// anyway, and the nodes may hold all of an earlier coordinator's still.
-  var expectedNodes: () -> [String]? = { [] }
-  var findings = NodeFindings()
-  /// By node, why it last took nothing: told once, until it takes something again.
+  /// By node, why it last refused a shard. Each reason is logged once, until the node finishes a shard.
   private var refusals: [String: String] = [:]
-  /// Whether there is no room for results: then nothing new is sent.
-  private(set) var isFull = false
+  /// Whether there is no space for results. Nothing new is sent then.
+  private var isFull = false
   private var roomTimer: LoopTimer?
-  /// Told after each input that the machine took: the scheduler may have room for more tasks.
-  var onFed: () -> Void = {}
-  /// What happened to nodes.
-  private(set) var marks = Marks()
-  /// Streams of results that are being read.
-  var readers = 0
-  /// The coordinator goes down: who follows a batch that has nothing to do reads on elsewhere, or later.
-  private(set) var isDraining = false
 
   init(
-    loop: EventLoop, book: BatchBook, client: HTTPClient, control: HTTPClient,
-    calls: MemberRequestBuilder = MemberRequestBuilder(),
-    vault: (any SecretVault)? = nil, log: Log
+    registry: BatchBook, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
+    leases: LeaseBroker, controller: BatchController, transport: ShardTransport, loop: EventLoop, log: Log
   ) {
-    (self.loop, self.book, self.client, self.control, self.log) = (loop, book, client, control, log)
-    self.calls = calls
-    readingBudget = TurnBudget(of: CoordinatorLimits.resultBytesInTurn, on: loop)
-    acknowledgements = Acknowledgements(client: control, calls: calls)
-    distributor = CodeDistributor(client: client, on: loop, log: log)
-    machine = DispatchMachine(seed: random.next())
-    keeper = ResultKeeper(loop: loop, log: log, writer: book.journal.writer) { book.worked.now }
-    secrets = SecretStore(vault)
-    keeper.onEnded = { [secrets] in
-      secrets.erase($0.id)
-      book.noteEnded($0)
-    }
-    writer.onEffect = { [weak self] in self?.perform(journaled: $0) }
+    self.registry = registry
+    self.keeper = keeper
+    self.secrets = secrets
+    self.nodes = nodes
+    self.fencing = fencing
+    self.leases = leases
+    self.controller = controller
+    self.transport = transport
+    self.loop = loop
+    self.log = log
+    fencing.delegate = self
+    transport.dispatcher = self
     keeper.onStored = { [weak self] in self?.checkRoom() }
   }
 
@@ -104,14 +68,36 @@ final class Dispatcher: @unchecked Sendable {
     feed(.joined)
   }
 
-  /// Whether another coordinator is in charge of the batches.
-  var isFenced: Bool { fencing.standing.isFenced }
-
   /// Ends all contact with the nodes, for good.
   func depose() {
     feed(.deposed)
-    authorities = [:]
+    nodes.authorities = [:]
     close()
+  }
+
+  // MARK: Batches
+
+  /// A batch from the journal: it waits until the nodes have been asked.
+  func restore(_ batch: BatchRecord, _ recovery: consuming BatchRecovery) {
+    batch.last.counts = recovery.table.counts
+    (batch.last.waitingFor, batch.last.isPaused) = (.capacity, recovery.isPaused)
+    batch.restoredStopReason = recovery.stopReason
+    let losses = recovery.losses.map { batch.noted($0) }
+    registry.journal.writer.feed(
+      .batchRestored(
+        RestoredBatch(id: batch.id, recovery: recovery, acceptedAt: batch.createdInstant, losses: losses)))
+    pauseIfSecretsAreMissing(batch)
+  }
+
+  func pauseIfSecretsAreMissing(_ batch: BatchRecord) {
+    guard case let missing = secrets.missingNames(for: batch), !missing.isEmpty else { return }
+    controller.recordStop(
+      of: batch, "the secrets \(missing.joined(separator: ", ")) are not stored; supply them again and resume")
+    feed(.pause(batch.id, true))
+  }
+
+  func pause(_ batch: BatchRecord, _ change: BatchChange, _ then: @escaping () -> Void) {
+    controller.change(batch, isPaused: true, change, then)
   }
 
   // MARK: Nodes
@@ -132,9 +118,9 @@ final class Dispatcher: @unchecked Sendable {
 
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
     guard fencing.admits(report, at: authority) else { return }
-    acknowledgements.sender = sender
+    transport.updateSender()
     leases.nodeSeen(report.name, at: authority, version: report.version)
-    let isNew = authorities.updateValue(authority, forKey: report.name) == nil
+    let isNew = nodes.authorities.updateValue(authority, forKey: report.name) == nil
     if isNew || query({ $0.awaitsReturn(of: report.name) }) { mark(.nodeJoined, report.name) }
     feed(.node(report))
   }
@@ -142,11 +128,11 @@ final class Dispatcher: @unchecked Sendable {
   func nodeLeft(_ report: NodeReport, at authority: Authority) {
     guard fencing.isAdmitted(report.name) else { return nodeGone(report.name) }
     mark(.nodeLeft, report.name)
-    authorities[report.name] = authority
+    nodes.authorities[report.name] = authority
     feed(.nodeLeft(report))
   }
 
-  private func mark(_ kind: Mark.Kind, _ node: String) { marks.add(Mark(at: loop.now, kind: kind, node: node)) }
+  private func mark(_ kind: Mark.Kind, _ node: String) { nodes.mark(kind, node: node, at: loop.now) }
 
   /// Gossip has declared it dead. Its address is kept until the machine stops waiting for it.
   func nodeUnreachable(_ name: String) {
@@ -159,32 +145,66 @@ final class Dispatcher: @unchecked Sendable {
   }
 
   func nodeGone(_ name: String) {
-    if authorities[name] != nil, !machine.awaitsReturn(of: name) { mark(.nodeDied, name) }
+    if nodes.authorities[name] != nil, !machine.awaitsReturn(of: name) { mark(.nodeDied, name) }
     forget(name)
     feed(.nodeGone(name))
   }
 
   private func forget(_ name: String) {
-    (authorities[name], refusals[name]) = (nil, nil)
-    acknowledgements.forget(name)
+    nodes.authorities[name] = nil
+    refusals[name] = nil
+    transport.forget(node: name)
     leases.nodeGone(name)
-    receipts.forget(name)
     fencing.forget(name)
   }
 
-  // MARK: What others ask
+  // MARK: Queries
+
+  /// A copy for read-only queries.
+  var scheduler: Scheduler { machine.scheduler }
+
+  /// Batches from the journal whose tasks may still be running on nodes that have not been asked yet.
+  var recoveringBatches: Int { machine.takeover.count }
+
+  func isRecovering(_ batch: UUIDv7) -> Bool { machine.takeover.holds(batch) }
+
+  func progress(of batch: BatchRecord) -> BatchProgress {
+    if let outcome = batch.outcome { return outcome.progress }
+    var progress = (machine.scheduler.progress(of: batch.id) ?? batch.last).adding(retried: batch.retriedBefore)
+    // The scheduler gets a restored batch only once a node has responded.
+    if progress.isPaused, progress.waitingFor == .capacity { progress.waitingFor = .paused }
+    progress.counts.hide(batch.unseen)
+    return progress
+  }
+
+  /// All running batches, at a fraction of the cost of their `progress`.
+  var loads: [(batch: BatchRecord, load: BatchLoad)] {
+    let known = machine.scheduler.loads
+    return registry.running.map { batch in
+      var load = known[batch.id] ?? BatchLoad(counts: batch.last.counts, isCancelled: batch.last.isCancelled)
+      load.counts.hide(batch.unseen)
+      return (batch, load)
+    }
+  }
+
+  /// How long the batch's oldest task has waited for its first attempt. Tasks with a delay do not count.
+  func longestWait(in batch: BatchRecord) -> Duration {
+    query { $0.oldestWaiting(in: batch.id) }.map { max(.zero, loop.now - $0) } ?? .zero
+  }
+
+  func task(_ index: Int, of batch: BatchRecord) -> TaskProgress? { machine.scheduler.task(index, of: batch.id) }
 
   /// Batches that have not ended.
   var runningBatches: Int { machine.runningBatches + keeper.ending }
 
   /// Those of them in which something may happen: an open one may have nothing to do, and without nodes none has.
   var busyBatches: Int {
-    guard !isFenced else { return 0 }
-    let nodes = expectedNodes()
+    guard !fencing.isFenced else { return 0 }
+    let expected = nodes.expectedNodes()
     // One that has joined and not said yet what it runs may have the type that a batch waits for.
-    let knowsAll = nodes?.allSatisfy { authorities[$0] != nil } ?? true
+    let knowsAll = expected?.allSatisfy { nodes.authorities[$0] != nil } ?? true
     return runningBatches - machine.scheduler.idleBatches(knowsAll: knowsAll)
-      - (nodes == nil ? machine.takeover.count : 0)
+      - (expected == nil ? machine.takeover.count : 0)
   }
 
   /// Whether all results of a batch can be seen that there will be before a node comes, to this batch or another one.
@@ -202,9 +222,27 @@ final class Dispatcher: @unchecked Sendable {
   /// Tasks started a second time, over all batches.
   var hedgedTotal: Int { machine.scheduler.hedgedTotal }
 
+  // MARK: Shutdown
+
+  /// Dispatches nothing new, and lets non-repeatable tasks that are journaled as sent reach their nodes. The next
+  /// coordinator would otherwise have to end those for nodes of older releases as unknown.
+  func finishSending(within wait: Duration) async {
+    await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
+      loop.execute { [self] in
+        feed(.full(true))
+        awaitTransit(until: loop.now + min(wait, CoordinatorLimits.transitWait)) { continuation.resume() }
+      }
+    }
+  }
+
+  private func awaitTransit(until deadline: Instant, _ done: @escaping () -> Void) {
+    guard machine.hasTasksInTransit, loop.now < deadline else { return done() }
+    loop.schedule(after: .milliseconds(5)) { [self] in awaitTransit(until: deadline, done) }
+  }
+
   func drain() {
     isDraining = true
-    for batch in Array(book.all) { batch.tellFollowers() }
+    for batch in Array(registry.all) { batch.tellFollowers() }
   }
 
   /// Breaks every exchange off: the nodes go on for a while, for a process that takes their shards up again.
@@ -213,10 +251,8 @@ final class Dispatcher: @unchecked Sendable {
     timer?.cancel()
     roomTimer?.cancel()
     fencing.close()
-    acknowledgements.close()
     leases.close()
-    for exchange in exchanges.values { exchange.drop() }
-    exchanges = [:]
+    transport.close()
   }
 
   // MARK: The machine
@@ -242,7 +278,7 @@ final class Dispatcher: @unchecked Sendable {
       // Held here alone, so that a batch's table is taken over instead of copied.
       inputs[next] = .wake
       next += 1
-      if machine.takeover.count > 0 { machine.expectedNodes = expectedNodes() }
+      if machine.takeover.count > 0 { machine.expectedNodes = nodes.expectedNodes() }
       machine.handle(input, at: loop.now, into: &effects)
       for effect in effects { perform(effect) }
       effects.removeAll(keepingCapacity: true)
@@ -253,30 +289,28 @@ final class Dispatcher: @unchecked Sendable {
   private func perform(_ effect: DispatchMachine.Effect) {
     switch effect {
     case .ended(let ends):
-      lostTasks.add(ends)
-      if let batch = ends.first.flatMap({ book[$0.batch] }) { keeper.store(ends, of: batch) }
+      nodes.lostTasks.add(ends)
+      if let batch = ends.first.flatMap({ registry[$0.batch] }) { keeper.store(ends, of: batch) }
     case .attemptFailed(let attempt, let shard):
-      if let batch = book[attempt.batch] { keeper.note(attempt, toldBy: shard, of: batch) }
-    case .stopped(let id, let reason): if let batch = book[id] { recordStop(of: batch, reason) }
-    case .nodeLost(let loss): book[loss.batch]?.note(loss)
-    case .paused(let pause): book[pause.batch]?.note(pause)
+      if let batch = registry[attempt.batch] { keeper.note(attempt, toldBy: shard, of: batch) }
+    case .stopped(let id, let reason): if let batch = registry[id] { controller.recordStop(of: batch, reason) }
+    case .nodeLost(let loss): registry[loss.batch]?.note(loss)
+    case .paused(let pause): registry[pause.batch]?.note(pause)
     case .batchEnded(let id, let progress):
-      guard let batch = book[id] else { return }
+      guard let batch = registry[id] else { return }
       batch.last = progress
       keeper.end(batch, progress.adding(retried: batch.retriedBefore))
-    case .read(let shard): read(shard)
-    case .intend(let shard, let wireID, let indexes): intend(shard, wireID, indexes)
-    case .takeBack(let batch, let indexes): takeBack(indexes, of: batch)
-    case .leaveOut(let id, let indexes): bodies[id]?.drop(Set(indexes.map(Int.init)))
-    case .post(let shard, let wireID, let time): post(shard, wireID, beginWithin: time)
-    case .attach(let shard, let wireID, let count): attach(shard, wireID, after: count)
-    case .breakOff(let id):
-      bodies[id] = nil
-      exchanges.removeValue(forKey: id)?.drop()
-    case .cancel(let number, let shard, let wireID, let wish): cancel(number, shard, wireID, wish)
-    case .acknowledge(let shard, let wireID): acknowledge(shard, wireID)
-    case .forget(let wireID, let node): tellToForget(wireID, node)
-    case .ask(let node, let inquiry): ask(node, inquiry)
+    case .read(let shard): transport.read(shard)
+    case .intend(let shard, let wireID, let indexes): transport.intend(shard, wireID, indexes)
+    case .takeBack(let batch, let indexes): transport.takeBack(indexes, of: batch)
+    case .leaveOut(let id, let indexes): transport.leaveOut(indexes, of: id)
+    case .post(let shard, let wireID, let time): transport.post(shard, wireID, beginWithin: time)
+    case .attach(let shard, let wireID, let count): transport.attach(shard, wireID, after: count)
+    case .breakOff(let id): transport.abort(id)
+    case .cancel(let number, let shard, let wireID, let wish): transport.cancel(number, shard, wireID, wish)
+    case .acknowledge(let shard, let wireID): transport.acknowledge(shard, wireID)
+    case .forget(let wireID, let node): transport.tellToForget(wireID, node)
+    case .ask(let node, let inquiry): transport.ask(node, inquiry)
     case .nodeForgotten(let name): forget(name)
     case .tell(let story): tell(story)
     case .wake(let moment):
@@ -294,7 +328,7 @@ final class Dispatcher: @unchecked Sendable {
     case .attached(let shard): log.info("shard_attached", ["node": shard.node, "batch": shard.batch.text])
     case .over(let shard, let end, let why): tell(end, why, of: shard)
     case .withheld(let shard):
-      book[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal and is retrying"
+      registry[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal and is retrying"
     case .notAsked(let node, let why):
       log.warning("node_not_asked", ["node": node, "cause": why, "effect": "it is asked again"])
     case .ejected(let node):
@@ -311,9 +345,9 @@ final class Dispatcher: @unchecked Sendable {
     switch end {
     case .finished:
       refusals[shard.node] = nil
-      book[shard.batch]?.refusal = nil
+      registry[shard.batch]?.refusal = nil
     case .refused, .notSent, .withheld:
-      book[shard.batch]?.refusal = "node \(shard.node) accepted no tasks: \(why)"
+      registry[shard.batch]?.refusal = "node \(shard.node) accepted no tasks: \(why)"
       if refusals.updateValue(why, forKey: shard.node) != why { log.warning("shard_refused", fields) }
     case .broken, .died, .left, .garbled: log.warning("shard_lost", fields)
     case .recalled: break
@@ -325,27 +359,27 @@ final class Dispatcher: @unchecked Sendable {
   /// Why nothing new is sent; nil when that is not so.
   var fullBecause: String? {
     guard isFull else { return nil }
-    let engine = book.journal.engine
+    let engine = registry.journal.engine
     if let trouble = engine.trouble { return trouble.text }
     if pendingBytes > JournalLimits.waitingBytes { return "the disk cannot keep up with the results" }
     return "results have reached the storage limit: cancel batches, purge finished ones, or raise --keep"
   }
 
   /// Of results that are on their way to the disk, those included that the journal has not got yet.
-  private var pendingBytes: Int { book.journal.engine.pendingBytes + keeper.waitingBytes }
+  private var pendingBytes: Int { registry.journal.engine.pendingBytes + keeper.waitingBytes }
 
   /// Sends nothing new while results fill their room, or the journal is in trouble or does not keep up.
   private func checkRoom() {
-    let engine = book.journal.engine
+    let engine = registry.journal.engine
     let lags = pendingBytes > JournalLimits.waitingBytes
-    let isFull = !book.makeRoom() || engine.trouble != nil || lags
+    let isFull = !registry.makeRoom() || engine.trouble != nil || lags
     if isFull != self.isFull {
       self.isFull = isFull
       if isFull, engine.trouble == nil {
         if lags {
           log.info("journal_lags", ["pending_bytes": "\(pendingBytes)", "effect": "dispatch is paused"])
         } else {
-          log.warning("no_room", ["bytes": "\(book.journal.byteCount)", "effect": "dispatch is paused"])
+          log.warning("no_room", ["bytes": "\(registry.journal.byteCount)", "effect": "dispatch is paused"])
         }
       }
       feed(.full(isFull))

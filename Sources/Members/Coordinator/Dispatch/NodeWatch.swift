@@ -21,6 +21,9 @@ final class NodeWatch: @unchecked Sendable {
 
   private let membership: Membership
   private let dispatcher: Dispatcher
+  private let nodes: NodeRegistry
+  private let loop: EventLoop
+  private let log: Log
   private var known: [String: Known] = [:]
   /// The names of `liveNodes`; nil after a change, until they are needed.
   private var cachedNames: [String]?
@@ -29,12 +32,18 @@ final class NodeWatch: @unchecked Sendable {
   private var timer: LoopTimer?
   private var isClosed = false
 
-  init(membership: Membership, board: LoadPoller, dispatcher: Dispatcher) {
-    (self.membership, self.dispatcher) = (membership, dispatcher)
+  init(
+    membership: Membership, board: LoadPoller, dispatcher: Dispatcher, nodes: NodeRegistry, loop: EventLoop, log: Log
+  ) {
+    self.membership = membership
+    self.dispatcher = dispatcher
+    self.nodes = nodes
+    self.loop = loop
+    self.log = log
     review = AccusationReview(probeInterval: membership.probeInterval)
     board.onLoad = { [weak self] in self?.take($1, of: $0) }
     board.onPollFailure = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
-    board.shouldPollDeadNode = { [weak self] in self?.review.awaitsRefutation(by: $0, at: dispatcher.loop.now) ?? false
+    board.shouldPollDeadNode = { [weak self] in self?.review.awaitsRefutation(by: $0, at: loop.now) ?? false
     }
     board.hasTasks = { [weak dispatcher] name in dispatcher?.query { $0.scheduler.hasShards(on: name) } ?? false }
     membership.observe { [weak self] in self?.note($0, $1) }
@@ -70,7 +79,7 @@ final class NodeWatch: @unchecked Sendable {
 
   /// Why gossip fails for a node that responds over HTTP, with the fix.
   func gossipProblem(of member: ClusterMember) -> String? {
-    switch review.symptom(of: member.name, at: dispatcher.loop.now) {
+    switch review.symptom(of: member.name, at: loop.now) {
     case .accusedByPeers:
       "members keep suspecting it although it responds to the coordinator, so it still gets tasks. If a firewall "
         + "blocks their probes, allow UDP and TCP from all members to \(member.gossip)"
@@ -92,7 +101,7 @@ final class NodeWatch: @unchecked Sendable {
     guard review.state(of: member.name) != .dead else { return }
     let before = known[member.name]
     var awaited: Authority? {
-      dispatcher.machine.awaitsReturn(of: member.name) ? dispatcher.authorities[member.name] : nil
+      dispatcher.query { $0.awaitsReturn(of: member.name) } ? nodes.authorities[member.name] : nil
     }
     if let former = before?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
     let tags = before?.tags.updated(member.meta.tags, load) ?? ReportedTags(member.meta.tags, load)
@@ -112,7 +121,7 @@ final class NodeWatch: @unchecked Sendable {
   private func noteSilence(of member: ClusterMember, times: Int, _ reason: String) {
     // Once, until it answers: one that never did would get no tasks without a word.
     if times == LoadPoller.failureThreshold {
-      dispatcher.log.warning("node_silent", ["node": member.name, "cause": reason, "effect": "it gets no new tasks"])
+      log.warning("node_silent", ["node": member.name, "cause": reason, "effect": "it gets no new tasks"])
     }
     guard times >= Self.silencesAllowed, known[member.name]?.report.availability == .open else { return }
     set(.slow, of: member.name)
@@ -130,7 +139,7 @@ final class NodeWatch: @unchecked Sendable {
       // A full table forgets members early, even before their death has applied.
       feed(.removed(member.name))
       apply(.dead, to: member.name)
-      dispatcher.lostTasks.removeAll { membership.member(named: $0) != nil }
+      nodes.lostTasks.removeAll { membership.member(named: $0) != nil }
     case .suspected, .died:
       guard member.meta.role == .node else { return }
       feed(.gossip(member.name, change == .died ? .dead : .suspect))
@@ -157,7 +166,7 @@ final class NodeWatch: @unchecked Sendable {
   private func feed(_ input: AccusationReview.Input) {
     guard !isClosed else { return }
     var effects: [AccusationReview.Effect] = []
-    review.handle(input, at: dispatcher.loop.now, into: &effects)
+    review.handle(input, at: loop.now, into: &effects)
     for effect in effects { pendingEffects.append(effect) }
     while let effect = pendingEffects.popFirst() {
       switch effect {
@@ -165,7 +174,7 @@ final class NodeWatch: @unchecked Sendable {
       case .challenge(let name, let overStream): membership.challenge(name, overStream: overStream)
       case .wake(let moment):
         timer?.cancel()
-        timer = dispatcher.loop.schedule(at: moment) { [weak self] in self?.feed(.wake) }
+        timer = loop.schedule(at: moment) { [weak self] in self?.feed(.wake) }
       }
     }
   }

@@ -17,6 +17,8 @@ final class ResultKeeper {
   var onStored: () -> Void = {}
   /// Told of each batch whose end is durable.
   var onEnded: (BatchRecord) -> Void = { _ in }
+  /// The number of open result streams.
+  var readers = 0
   private let worked: () -> Int64
   private(set) var tally: ResultTally
   /// By host or custom key.

@@ -1,9 +1,19 @@
 import Batch
 import Clockwork
+import Gossip
 import HTTP
 import Loop
 import Messages
 import Net
+
+/// The part that acts on the fence's decisions.
+protocol FencingDelegate: AnyObject {
+  /// Gets the latest report of a node that has just been admitted.
+  func nodeSeen(_ report: NodeReport, at authority: Authority)
+  func feed(_ input: DispatchMachine.Input)
+  /// - Parameter then: called once the pause and the change are durable.
+  func pause(_ batch: BatchRecord, _ change: BatchChange, _ then: @escaping () -> Void)
+}
 
 /// The shell of the `Fence`. It keeps a node from the dispatcher until the machine admits it.
 ///
@@ -11,7 +21,13 @@ import Net
 final class Fencing: @unchecked Sendable {
   /// Called when `standing`, `sendsWebhooks` or `dataDoubt` has changed.
   var onChanged: () -> Void = {}
-  private unowned let dispatcher: Dispatcher
+  weak var delegate: (any FencingDelegate)?
+  private let registry: BatchBook
+  private let nodes: NodeRegistry
+  private let client: HTTPClient
+  private let calls: MemberRequestBuilder
+  private let loop: EventLoop
+  private let log: Log
   /// Nil before `begin` and after `close`.
   private var raiseEpoch: RaiseEpoch?
   private var machine: Fence?
@@ -34,9 +50,20 @@ final class Fencing: @unchecked Sendable {
   private var loggedDoubt = DataDoubt()
   private var storeFailure: String?
 
-  init(_ dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+  init(
+    registry: BatchBook, nodes: NodeRegistry, client: HTTPClient, calls: MemberRequestBuilder, loop: EventLoop, log: Log
+  ) {
+    self.registry = registry
+    self.nodes = nodes
+    self.client = client
+    self.calls = calls
+    self.loop = loop
+    self.log = log
+  }
 
   var standing: Fence.Standing { machine?.standing ?? .checking }
+  /// Whether another coordinator is in charge of the batches.
+  var isFenced: Bool { standing.isFenced }
   var sendsWebhooks: Bool { machine?.sendsWebhooks ?? false }
   var dataDoubt: DataDoubt { machine?.dataDoubt ?? DataDoubt() }
   var standingDetail: String? { standing.detail(isElected: isElected) }
@@ -54,7 +81,7 @@ final class Fencing: @unchecked Sendable {
   }
 
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
-    machine = Fence(term: term, durableBytes: inherited, inherited: inheritedData, at: dispatcher.loop.now)
+    machine = Fence(term: term, durableBytes: inherited, inherited: inheritedData, at: loop.now)
     (self.raiseEpoch, isElected) = (raiseEpoch, term.isElected)
     feed(.wake)
     logDoubt()
@@ -103,8 +130,8 @@ final class Fencing: @unchecked Sendable {
     defer { isFeeding = false }
     while let input = inputs.popFirst() {
       var effects: [Fence.Effect] = []
-      if machine?.watchesNodes == true { machine?.expectedNodes = dispatcher.expectedNodes() }
-      machine?.handle(input, at: dispatcher.loop.now, into: &effects)
+      if machine?.watchesNodes == true { machine?.expectedNodes = nodes.expectedNodes() }
+      machine?.handle(input, at: loop.now, into: &effects)
       for effect in effects { perform(effect) }
     }
   }
@@ -120,29 +147,29 @@ final class Fencing: @unchecked Sendable {
     case .admit(let name):
       guard let node = waiting.removeValue(forKey: name) else { return }
       admitted.updateValue(node.report.process, forKey: name)
-      dispatcher.nodeSeen(node.report, at: node.authority)
+      delegate?.nodeSeen(node.report, at: node.authority)
     case .holdTasks: hold(true)
     case .releaseTasks(let unclaimed):
       if let first = unclaimed.first {
         let effect = "tasks are sent anyway; a coordinator on a copy of the data could still use these nodes"
-        dispatcher.log.warning("nodes_unclaimed", ["nodes": "\(unclaimed.count)", "first": first, "effect": effect])
+        log.warning("nodes_unclaimed", ["nodes": "\(unclaimed.count)", "first": first, "effect": effect])
       }
       hold(false)
     case .skip(let node):
       let cause = "it follows a coordinator with a copy of this data"
-      dispatcher.log.warning("node_skipped", ["node": node, "cause": cause, "way_out": "restart the node"])
+      log.warning("node_skipped", ["node": node, "cause": cause, "way_out": "restart the node"])
     case .doubt(let cause): pauseInherited(cause)
     case .store(let term): raiseEpoch?(term) { [weak self] in self?.noteStored(failure: $0) }
     case .changed: noteChange()
     case .wake(let due):
       timer?.cancel()
-      timer = dispatcher.loop.schedule(at: due) { [weak self] in self?.feed(.wake) }
+      timer = loop.schedule(at: due) { [weak self] in self?.feed(.wake) }
     }
   }
 
   private func hold(_ holdsTasks: Bool) {
     self.holdsTasks = holdsTasks
-    dispatcher.feed(.held(holdsTasks))
+    delegate?.feed(.held(holdsTasks))
   }
 
   /// - Parameter input: gets the status 0 if there was no complete response.
@@ -152,8 +179,8 @@ final class Fencing: @unchecked Sendable {
   ) {
     guard let authority = waiting[node]?.authority else { return }
     var (status, body) = (0, [UInt8]())
-    _ = dispatcher.control.start(
-      request(ShardRequest(node: node, authority: authority, calls: dispatcher.calls)),
+    _ = client.start(
+      request(ShardRequest(node: node, authority: authority, calls: calls)),
       onHead: { status = $0.status }, onBody: { body += $0 },
       onEnd: { [weak self] result in
         if case .failure = result { status = 0 }
@@ -163,13 +190,13 @@ final class Fencing: @unchecked Sendable {
 
   private func pauseInherited(_ cause: BatchDoubt.Cause) {
     // A batch that was submitted since the start may have taken items that the other coordinator has used.
-    let batches = dispatcher.book.all.filter { batch in
+    let batches = registry.all.filter { batch in
       let pools = batch.manifest.joining?.sources ?? []
       let isInherited = batch.manifest.queue.map { inheritedQueues.contains($0.queue) } ?? (inherited[batch.id] != nil)
       return batch.outcome == nil && (isInherited || pools.contains { dataDoubt.covers(pool: $0.pool) })
     }.sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubted) }
-    dispatcher.log.warning(
+    log.warning(
       "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
     var left = batches.count
     for batch in batches {
@@ -179,7 +206,7 @@ final class Fencing: @unchecked Sendable {
       let doubt = BatchDoubt(cause, tasks: batch.total, growsByItself: growsByItself)
       // Tasks that were added during an earlier doubt are in doubt now too.
       if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
-      dispatcher.change(batch, isPaused: true, change) { [weak self] in
+      delegate?.pause(batch, change) { [weak self] in
         left -= 1
         if left == 0 { self?.feed(.doubted) }
       }
@@ -188,7 +215,7 @@ final class Fencing: @unchecked Sendable {
 
   private func noteStored(failure: String?) {
     if let failure, failure != storeFailure {
-      dispatcher.log.error("term_not_stored", ["cause": failure, "effect": "no node is claimed until it is"])
+      log.error("term_not_stored", ["cause": failure, "effect": "no node is claimed until it is"])
     }
     storeFailure = failure
     feed(.stored(isDurable: failure == nil))
@@ -198,7 +225,7 @@ final class Fencing: @unchecked Sendable {
     if standing.isDeposed { admitted = [:] }
     let before = exchange(&loggedStanding, with: standing)
     if before != standing, let event = standing.logEvent, let detail = standingDetail {
-      dispatcher.log.error(event, ["epoch": "\(sender.epoch)", "detail": detail])
+      log.error(event, ["epoch": "\(sender.epoch)", "detail": detail])
     }
     logDoubt()
     onChanged()
@@ -207,11 +234,11 @@ final class Fencing: @unchecked Sendable {
   private func logDoubt() {
     let (before, doubt) = (exchange(&loggedDoubt, with: dataDoubt), dataDoubt)
     if before.lastBatch == nil, doubt.lastBatch != nil {
-      dispatcher.log.warning("webhooks_in_doubt", ["effect": "they are held", "way_out": DataDoubt.webhookChoices])
+      log.warning("webhooks_in_doubt", ["effect": "they are held", "way_out": DataDoubt.webhookChoices])
     }
     if before.lastPool == nil, doubt.lastPool != nil {
       let effect = "no new batch takes from them"
-      dispatcher.log.warning("pools_in_doubt", ["effect": effect, "way_out": DataDoubt.poolChoices])
+      log.warning("pools_in_doubt", ["effect": effect, "way_out": DataDoubt.poolChoices])
     }
   }
 }

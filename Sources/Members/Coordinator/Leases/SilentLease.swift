@@ -21,14 +21,4 @@ struct SilentLease {
       $0.member("expires_in_s", max(0, Int(left.inSeconds.rounded(.up))))
     }
   }
-
-  /// Writes one that holds up a task of the batch, if there is any.
-  static func write(of batch: BatchRecord, _ dispatcher: Dispatcher, into document: inout JSONWriter) {
-    let leases = Dictionary(dispatcher.leases.silentLeases.map { ($0.key, $0) }) { first, _ in first }
-    guard !leases.isEmpty,
-      let (index, key) = dispatcher.machine.scheduler.exampleTask(of: batch.id, withKey: { leases[$0] != nil })
-    else { return }
-    dispatcher.keyNames.learn([KeyNames.Example(key: key, batch: batch.id, index: index)])
-    leases[key]?.write(name: dispatcher.keyNames[key]?.name, into: &document)
-  }
 }

@@ -11,7 +11,7 @@ extension PoolBook {
     let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, isWhole: isWhole)
     for id in restored.withheld {
       log.error("pool_withheld", ["pool": id.text, "why": "a batch that may take from it is unreadable"])
-      dispatcher.book.withheldPools.append(id)
+      registry.withheldPools.append(id)
     }
     for recovery in restored.all { restore(recovery, taken) }
     found = restored

@@ -18,7 +18,7 @@ extension PoolBook {
     for pool in byName.values {
       pool.usedUpSince = isUsedUp(pool) ? pool.usedUpSince ?? now : nil
     }
-    let age = dispatcher.book.keep.age.inNanoseconds / 1_000_000
+    let age = registry.keep.age.inNanoseconds / 1_000_000
     while dropUsedUp(since: now - age) {}
   }
 

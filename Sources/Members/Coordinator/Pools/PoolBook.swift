@@ -9,9 +9,12 @@ import Net
 ///
 /// Guarded by: the loop's thread; each entry asserts it.
 final class PoolBook: @unchecked Sendable {
-  let dispatcher: Dispatcher
+  let registry: BatchBook
+  let loop: EventLoop
   let journal: Journal
   let log: Log
+  private let dispatcher: Dispatcher
+  private let fencing: Fencing
   private var machine = PoolMachine()
   var byName: [String: PoolRecord] = [:]
   private var byID: [UUIDv7: PoolRecord] = [:]
@@ -34,16 +37,19 @@ final class PoolBook: @unchecked Sendable {
   var found: RestoredPools?
   private var random = SystemRandomNumberGenerator()
 
-  init(dispatcher: Dispatcher, journal: Journal, log: Log) {
-    (self.dispatcher, self.journal, self.log) = (dispatcher, journal, log)
+  init(dispatcher: Dispatcher, registry: BatchBook, fencing: Fencing, loop: EventLoop, log: Log) {
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.fencing = fencing
+    self.loop = loop
+    self.log = log
+    journal = registry.journal
     dispatcher.onFed = { [unowned self] in planRefill() }
-    dispatcher.book.dropUsedUp = { [unowned self] in dropUsedUp(since: nil) }
-    dispatcher.book.hasUsedUp = { [unowned self] in byName.values.contains(where: isUsedUp) }
+    registry.dropUsedUp = { [unowned self] in dropUsedUp(since: nil) }
+    registry.hasUsedUp = { [unowned self] in byName.values.contains(where: isUsedUp) }
     journal.writer.onItemsAdded = { [weak self] in self?.added($1, to: $0, $2) }
     journal.writer.onPoolClosed = { [weak self] in self?.feed(.poolClosed($0)) }
   }
-
-  var loop: EventLoop { dispatcher.loop }
 
   // MARK: Pools
 
@@ -62,7 +68,7 @@ final class PoolBook: @unchecked Sendable {
   /// Includes the batches that its items have become, where a pool of URLs has most of its bytes.
   func storedBytes(of name: String) -> Int {
     guard let pool = byName[name] else { return 0 }
-    let takers = pool.isLent ? [] : batches(of: pool).compactMap { dispatcher.book[$0] }
+    let takers = pool.isLent ? [] : batches(of: pool).compactMap { registry[$0] }
     return takers.reduce(pool.journal.account.footprint.stored) { $0 + $1.journal.account.footprint.stored }
   }
 
@@ -137,7 +143,7 @@ final class PoolBook: @unchecked Sendable {
       throw .takesOnlyLent(names)
     }
     for pool in names.compactMap({ byName[$0] }) where hasUnusedItems(pool) {
-      if dispatcher.fencing.dataDoubt.covers(pool: pool.id) { throw .poolInDoubt(pool.name) }
+      if fencing.dataDoubt.covers(pool: pool.id) { throw .poolInDoubt(pool.name) }
     }
     var pools: [PoolRecord] = []
     for name in names {
@@ -179,6 +185,9 @@ final class PoolBook: @unchecked Sendable {
     return try? TaskTemplate(
       JSONValue(trusted: joining.template[...]), taking: joining.sources.map(\.name), defaults: defaults)
   }
+
+  /// The tasks of a batch that no node has received yet. Nil while the batch is being recovered.
+  func waitingTasks(of batch: UUIDv7) -> Int? { dispatcher.waitingTasks(of: batch) }
 
   /// Names of a batch's pools that have no item for it.
   func missing(of batch: UUIDv7) -> [String] { machine.missing(of: batch).map { byID[$0]?.name ?? "?" } }
@@ -232,7 +241,7 @@ final class PoolBook: @unchecked Sendable {
   }
 
   /// Whether tasks may be made: there is room for them, and nobody is going down.
-  var hasRoom: Bool { journal.engine.trouble == nil && !isDraining && dispatcher.book.makeRoom() }
+  var hasRoom: Bool { journal.engine.trouble == nil && !isDraining && registry.makeRoom() }
 
   func queue(_ feeder: PoolFeeder) {
     guard !line.contains(where: { $0 === feeder }) else { return }
@@ -281,8 +290,8 @@ final class PoolBook: @unchecked Sendable {
   func close() {
     retry?.cancel()
     dispatcher.onFed = {}
-    dispatcher.book.dropUsedUp = { false }
-    dispatcher.book.hasUsedUp = { false }
+    registry.dropUsedUp = { false }
+    registry.hasUsedUp = { false }
   }
 
   /// For a closed journal. Feeders and deliveries hold this object, so that a read which ends late still finds it.

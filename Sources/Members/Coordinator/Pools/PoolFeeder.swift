@@ -41,7 +41,7 @@ final class PoolFeeder: @unchecked Sendable {
 
   /// Tasks that may be made for it, so that nodes have always some to take and no more.
   var room: Int {
-    guard let waiting = book.dispatcher.waitingTasks(of: batch.id) else { return 0 }
+    guard let waiting = book.waitingTasks(of: batch.id) else { return 0 }
     return max(0, CoordinatorLimits.pooledTasksWaiting - waiting - takes.count - underWay)
   }
 

@@ -12,26 +12,34 @@ struct LimitNotices {
   private static let listed = 3
 
   private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let keyNames: KeyNames
   private var nextKey = 0
   private var worstKeys: [TaskKey] = []
 
-  init(_ dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, keyNames: KeyNames) {
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.keeper = keeper
+    self.keyNames = keyNames
+  }
 
   mutating func all(at now: Instant) -> [ClusterProblem] {
-    let scheduler = dispatcher.machine.scheduler
+    let scheduler = dispatcher.scheduler
     let (keys, next) = scheduler.throttledKeys(from: nextKey, examining: Self.keysPerLook)
     let again = worstKeys.filter { key in !keys.contains { $0.key == key } }.compactMap { scheduler.throttledKey($0) }
     let worst = (keys + again).sorted { $0.tasks > $1.tasks }.prefix(Self.listed)
     nextKey = next
     worstKeys = worst.map(\.key)
-    dispatcher.keyNames.learn(worst.map { KeyNames.Example(key: $0.key, batch: $0.batch, index: $0.example) })
+    keyNames.learn(worst.map { KeyNames.Example(key: $0.key, batch: $0.batch, index: $0.example) })
     return worst.map { notice(of: $0, at: now) }
   }
 
   private func notice(of key: ThrottledKey, at now: Instant) -> ClusterProblem {
-    let name = dispatcher.keyNames[key.key]?.name
+    let name = keyNames[key.key]?.name
     var notice = ClusterProblem(
-      .limit, .info, of: ClusterProblem.Subject(dispatcher.book[key.batch].map(BatchLabel.init)), key: key.key,
+      .limit, .info, of: ClusterProblem.Subject(registry[key.batch].map(BatchLabel.init)), key: key.key,
       tasks: key.tasks,
       message:
         "\(key.tasks.counted("task")) at the limit of \(name ?? "their key"), \(key.limit.formatted(separator: ", "))"
@@ -48,7 +56,7 @@ struct LimitNotices {
     let byRate = key.limit.ratePerSecond.map { Double(key.tasks) / $0 }
     guard let slots = key.limit.concurrency else { return byRate }
     // The batch's other keys may have much quicker tasks.
-    let usual = dispatcher.keeper.keys.usualTime(of: key.key, at: now)
+    let usual = keeper.keys.usualTime(of: key.key, at: now)
     return usual.map { max(Double(key.tasks) * $0 / Double(slots), byRate ?? 0) }
   }
 }

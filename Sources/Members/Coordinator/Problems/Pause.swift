@@ -13,7 +13,7 @@ struct Pause {
   private var cause: BatchRecord
 
   /// The pauses in which tasks wait.
-  static func problems(among loads: [(batch: BatchRecord, load: BatchLoad)], _ dispatcher: Dispatcher)
+  static func problems(among loads: [(batch: BatchRecord, load: BatchLoad)], _ secrets: SecretStore)
     -> [ClusterProblem]
   {
     let paused = loads.filter { $0.batch.isPaused && !$0.load.isCancelled }
@@ -21,7 +21,7 @@ struct Pause {
     for (batch, load) in paused {
       pauses[batch.manifest.queue?.queue ?? batch.id, default: Pause(batch)].add(batch, waiting: load.counts.waiting)
     }
-    return pauses.values.lazy.filter { $0.tasks > 0 }.map { $0.problem(dispatcher) }
+    return pauses.values.lazy.filter { $0.tasks > 0 }.map { $0.problem(secrets) }
   }
 
   private init(_ batch: BatchRecord) {
@@ -36,16 +36,16 @@ struct Pause {
 
   private static func reason(of batch: BatchRecord) -> String? { batch.shownStopReason ?? batch.restoredStopReason }
 
-  private func problem(_ dispatcher: Dispatcher) -> ClusterProblem {
+  private func problem(_ secrets: SecretStore) -> ClusterProblem {
     let reason = Self.reason(of: cause)
     let subject = label.queue.map { ClusterProblem.Subject.queue($0, segment: cause.id) } ?? .batch(label)
     return ClusterProblem(
       .paused, reason == nil ? .warning : .error, of: subject, key: label.owner, tasks: tasks,
-      message: message(reason, missingSecrets: dispatcher.missingSecrets(of: cause))
+      message: message(reason, missingSecrets: secrets.missingNames(for: cause))
     ) {
       $0.member("text", ifPresent: reason.map(Self.withoutResponse))
       $0.member("in_doubt", ifPresent: cause.pendingDoubt?.cause.rawValue)
-      if case let missing = dispatcher.missingSecrets(of: cause), !missing.isEmpty { $0.member("secrets", missing) }
+      if case let missing = secrets.missingNames(for: cause), !missing.isEmpty { $0.member("secrets", missing) }
     }
   }
 

@@ -15,6 +15,9 @@ final class ProblemWatch {
   private static let streamed = 10
 
   private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let nodes: NodeRegistry
+  private let log: Log
   private let queues: QueueProblems
   private var tasks: TaskProblems
   private var limits: LimitNotices
@@ -24,11 +27,17 @@ final class ProblemWatch {
   /// Whether the journal is in PostgreSQL, where a standby can take over.
   var hasDatabase = false
 
-  init(_ dispatcher: Dispatcher, _ registry: QueueRegistry, _ quota: AdditionQuota) {
+  init(
+    queues: QueueProblems, tasks: TaskProblems, limits: LimitNotices, dispatcher: Dispatcher, registry: BatchBook,
+    nodes: NodeRegistry, log: Log
+  ) {
+    self.queues = queues
+    self.tasks = tasks
+    self.limits = limits
     self.dispatcher = dispatcher
-    queues = QueueProblems(registry, quota)
-    tasks = TaskProblems(dispatcher)
-    limits = LimitNotices(dispatcher)
+    self.registry = registry
+    self.nodes = nodes
+    self.log = log
   }
 
   /// Call it every few seconds, even without readers: only that shows how long a problem lasts.
@@ -41,11 +50,11 @@ final class ProblemWatch {
     let report = makeReport?()
     if let report { members = MemberProblems(report, hasDatabase: hasDatabase, at: WallClock.now) }
     let found = [
-      storage(), members.all(with: dispatcher.machine.scheduler, unreachable: dispatcher.findings.unreachable),
+      storage(), members.all(with: dispatcher.scheduler, unreachable: nodes.findings.unreachable),
       queues.all(at: now), tasks.all(at: now), limits.all(at: now),
     ]
     for problem in list.update(Array(found.joined()), at: now, WallClock.now) {
-      dispatcher.log.warning(
+      log.warning(
         "problem", ["kind": problem.cause.kind, "subject": problem.subject.text, "message": problem.message])
     }
     return report
@@ -53,7 +62,7 @@ final class ProblemWatch {
 
   private func storage() -> [ClusterProblem] {
     var found: [ClusterProblem] = []
-    if let cause = dispatcher.fullBecause ?? dispatcher.book.journal.engine.trouble?.text {
+    if let cause = dispatcher.fullBecause ?? registry.journal.engine.trouble?.text {
       let text = Redactor().text(cause)
       found.append(
         ClusterProblem(
@@ -61,7 +70,7 @@ final class ProblemWatch {
           message: "nothing new is sent: \(text). Batches continue by themselves when the journal can be written"
         ) { $0.member("text", text) })
     }
-    if case let usage = StorageUsage(dispatcher.book), usage.isFillingUp {
+    if case let usage = StorageUsage(registry), usage.isFillingUp {
       found.append(
         ClusterProblem(
           .storage, .warning, of: .cluster,

@@ -12,20 +12,22 @@ struct QueueProblems {
   private static let deadLetterWarningShare = 0.8
   private static let dropsRemembered = Duration.seconds(3_600)
 
-  private let registry: QueueRegistry
+  private let queues: QueueRegistry
+  private let registry: BatchBook
   private let quota: AdditionQuota
 
-  init(_ registry: QueueRegistry, _ quota: AdditionQuota) {
+  init(queues: QueueRegistry, registry: BatchBook, quota: AdditionQuota) {
+    self.queues = queues
     self.registry = registry
     self.quota = quota
   }
 
   func all(at now: Instant) -> [ClusterProblem] {
-    guard !registry.all.isEmpty else { return [] }
-    let isStorageFull = registry.dispatcher.book.isFull()
-    let usage = registry.deadLetters.retention.usage
+    guard !queues.all.isEmpty else { return [] }
+    let isStorageFull = registry.isFull()
+    let usage = queues.deadLetters.retention.usage
     var found: [ClusterProblem] = []
-    for queue in registry.all {
+    for queue in queues.all {
       let subject = ClusterProblem.Subject.queue(queue.name, segment: queue.chain.segments.last?.id)
       if let shortage = shortage(of: queue, at: now) ?? (isStorageFull ? .storage : nil) {
         found.append(full(queue, subject, shortage))

@@ -19,11 +19,18 @@ struct TaskProblems {
   }
 
   private let dispatcher: Dispatcher
-  private var book: BatchBook { dispatcher.book }
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let secrets: SecretStore
   /// How many results there were at the last look.
   private var results = 0
 
-  init(_ dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, secrets: SecretStore) {
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.keeper = keeper
+    self.secrets = secrets
+  }
 
   mutating func all(at now: Instant) -> [ClusterProblem] {
     let loads = dispatcher.loads
@@ -33,16 +40,16 @@ struct TaskProblems {
     let isOver = unfinished == 0 && !failures.contains { $0.cause == .errors }
     let found = [
       constraints(), failures, outcomes(of: loads, includesErrors: isOver, at: now),
-      loads.filter(\.load.awaitsHosts).flatMap { waits(of: $0.batch) }, Pause.problems(among: loads, dispatcher),
+      loads.filter(\.load.awaitsHosts).flatMap { waits(of: $0.batch) }, Pause.problems(among: loads, secrets),
       silence(running: totals.running),
     ]
     return Array(found.joined())
   }
 
   private func constraints() -> [ClusterProblem] {
-    dispatcher.machine.scheduler.unmetConstraints.map { unmet in
+    dispatcher.scheduler.unmetConstraints.map { unmet in
       let (type, tags) = (unmet.constraint.type, unmet.constraint.tags)
-      let subject = ClusterProblem.Subject(unmet.batch.flatMap { book[$0] }.map(BatchLabel.init))
+      let subject = ClusterProblem.Subject(unmet.batch.flatMap { registry[$0] }.map(BatchLabel.init))
       guard unmet.hasType else {
         return ClusterProblem(
           .taskType, .error, of: subject, key: unmet.constraint, tasks: unmet.tasks,
@@ -65,8 +72,8 @@ struct TaskProblems {
   // MARK: Failures
 
   private func failures(unfinished: Int, at now: Instant) -> [ClusterProblem] {
-    let errors = dispatcher.keeper.tally.frequentFailures(at: now)
-    let retries = unfinished > 0 ? dispatcher.keeper.tally.frequentRetries(at: now) : []
+    let errors = keeper.tally.frequentFailures(at: now)
+    let retries = unfinished > 0 ? keeper.tally.frequentRetries(at: now) : []
     return errors.map { failure(.errors, $0, tasks: $0.count) }
       + retries.map { failure(.retries, $0, tasks: min($0.count, unfinished)) }
   }
@@ -104,10 +111,10 @@ struct TaskProblems {
     }
     var unknown = Outcomes()
     var failed = Outcomes()
-    for (batch, counts) in running + dispatcher.keeper.tally.failedLately(at: now) {
+    for (batch, counts) in running + keeper.tally.failedLately(at: now) {
       // A segment keeps counting the failures that were retried or discarded.
       let left =
-        batch.queue != nil ? book.queues?.deadLetterCount(of: batch.id) ?? 0 : book.isThere(batch.id) ? .max : 0
+        batch.queue != nil ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.isThere(batch.id) ? .max : 0
       unknown.add(min(counts.unknown, left), of: batch)
       if includesErrors { failed.add(min(counts.error, left), of: batch) }
     }
@@ -148,7 +155,7 @@ struct TaskProblems {
   }
 
   private mutating func silence(running: Int) -> [ClusterProblem] {
-    let total = dispatcher.keeper.tally.total
+    let total = keeper.tally.total
     guard exchange(&results, with: total) == total, running > 0 else { return [] }
     return [
       ClusterProblem(

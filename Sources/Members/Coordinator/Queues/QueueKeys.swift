@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import JSON
+import Loop
 import Net
 
 /// The idempotency keys of a queue's latest additions, whichever segments took them.
@@ -21,7 +22,10 @@ final class QueueKeys {
   private var unread: [UUIDv7] = []
   private var isReading = false
 
-  init(_ dispatcher: Dispatcher) { (book, waiting) = (dispatcher.book, WaitList(on: dispatcher.loop)) }
+  init(_ book: BatchBook, on loop: EventLoop) {
+    self.book = book
+    waiting = WaitList(on: loop)
+  }
 
   var isLoaded: Bool { unread.isEmpty }
 

@@ -9,9 +9,9 @@ struct QueueMetrics {
   private let queues: [QueueRecord]
   private let dispatcher: Dispatcher
 
-  init(_ registry: QueueRegistry) {
+  init(_ registry: QueueRegistry, _ dispatcher: Dispatcher) {
     queues = registry.sortedByName
-    dispatcher = registry.dispatcher
+    self.dispatcher = dispatcher
   }
 
   func write(into metrics: inout MetricsWriter) {

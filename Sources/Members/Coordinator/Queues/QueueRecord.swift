@@ -26,7 +26,10 @@ final class QueueRecord: BatchFollower {
   private(set) var allowsWaits = true
   private let factory: SegmentFactory
   private let dispatcher: Dispatcher
-  private var book: BatchBook { dispatcher.book }
+  private let registry: BatchBook
+  private let controller: BatchController
+  private let keeper: ResultKeeper
+  private let loop: EventLoop
   /// Finished segments that retention may not delete count as running.
   private let account = StorageAccount()
   /// Until then, later segments may still be restored.
@@ -39,21 +42,30 @@ final class QueueRecord: BatchFollower {
 
   init(
     _ membership: QueueMembership, owner: String?, _ factory: SegmentFactory, _ store: DeadLetterStore,
-    _ copier: DeadLetterCopier
+    _ copier: DeadLetterCopier, dispatcher: Dispatcher, registry: BatchBook, controller: BatchController,
+    keeper: ResultKeeper, loop: EventLoop
   ) {
-    (self.membership, self.owner, self.factory, dispatcher) = (membership, owner, factory, factory.dispatcher)
-    (keys, rotation) = (QueueKeys(dispatcher), WaitList(on: dispatcher.loop))
-    deadLetters = DeadLetters(of: membership.queue, keys, store, copier, dispatcher)
-    let limits = QueueChain.Limits(keepBytes: dispatcher.book.keep.bytes)
+    self.membership = membership
+    self.owner = owner
+    self.factory = factory
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.controller = controller
+    self.keeper = keeper
+    self.loop = loop
+    keys = QueueKeys(registry, on: loop)
+    rotation = WaitList(on: loop)
+    deadLetters = DeadLetters(of: membership.queue, keys, store, copier, registry, on: loop)
+    let limits = QueueChain.Limits(keepBytes: registry.keep.bytes)
     chain = QueueChain(
       id: membership.queue, holds: membership.holds, limits: limits, generation: .random(in: 0...UInt32.max))
-    book.journal.ledger.add(account)
+    registry.journal.ledger.add(account)
     deadLetters.onRetrySettled = { [weak self] in self?.resumeAdditions() }
   }
 
   var name: String { membership.name }
   /// The one with the highest number. Nil if it has ended and is not in memory.
-  var newest: BatchRecord? { chain.segments.last.flatMap { book[$0.id] } }
+  var newest: BatchRecord? { chain.segments.last.flatMap { registry[$0.id] } }
   /// The segment that has the queue's defaults, limits and priority. Nil if none is in memory.
   var current: BatchRecord? { openSegment(.ordinary) ?? openSegment(.delayed) ?? newest }
   /// Whether the journal records a drop: the newest segment is cancelled, and no other one is open.
@@ -62,7 +74,7 @@ final class QueueRecord: BatchFollower {
     return isCancelled && openSegments.isEmpty
   }
   /// The oldest first.
-  var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { book[$0.id] } } }
+  var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { registry[$0.id] } } }
   private var openSegments: [BatchRecord] { unfinished.filter(\.isOpen) }
   /// From the oldest open segment of one kind: a successor may lack a change until it is handed over, and a crash may
   /// leave a change in only one kind.
@@ -71,7 +83,7 @@ final class QueueRecord: BatchFollower {
   }
   var defaults: [UInt8]? { settings.defaults(over: current?.manifest.defaults) }
   var unfinishedBytes: Int {
-    chain.unfinished.reduce(0) { $0 + (chain[$1].flatMap { book[$0.id] }?.journal.account.footprint.stored ?? 0) }
+    chain.unfinished.reduce(0) { $0 + (chain[$1].flatMap { registry[$0.id] }?.journal.account.footprint.stored ?? 0) }
   }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
   var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
@@ -90,6 +102,9 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Segments
 
+  /// Nil if the segment has ended and is not in memory.
+  func batch(of segment: QueueChain.Segment) -> BatchRecord? { registry[segment.id] }
+
   /// Whether only a rotation or a drop may end the segment. Released clients cancel delayed tasks by their batch ID as
   /// soon as a later segment exists, and the next delayed addition then creates another one.
   func isInUse(_ id: UUIDv7) -> Bool {
@@ -99,17 +114,17 @@ final class QueueRecord: BatchFollower {
   private func isNewestOfItsKind(_ id: UUIDv7) -> Bool { SegmentKind.allCases.contains { chain.newest($0)?.id == id } }
 
   private func openSegment(_ kind: SegmentKind) -> BatchRecord? {
-    chain.newest(kind).flatMap { book[$0.id] }.flatMap { $0.isOpen ? $0 : nil }
+    chain.newest(kind).flatMap { registry[$0.id] }.flatMap { $0.isOpen ? $0 : nil }
   }
 
   /// Adds a new or restored segment, which stays pinned until the chain releases it.
   func insert(_ id: UUIDv7, _ record: SegmentRecord) {
     let number = record.membership.number
-    book.pin(id)
-    chain.insert(id, number: number, kind: record.membership.kind, at: book.worked.now)
+    registry.pin(id)
+    chain.insert(id, number: number, kind: record.membership.kind, at: registry.worked.now)
     isHandedOver = false
     if let summary = record.summary { return finish(number, summary) }
-    guard let segment = book[id] else { return }
+    guard let segment = registry[id] else { return }
     segment.follow(self)
     batchMoved(segment)
   }
@@ -124,14 +139,15 @@ final class QueueRecord: BatchFollower {
 
   /// Later segments have the same secrets and targets, so they must stop too.
   func segmentStopped() {
-    for segment in unfinished where !segment.isPaused { dispatcher.change(segment, isPaused: true, BatchChange()) {} }
+    for segment in unfinished where !segment.isPaused { controller.change(segment, isPaused: true, BatchChange()) {} }
   }
 
   func finish(_ number: Int, _ summary: SegmentSummary) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
     chain.publish(number, results: summary.results)
-    let end = QueueChain.End(counts: summary.counts, isCancelled: summary.isCancelled, bytes: book.storedBytes(of: id))
+    let end = QueueChain.End(
+      counts: summary.counts, isCancelled: summary.isCancelled, bytes: registry.storedBytes(of: id))
     chain.finish(number, end)
     updateAccount()
     notifyConsumers()
@@ -146,14 +162,14 @@ final class QueueRecord: BatchFollower {
   func expel(_ number: Int) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
-    book.unpin(id)
+    registry.unpin(id)
     remove(number)
   }
 
   private func unfollow(_ id: UUIDv7) {
-    guard let segment = book[id] else { return }
+    guard let segment = registry[id] else { return }
     segment.unfollow(self)
-    dispatcher.keeper.unfollowed(segment)
+    keeper.unfollowed(segment)
   }
 
   private func updateAccount() { account.footprint = Footprint(stored: chain.finished.pinnedBytes) }
@@ -164,9 +180,9 @@ final class QueueRecord: BatchFollower {
     let heads = PerKind { kind in
       openSegment(kind).map { segment in
         QueueRotation.Head(
-          tasks: dispatcher.writer.machine.offered(to: segment.id), results: segment.resultCount,
+          tasks: registry.journal.writer.machine.offered(to: segment.id), results: segment.resultCount,
           bytes: segment.journal.account.footprint.stored,
-          age: (dispatcher.loop.now - segment.createdInstant).inNanoseconds / 1_000_000, isPaused: segment.isPaused)
+          age: (loop.now - segment.createdInstant).inNanoseconds / 1_000_000, isPaused: segment.isPaused)
       }
     }
     return chain.rotation(of: heads)
@@ -197,7 +213,7 @@ final class QueueRecord: BatchFollower {
     next.kind = kind
     let source = openSegment(kind) ?? openSegments.last
     next.source = source?.manifest.queue?.number
-    book.find(source?.id ?? last.id) { [self, next] segment in
+    registry.find(source?.id ?? last.id) { [self, next] segment in
       guard let segment else { return finishRotation(.unreadable) }
       factory.createSuccessor(of: segment, next) { [self] created in
         // The registry has inserted a segment that was created.
@@ -241,7 +257,7 @@ final class QueueRecord: BatchFollower {
       if failure == nil { closeOlderSegments() } else { finishRotation(failure) }
     }
     guard !isHandedOver, let newest, let membership = newest.manifest.queue,
-      let source = chain[membership.source ?? membership.number - 1].flatMap({ book[$0.id] }), source.isOpen
+      let source = chain[membership.source ?? membership.number - 1].flatMap({ registry[$0.id] }), source.isOpen
     else { return next(nil) }
     factory.copyTerms(from: source, to: newest, next)
   }
@@ -288,11 +304,11 @@ final class QueueRecord: BatchFollower {
   /// - Returns: whether there may be more.
   @discardableResult func releaseSegments() -> Bool {
     guard !isDropped else { return false }
-    let now = book.worked.now
+    let now = registry.worked.now
     chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
     let released = chain.release(upTo: CoordinatorLimits.droppedAtOnce, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
-      if chain.holds { book.remove(id) } else { book.unpin(id) }
+      if chain.holds { registry.remove(id) } else { registry.unpin(id) }
     }
     updateAccount()
     return released.count == CoordinatorLimits.droppedAtOnce

@@ -7,8 +7,13 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class QueueRegistry {
-  let dispatcher: Dispatcher
   let deadLetters: DeadLetterStore
+  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let controller: BatchController
+  private let keeper: ResultKeeper
+  private let loop: EventLoop
+  private let log: Log
   private let copier: DeadLetterCopier
   private let factory: SegmentFactory
   /// Including those that are being removed.
@@ -19,11 +24,21 @@ final class QueueRegistry {
   private var creations: [String: WaitList] = [:]
   private var removals: [UUIDv7: QueueRemoval] = [:]
 
-  init(dispatcher: Dispatcher, creator: BatchCreator) {
-    (self.dispatcher, factory) = (dispatcher, SegmentFactory(dispatcher: dispatcher, creator: creator))
-    deadLetters = DeadLetterStore(dispatcher)
-    copier = DeadLetterCopier(deadLetters, dispatcher)
-    dispatcher.book.queues = self
+  init(
+    factory: SegmentFactory, dispatcher: Dispatcher, registry: BatchBook, controller: BatchController,
+    keeper: ResultKeeper, fencing: Fencing, loop: EventLoop, log: Log
+  ) {
+    self.factory = factory
+    self.dispatcher = dispatcher
+    self.registry = registry
+    self.controller = controller
+    self.keeper = keeper
+    self.loop = loop
+    self.log = log
+    deadLetters = DeadLetterStore(registry, on: loop)
+    copier = DeadLetterCopier(
+      deadLetters, dispatcher: dispatcher, registry: registry, fencing: fencing, loop: loop, log: log)
+    registry.queues = self
     deadLetters.onDropped = { [weak self] in self?.reportDropped($1, of: $0, $2) }
   }
 
@@ -57,7 +72,7 @@ final class QueueRegistry {
     guard named.count + creations.count < CoordinatorLimits.queues else {
       return completion(false, QueueProblem.tooManyQueues)
     }
-    let creation = WaitList(on: dispatcher.loop)
+    let creation = WaitList(on: loop)
     creations[name] = creation
     creation.wait { completion(true, $0) }
     factory.create(terms, membership: { QueueMembership(queue: $0, name: name, holds: holds, options: options) }) {
@@ -79,7 +94,8 @@ final class QueueRegistry {
   func drop(_ queue: QueueRecord, _ report: @escaping (QueueRemoval.Progress) -> Void = { _ in }) {
     if named[queue.name] === queue { named[queue.name] = nil }
     queue.markDropped()
-    let removal = QueueRemoval(queue, dispatcher) { [deadLetters, id = queue.membership.queue] progress in
+    let removal = QueueRemoval(queue, registry, controller, on: loop) {
+      [deadLetters, id = queue.membership.queue] progress in
       if progress == .complete { deadLetters.queueRemoved(id) }
       report(progress)
     }
@@ -91,7 +107,11 @@ final class QueueRegistry {
 
   func segmentAdded(_ id: UUIDv7, _ record: SegmentRecord) {
     let (membership, number) = (record.membership, record.membership.number)
-    let queue = queues[membership.queue] ?? QueueRecord(membership, owner: record.owner, factory, deadLetters, copier)
+    let queue =
+      queues[membership.queue]
+      ?? QueueRecord(
+        membership, owner: record.owner, factory, deadLetters, copier, dispatcher: dispatcher, registry: registry,
+        controller: controller, keeper: keeper, loop: loop)
     queues[membership.queue] = queue
     // A number is used again while its batch is unreadable. That one is an ordinary batch once it is repaired.
     if let twin = queue.chain[number] {
@@ -158,11 +178,11 @@ final class QueueRegistry {
     copier.update(batch, through: locate(batch)?.segment.results ?? 0) { _ in then() }
   }
 
-  private func reportDropped(_ count: Int, of log: DeadLetterLogName, _ cause: String) {
-    guard count > 0, let queue = queues[log.queue] else { return }
+  private func reportDropped(_ count: Int, of name: DeadLetterLogName, _ cause: String) {
+    guard count > 0, let queue = queues[name.queue] else { return }
     queue.deadLetters.recordDropped(count)
-    dispatcher.log.warning(
-      "dead_letters_dropped", ["queue": queue.name, "batch": log.segment.text, "tasks": "\(count)", "cause": cause])
+    log.warning(
+      "dead_letters_dropped", ["queue": queue.name, "batch": name.segment.text, "tasks": "\(count)", "cause": cause])
   }
 
   // MARK: Upkeep
@@ -170,7 +190,7 @@ final class QueueRegistry {
   /// Call it once all batches are restored. Finishes the drops and rotations that a crash has interrupted.
   func start() {
     // Otherwise a cancelled segment may only seem to be the newest.
-    let isComplete = dispatcher.book.unreadablePaths.isEmpty
+    let isComplete = registry.unreadablePaths.isEmpty
     for (_, queue) in queues.sorted(by: { $0.key < $1.key }) {
       if queue.wasCancelled, isComplete {
         drop(queue)
@@ -186,14 +206,14 @@ final class QueueRegistry {
 
   /// A later queue has its name, but nothing proves that it was dropped. Its segments become ordinary batches.
   private func dissolve(_ queue: QueueRecord) {
-    dispatcher.log.warning("queue_replaced", ["queue": queue.name, "effect": "its segments are ordinary batches"])
+    log.warning("queue_replaced", ["queue": queue.name, "effect": "its segments are ordinary batches"])
     queue.markDropped()
     for segment in queue.chain.segments {
       segments[segment.id] = nil
       queue.expel(segment.number)
     }
     queues[queue.membership.queue] = nil
-    if dispatcher.book.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
+    if registry.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
   }
 
   /// Waiting consumers get an empty page, because a proxy would report a closed connection as an error.

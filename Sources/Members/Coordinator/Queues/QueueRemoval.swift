@@ -15,19 +15,28 @@ final class QueueRemoval {
   }
 
   private let queue: QueueRecord
-  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let controller: BatchController
+  private let loop: EventLoop
   private let report: (Progress) -> Void
   private var deletionsInProgress = 0
 
-  init(_ queue: QueueRecord, _ dispatcher: Dispatcher, _ report: @escaping (Progress) -> Void) {
-    (self.queue, self.dispatcher, self.report) = (queue, dispatcher, report)
+  init(
+    _ queue: QueueRecord, _ registry: BatchBook, _ controller: BatchController, on loop: EventLoop,
+    _ report: @escaping (Progress) -> Void
+  ) {
+    self.queue = queue
+    self.registry = registry
+    self.controller = controller
+    self.loop = loop
+    self.report = report
   }
 
   func start() {
     let segments = queue.unfinished
     var left = segments.count
     for segment in segments {
-      dispatcher.cancel(segment) { [report] in
+      controller.cancel(segment) { [report] in
         left -= 1
         if left == 0 { report(.durable) }
       }
@@ -42,13 +51,13 @@ final class QueueRemoval {
     let candidates = segments.count == 1 ? segments[...] : segments.dropLast()
     let finished = Array(candidates.lazy.filter { $0.end != nil }.prefix(CoordinatorLimits.droppedAtOnce))
     deletionsInProgress = finished.count
-    for segment in finished { dispatcher.book.remove(segment.id) { [self] in deleted() } }
+    for segment in finished { registry.remove(segment.id) { [self] in deleted() } }
   }
 
   private func deleted() {
     deletionsInProgress -= 1
     guard deletionsInProgress == 0 else { return }
     guard !queue.chain.segments.isEmpty else { return report(.complete) }
-    dispatcher.loop.schedule(after: .zero) { [self] in proceed() }
+    loop.schedule(after: .zero) { [self] in proceed() }
   }
 }

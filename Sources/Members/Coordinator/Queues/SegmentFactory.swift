@@ -21,14 +21,27 @@ struct SegmentFactory {
 
   typealias Completion = (Result<BatchRecord, Problem>) -> Void
 
-  let dispatcher: Dispatcher
-  let creator: BatchCreator
+  private let creator: BatchCreator
+  private let dispatcher: Dispatcher
+  private let controller: BatchController
+  private let secrets: SecretStore
+  private let journal: Journal
+
+  init(
+    creator: BatchCreator, dispatcher: Dispatcher, controller: BatchController, secrets: SecretStore, journal: Journal
+  ) {
+    self.creator = creator
+    self.dispatcher = dispatcher
+    self.controller = controller
+    self.secrets = secrets
+    self.journal = journal
+  }
 
   /// The secrets are durable first, so that no accepted segment lacks them.
   ///
   /// - Parameter membership: gets the new batch's ID.
   func create(_ terms: Terms, membership: (UUIDv7) -> QueueMembership, _ completion: @escaping Completion) {
-    if let trouble = dispatcher.book.journal.engine.trouble { return completion(.failure(.noSpace(trouble))) }
+    if let trouble = journal.engine.trouble { return completion(.failure(.noSpace(trouble))) }
     let draft = creator.makeDraft()
     draft.change = terms.change
     var manifest = BatchManifest(id: draft.id, createdAt: WallClock.now)
@@ -36,14 +49,14 @@ struct SegmentFactory {
     (manifest.name, manifest.isOpen, manifest.owner) = (manifest.queue?.name, true, terms.owner)
     (manifest.defaults, manifest.trace) = (terms.defaults, terms.trace)
     manifest.secretNames = Set(terms.secretNames + terms.secrets.names).sorted()
-    dispatcher.secrets.store(terms.secrets, for: draft.id) { [manifest] failure in
+    secrets.store(terms.secrets, for: draft.id) { [manifest] failure in
       if let failure {
-        return dispatcher.book.journal.drop(draft.id) { completion(.failure(.secretsNotStored(failure))) }
+        return journal.drop(draft.id) { completion(.failure(.secretsNotStored(failure))) }
       }
       creator.commit(draft, as: manifest) { created in
         switch created {
         case .success(let segment): dispatcher.pauseIfSecretsAreMissing(segment)
-        case .failure: dispatcher.secrets.erase(draft.id)
+        case .failure: secrets.erase(draft.id)
         }
         completion(created)
       }
@@ -54,7 +67,7 @@ struct SegmentFactory {
     let manifest = segment.manifest
     let terms = Terms(
       owner: manifest.owner, defaults: manifest.defaults, trace: manifest.trace, change: segment.change.inheritable,
-      secrets: dispatcher.secrets[segment.id] ?? Secrets(), secretNames: manifest.secretNames)
+      secrets: secrets[segment.id] ?? Secrets(), secretNames: manifest.secretNames)
     create(terms, membership: { _ in membership }, completion)
   }
 
@@ -62,10 +75,10 @@ struct SegmentFactory {
   func copyTerms(from segment: BatchRecord, to successor: BatchRecord, _ completion: @escaping (Problem?) -> Void) {
     // A successor gets tasks only after its terms are durable.
     guard successor.isOpen, successor.total == 0 else { return completion(nil) }
-    let secrets = dispatcher.secrets[segment.id].flatMap { $0 == dispatcher.secrets[successor.id] ? nil : $0 }
-    dispatcher.secrets.store(secrets ?? Secrets(), for: successor.id) { failure in
+    let changed = secrets[segment.id].flatMap { $0 == secrets[successor.id] ? nil : $0 }
+    secrets.store(changed ?? Secrets(), for: successor.id) { failure in
       if let failure { return completion(.secretsNotStored(failure)) }
-      dispatcher.change(successor, isPaused: segment.isPaused ? true : nil, segment.change.inheritable) {
+      controller.change(successor, isPaused: segment.isPaused ? true : nil, segment.change.inheritable) {
         completion(nil)
       }
     }

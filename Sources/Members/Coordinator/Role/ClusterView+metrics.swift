@@ -6,6 +6,8 @@ import Messages
 import Net
 
 extension ClusterView {
+  /// Bounds the number of time series.
+  private static let backlogTypes = 100
   private static let reasons = [
     "capacity", "limit", "backoff", "task_type", "where", "node_suspect", "delay", "paused", "dns", "connection",
     "host_down",
@@ -20,12 +22,12 @@ extension ClusterView {
       $0.sample(tasks.waiting, ["state": "queued"])
     }
     metrics.gauge("ignareo_batch_tasks_waiting", "Queued tasks of running batches, by wait reason.") {
-      let waiting = RunningTotals(service.dispatcher).waiting
+      let waiting = RunningTotals(of: service.registry.running, service.dispatcher).waiting
       for reason in Self.reasons { $0.sample(waiting[reason] ?? 0, ["reason": reason]) }
     }
-    service.dispatcher.writeBacklog(into: &metrics)
+    writeBacklog(into: &metrics)
     writeNodes(into: &metrics)
-    let results = service.dispatcher.keeper.tally.counts
+    let results = service.keeper.tally.counts
     metrics.counter("ignareo_results_total", "Finished tasks, by status.") {
       $0.sample(results.ok, ["status": "ok"])
       $0.sample(results.error, ["status": "error"])
@@ -34,14 +36,14 @@ extension ClusterView {
     }
     metrics.histogram(
       "ignareo_dispatch_duration_seconds", "Time from choosing a node for a shard until it responds."
-    ) { $0.sample(service.dispatcher.dispatchTimes) }
+    ) { $0.sample(service.transport.dispatchTimes) }
     metrics.histogram(
       "ignareo_batch_queue_duration_seconds", "Time from a task's acceptance to the start of its last attempt."
-    ) { $0.sample(service.dispatcher.keeper.tally.waits) }
+    ) { $0.sample(service.keeper.tally.waits) }
     metrics.gauge(
       "ignareo_batch_activity_bytes", "Memory used by the activity history (last 15 minutes) of finished batches.",
-      service.dispatcher.book.activity.total)
-    let engine = service.dispatcher.book.journal.engine
+      service.registry.activity.total)
+    let engine = service.journal.engine
     metrics.histogram(
       "ignareo_journal_commit_duration_seconds", "Time to make a group of journal writes durable."
     ) { $0.sample(engine.commitTimes) }
@@ -52,20 +54,20 @@ extension ClusterView {
       for trouble in [JournalTrouble.full, .failing("")] {
         $0.sample(engine.trouble?.code == trouble.code ? 1 : 0, ["reason": trouble.code])
       }
-      $0.sample(service.dispatcher.book.refusesBatches() ? 1 : 0, ["reason": "full"])
+      $0.sample(service.registry.refusesBatches() ? 1 : 0, ["reason": "full"])
       $0.sample(service.isDraining ? 1 : 0, ["reason": "draining"])
       for standing in [Fence.Standing.deposed(node: ""), .twin(node: ""), .stale(node: "")] {
-        $0.sample(service.dispatcher.fencing.standing.name == standing.name ? 1 : 0, ["reason": standing.name])
+        $0.sample(service.fencing.standing.name == standing.name ? 1 : 0, ["reason": standing.name])
       }
     }
     metrics.gauge("ignareo_journal_pending_bytes", "Journal bytes not yet on disk.", engine.pendingBytes)
-    StorageUsage(service.dispatcher.book).write(into: &metrics)
+    StorageUsage(service.registry).write(into: &metrics)
     writePools(into: &metrics)
     metrics.counter(
       "ignareo_hedged_total", "Tasks started a second time while the first attempt still ran.",
       service.dispatcher.hedgedTotal)
     service.problems.write(into: &metrics)
-    QueueMetrics(service.queues).write(into: &metrics)
+    QueueMetrics(service.queues, service.dispatcher).write(into: &metrics)
     writeCallbacks(into: &metrics)
     metrics.gauge("ignareo_draining", "1 while the coordinator is draining.", service.isDraining ? 1 : 0)
     metrics.gauge("ignareo_connections", "Open API connections.", service.connectionCount)
@@ -80,11 +82,23 @@ extension ClusterView {
     membership.write(into: &metrics)
   }
 
+  private func writeBacklog(into metrics: inout MetricsWriter) {
+    metrics.gauge("ignareo_backlog_tasks", "Unfinished tasks, by task type and state.") {
+      // Restored batches are not counted yet, and a zero would make an autoscaler remove nodes.
+      guard service.dispatcher.recoveringBatches == 0 else { return }
+      for (type, tasks) in service.dispatcher.scheduler.backlog(ofAtMost: Self.backlogTypes) {
+        $0.sample(tasks.runnable, ["task_type": type, "state": "runnable"])
+        $0.sample(tasks.blocked, ["task_type": type, "state": "blocked"])
+        $0.sample(tasks.dispatched, ["task_type": type, "state": "dispatched"])
+      }
+    }
+  }
+
   private func writeNodes(into metrics: inout MetricsWriter) {
     metrics.gauge(
       "ignareo_nodes_unreachable", "Nodes that gossip, but whose HTTP API does not respond.",
-      service.dispatcher.findings.unreachable.count)
-    let ejected = service.dispatcher.machine.scheduler.ejectedNodes
+      service.nodes.findings.unreachable.count)
+    let ejected = service.dispatcher.scheduler.ejectedNodes
     metrics.gauge("ignareo_nodes_ejected", "Nodes that cannot connect while their peers can, by name and error code.") {
       for node in ejected { $0.sample(1, ["node": node.name, "cause": node.code.rawValue]) }
       // A sum over no series would have no value.

@@ -29,37 +29,39 @@ final class ClusterView: @unchecked Sendable {
   init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
     (self.service, self.membership, self.journalID) = (service, membership, journalID)
     board = LoadPoller(
-      membership: membership, client: service.client, requestBuilder: service.dispatcher.calls, mode: .continuous)
-    watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)
+      membership: membership, client: service.client, requestBuilder: service.calls, mode: .continuous)
+    watch = NodeWatch(
+      membership: membership, board: board, dispatcher: service.dispatcher, nodes: service.nodes, loop: service.loop,
+      log: service.log)
     nodes = NodesEndpoint(
       membership: membership, poller: board, ownResources: resources,
-      diagnoses: { [dispatcher = service.dispatcher, watch] members in
-        let scheduler = dispatcher.machine.scheduler
+      diagnoses: { [dispatcher = service.dispatcher, known = service.nodes, watch] members in
+        let scheduler = dispatcher.scheduler
         var faults: [String: NodeDiagnosis] = Dictionary(minimumCapacity: members.count)
         for node in scheduler.ejectedNodes { faults[node.name, default: NodeDiagnosis()].ejection = node.cause }
         for node in scheduler.impairedNodes { faults[node.name, default: NodeDiagnosis()].impairment = node.problem }
         for (name, text) in scheduler.declinedPrograms {
           faults[name, default: NodeDiagnosis()].programLoadFailure = text
         }
-        let unsettled = dispatcher.machine.unsettledNodes
+        let unsettled = dispatcher.query { $0.unsettledNodes }
         for member in members {
           if let text = watch.gossipProblem(of: member) {
             faults[member.name, default: NodeDiagnosis()].gossipFailure = text
           }
           guard member.meta.role == .node else { continue }
           faults[member.name, default: NodeDiagnosis()].losses = (
-            dispatcher.lostTasks[member.name], !unsettled.contains(member.name)
+            known.lostTasks[member.name], !unsettled.contains(member.name)
           )
         }
         return faults
       })
     keys = KeysEndpoint(membership: membership)
     startedAt = service.loop.now
-    service.dispatcher.expectedNodes = { [weak watch] in
+    service.nodes.expectedNodes = { [weak watch] in
       let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes
     }
-    service.dispatcher.findings = NodeFindings(board: board)
+    service.nodes.findings = NodeFindings(board: board)
     noteLag()
   }
 
@@ -83,12 +85,12 @@ final class ClusterView: @unchecked Sendable {
       status: { self.status }, metrics: { self.write(into: &$0) }, nodes: { self.nodes.respond(to: $0) },
       node: { self.nodes.respond(to: $0, name: $1) }, keys: { self.keys.respond(to: $0) },
       taskTypes: { self.answerTaskTypes($0) },
-      nodeDrain: { self.nodes.drain($0, name: $1, self.service.client, self.service.dispatcher.calls) },
+      nodeDrain: { self.nodes.drain($0, name: $1, self.service.client, self.service.calls) },
       report: { self.nodes.report },
       unready: {
         if let conflict = self.membership.nameConflict { return .nameTaken(conflict) }
         if let trouble = self.service.journal.engine.trouble { return .unready(trouble) }
-        return self.service.dispatcher.book.refusesBatches() ? .full : nil
+        return self.service.registry.refusesBatches() ? .full : nil
       }, hasDatabase: groupMetrics.hosts != nil)
   }
 
@@ -113,7 +115,7 @@ final class ClusterView: @unchecked Sendable {
         $0.member("capacity", totals.capacity)
       }
       $0.member("draining", service.isDraining)
-      let fencing = service.dispatcher.fencing
+      let fencing = service.fencing
       $0.member("epoch", fencing.sender.epoch)
       $0.member("standing", fencing.standing.name)
       $0.member("standing_detail", ifPresent: fencing.standingDetail)
@@ -144,7 +146,7 @@ final class ClusterView: @unchecked Sendable {
       }
     }
     let client = service.client
-    let calls = service.dispatcher.calls
+    let calls = service.calls
     let requests = asked.compactMap { member in
       member.meta.http.map { calls.request("/task-types", of: member.name, at: $0) }
     }

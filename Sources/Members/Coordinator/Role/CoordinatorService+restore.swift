@@ -6,8 +6,8 @@ import Loop
 extension CoordinatorService {
   func restore(_ contents: JournalOpening.Contents) {
     loop.assertCurrent()
-    dispatcher.book.worked = WorkedTime(before: contents.workedTime, on: loop)
-    dispatcher.book.unreadablePaths = contents.unreadable.map(\.path)
+    registry.worked = WorkedTime(before: contents.workedTime, on: loop)
+    registry.unreadablePaths = contents.unreadable.map(\.path)
     for left in contents.unreadable {
       let (path, why, effect) = (left.path, left.why, "it is left as it is and not served")
       switch left.kind {
@@ -33,7 +33,7 @@ extension CoordinatorService {
     }
     for (key, left) in contents.pauses { dispatcher.feed(.keyPaused(key, left: left)) }
     for (key, left, interval) in contents.paces { dispatcher.feed(.keyPaced(key, left: left, interval: interval)) }
-    dispatcher.secrets.restore(
+    secrets.restore(
       Set(contents.batches.compactMap { if case .running = $0.found { $0.id } else { nil } }))
     restorePools(contents)
     for batch in contents.batches { restore(batch, contents) }
@@ -43,7 +43,7 @@ extension CoordinatorService {
     if !contents.batches.isEmpty {
       log.info("batches_restored", ["batches": "\(contents.batches.count)", "running": "\(running)"])
     }
-    dispatcher.book.dropOld()
+    registry.dropOld()
   }
 
   /// Before the batches that take from them.
@@ -70,28 +70,30 @@ extension CoordinatorService {
     switch batch.found {
     case .ended(let kept):
       let record = BatchRecord(kept, journal: journal.restore(kept), now: loop.now)
-      dispatcher.book.add(record)
-      dispatcher.book.bindKey(of: kept.manifest)
+      registry.add(record)
+      registry.bindKey(of: kept.manifest)
       callbacks.watch(record)
     case .shelved(let shelved, let key, let retry, let segment):
-      dispatcher.book.add(shelved, batch.id, retry, segment)
-      if let key { dispatcher.book.bind(key, to: batch.id) }
+      registry.add(shelved, batch.id, retry, segment)
+      if let key { registry.bind(key, to: batch.id) }
     case .gone(let key, let endedAt):
-      dispatcher.book.remember(key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
-    case .lost(let key, let time): dispatcher.book.lostKeys.insert(key, record: batch.id, lostAt: time)
+      registry.remember(key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
+    case .lost(let key, let time): registry.lostKeys.insert(key, record: batch.id, lostAt: time)
     case .running(let recovery):
       guard let manifest = recovery.manifest else { return }
       let kept = journal.restore(batch.id, recovery)
       let time = contents.time(sinceBirth: manifest.createdAt)
       let record = BatchRecord(manifest, journal: kept, recovered: recovery, now: loop.now, time: time)
       if let damage = record.damage { log.error("batch_damaged", ["batch": batch.id.text, "what": damage]) }
-      dispatcher.book.add(record)
-      dispatcher.book.bindKey(of: manifest)
+      registry.add(record)
+      registry.bindKey(of: manifest)
       callbacks.watch(record)
-      if manifest.isOpen { record.intake = BatchIntake(record, dispatcher, additions: recovery.additions) }
+      if manifest.isOpen {
+        record.intake = BatchIntake(record, journal.writer, on: loop, additions: recovery.additions)
+      }
       // A corrupt tail that was cut off is reported as such, and does not make the data a stale copy.
       let cut = contents.cuts.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
-      dispatcher.fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
+      fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
       dispatcher.restore(record, recovery)
       pools.restore(record, recovery)
     }

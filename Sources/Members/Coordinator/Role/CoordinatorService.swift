@@ -5,12 +5,26 @@ import Loop
 import Net
 import Role
 
-/// A coordinator without its cluster: the API, the book of batches and the dispatcher.
+/// A coordinator without its cluster. It creates and connects the API, the registries and the dispatcher, and starts and
+/// stops them.
 ///
 /// Guarded by: the loop's thread; each entry asserts it, or is async and goes there.
 final class CoordinatorService: @unchecked Sendable {
   let loop: EventLoop
+  let registry: BatchBook
+  let nodes: NodeRegistry
+  let keeper: ResultKeeper
+  let secrets: SecretStore
+  let keyNames: KeyNames
+  let fencing: Fencing
+  let leases: LeaseBroker
+  let controller: BatchController
+  let transport: ShardTransport
   let dispatcher: Dispatcher
+  let renderer: BatchRenderer
+  let creator: BatchCreator
+  let calls: MemberRequestBuilder
+  private let journalEffects: JournalEffects
   /// For what is short: the nodes' loads and cancellations. Shards have a client of their own, so that ever so many of
   /// them hold none of these up.
   let client: HTTPClient
@@ -21,7 +35,12 @@ final class CoordinatorService: @unchecked Sendable {
   let pools: PoolBook
   let queues: QueueRegistry
   private var retention: LoopTimer?
-  private let api: CoordinatorAPI
+  /// Lazy only because the endpoints need the other parts. The initializer creates it.
+  private lazy var api = CoordinatorAPI(
+    Endpoints(of: self, memory: memory, folder: folder), registry: registry, pools: pools, fencing: fencing,
+    renderer: renderer, log: log)
+  private let memory: Int
+  private let folder: JournalFolder?
   private let serverLimits: HTTPServerLimits
   private let isEmbedded: Bool
   private var server: HTTPServer?
@@ -34,35 +53,71 @@ final class CoordinatorService: @unchecked Sendable {
   init(
     loop: EventLoop, journal: Journal, log: Log, keep: Retention, callbacks rules: CallbackRules = CallbackRules(),
     memory: Int = .max, calls: MemberRequestBuilder = MemberRequestBuilder(), targets: TargetGuard? = nil,
-    secrets: (any SecretVault)? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
+    secrets vault: (any SecretVault)? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()
-    (self.loop, self.log, self.journal, self.isEmbedded) = (loop, log, journal, isEmbedded)
+    self.loop = loop
+    self.log = log
+    self.journal = journal
+    self.calls = calls
+    self.memory = memory
+    self.folder = folder
+    self.isEmbedded = isEmbedded
     var configuration = HTTPClientConfiguration()
     configuration.isInProcess = isEmbedded
     client = HTTPClient(loop: loop, configuration: configuration)
     configuration.maxConnectionsPerHost = CoordinatorLimits.exchangesPerNode
     shardClient = HTTPClient(loop: loop, configuration: configuration)
-    dispatcher = Dispatcher(
-      loop: loop, book: BatchBook(journal: journal, keep: keep, worked: WorkedTime(on: loop), log: log),
-      client: shardClient, control: client, calls: calls, vault: secrets, log: log)
-    callbacks = Callbacks(dispatcher: dispatcher, rules: rules, targets: targets, log: log)
-    dispatcher.book.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
-    pools = PoolBook(dispatcher: dispatcher, journal: journal, log: log)
-    let creator = BatchCreator(dispatcher: dispatcher, callbacks: callbacks)
-    queues = QueueRegistry(dispatcher: dispatcher, creator: creator)
-    api = CoordinatorAPI(
-      dispatcher: dispatcher, journal: journal, creator: creator, pools: pools, queues: queues, memory: memory,
-      folder: folder)
     serverLimits = HTTPServerLimits(memory: memory)
-    journal.onLostResults = { [weak dispatcher, log] id, count in
-      dispatcher?.book[id]?.noteLostResults(count)
+
+    let registry = BatchBook(journal: journal, keep: keep, worked: WorkedTime(on: loop), log: log)
+    self.registry = registry
+    nodes = NodeRegistry()
+    keeper = ResultKeeper(loop: loop, log: log, writer: journal.writer) { registry.worked.now }
+    secrets = SecretStore(vault)
+    keyNames = KeyNames(registry)
+    fencing = Fencing(registry: registry, nodes: nodes, client: client, calls: calls, loop: loop, log: log)
+    leases = LeaseBroker(
+      on: loop, client: client, calls: calls, log: log, sender: { [weak fencing] in fencing?.sender },
+      expectedNodes: { [weak nodes] in nodes?.expectedNodes() },
+      onRefused: { [weak fencing] in fencing?.feed(.refused(by: $0, $1)) })
+    controller = BatchController(registry: registry, leases: leases, loop: loop, log: log)
+    transport = ShardTransport(
+      registry: registry, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing, leases: leases,
+      controller: controller, calls: calls, loop: loop, log: log, client: shardClient, control: client)
+    dispatcher = Dispatcher(
+      registry: registry, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing, leases: leases,
+      controller: controller, transport: transport, loop: loop, log: log)
+    journalEffects = JournalEffects(dispatcher: dispatcher, registry: registry, keeper: keeper, loop: loop)
+    renderer = BatchRenderer(
+      dispatcher: dispatcher, registry: registry, nodes: nodes, fencing: fencing, leases: leases, keyNames: keyNames,
+      loop: loop)
+    callbacks = Callbacks(
+      rules: rules, targets: targets, renderer: renderer, fencing: fencing, journal: journal, loop: loop, log: log)
+    pools = PoolBook(dispatcher: dispatcher, registry: registry, fencing: fencing, loop: loop, log: log)
+    creator = BatchCreator(registry: registry, callbacks: callbacks, loop: loop, log: log)
+    queues = QueueRegistry(
+      factory: SegmentFactory(
+        creator: creator, dispatcher: dispatcher, controller: controller, secrets: secrets, journal: journal),
+      dispatcher: dispatcher, registry: registry, controller: controller, keeper: keeper, fencing: fencing, loop: loop,
+      log: log)
+    connectEvents()
+  }
+
+  private func connectEvents() {
+    keeper.onEnded = { [secrets, registry] in
+      secrets.erase($0.id)
+      registry.noteEnded($0)
+    }
+    registry.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
+    journal.onLostResults = { [weak registry, log] id, count in
+      registry?[id]?.noteLostResults(count)
       log.error(
         "results_damaged",
         ["batch": id.text, "results_lost": "\(count)", "effect": "each is shown as unknown, with the cause"])
     }
-    journal.onLostTasks = { [weak dispatcher, log] id, count, first in
-      dispatcher?.book[id]?.noteLost(count, first: first)
+    journal.onLostTasks = { [weak registry, log] id, count, first in
+      registry?[id]?.noteLost(count, first: first)
       log.error(
         "tasks_damaged",
         ["batch": id.text, "tasks_lost": "\(count)", "first": "\(first)", "effect": "they cannot be run again"])
@@ -103,13 +158,13 @@ final class CoordinatorService: @unchecked Sendable {
   /// What waits for readers.
   var queuedBytes: Int { server?.queuedBytes ?? 0 }
   var isDraining: Bool { api.isDraining }
-  var feed: DashboardFeed { api.feed }
-  var problems: ProblemWatch { api.problems }
+  var feed: DashboardFeed { api.endpoints.dashboard }
+  var problems: ProblemWatch { api.endpoints.problems }
 
   /// Opens the API and begins to dispatch. Call it after `restore`.
   func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
-    dispatcher.fencing.onChanged = { [weak self] in self?.standingChanged() }
-    dispatcher.fencing.inheritedData = DataDoubt(
+    fencing.onChanged = { [weak self] in self?.standingChanged() }
+    fencing.inheritedData = DataDoubt(
       lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max(),
       lastSegment: queues.lastSegmentWithDeadLetters)
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
@@ -119,25 +174,25 @@ final class CoordinatorService: @unchecked Sendable {
   }
 
   private func standingChanged() {
-    callbacks.mayCall = dispatcher.fencing.sendsWebhooks
-    guard dispatcher.isFenced else { return }
-    for batch in Array(dispatcher.book.all) { batch.tellFollowers() }
-    guard dispatcher.fencing.standing.isDeposed else { return }
+    callbacks.mayCall = fencing.sendsWebhooks
+    guard fencing.isFenced else { return }
+    for batch in Array(registry.all) { batch.tellFollowers() }
+    guard fencing.standing.isDeposed else { return }
     pools.drain()
     dispatcher.depose()
     onDeposed()
   }
 
   private func watchRetention(hasMore: Bool = false) {
-    let pause = hasMore ? CoordinatorLimits.retentionStep : dispatcher.book.keep.interval
+    let pause = hasMore ? CoordinatorLimits.retentionStep : registry.keep.interval
     retention = loop.schedule(after: pause) { [weak self] in
       guard let self else { return }
-      let hasMoreSegments = !dispatcher.isFenced && queues.sweep()
-      let hasMore = dispatcher.book.dropOld() || hasMoreSegments
+      let hasMoreSegments = !fencing.isFenced && queues.sweep()
+      let hasMore = registry.dropOld() || hasMoreSegments
       // An idle coordinator must also free a batch that is no longer spared.
-      _ = dispatcher.book.makeRoom()
-      pools.dropOld(at: dispatcher.book.worked.now)
-      journal.engine.keep(workedTime: dispatcher.book.worked.now)
+      _ = registry.makeRoom()
+      pools.dropOld(at: registry.worked.now)
+      journal.engine.keep(workedTime: registry.worked.now)
       watchRetention(hasMore: hasMore)
     }
   }
@@ -163,17 +218,17 @@ final class CoordinatorService: @unchecked Sendable {
   private var givesUpWaiting = false
 
   private func waitForBatches(_ done: @escaping () -> Void) {
-    let isBusy = dispatcher.busyBatches > 0 || dispatcher.readers > 0 || callbacks.callsUnderWay > 0
+    let isBusy = dispatcher.busyBatches > 0 || keeper.readers > 0 || callbacks.callsUnderWay > 0
     guard isBusy, !givesUpWaiting else { return done() }
     // The last node may have left since: who follows a batch does not hold up the end.
-    if dispatcher.readers > 0, dispatcher.busyBatches == 0 { dispatcher.drain() }
+    if keeper.readers > 0, dispatcher.busyBatches == 0 { dispatcher.drain() }
     drainTimer = loop.schedule(after: .milliseconds(20)) { [weak self] in self?.waitForBatches(done) }
   }
 
   /// What has been written is sent, and what has come is in the journal.
   private func finishWriting(within wait: Duration) async {
     let deadline = loop.now + wait
-    while server?.hasUnsentResponses == true || dispatcher.keeper.isWriting, loop.now < deadline {
+    while server?.hasUnsentResponses == true || keeper.isWriting, loop.now < deadline {
       do { try await loop.sleep(for: .milliseconds(10)) } catch { return }
     }
   }
@@ -192,7 +247,7 @@ final class CoordinatorService: @unchecked Sendable {
         if let retention {
           retention.cancel()
           // Not by a start that failed: it may not have read how long others worked.
-          journal.engine.keep(workedTime: dispatcher.book.worked.now)
+          journal.engine.keep(workedTime: registry.worked.now)
         }
         pools.close()
         feed.close()
@@ -225,6 +280,6 @@ final class CoordinatorService: @unchecked Sendable {
     journal.writer.dropRequests()
     api.close()
     pools.detachBatches()
-    for batch in dispatcher.book.all { batch.detach() }
+    for batch in registry.all { batch.detach() }
   }
 }

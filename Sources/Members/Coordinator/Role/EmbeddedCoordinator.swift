@@ -48,7 +48,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
     case .loopback(let tokens):
       address = try service.listen(SocketAddress(ipBytes: [127, 0, 0, 1], port: 0)!, tokens: tokens)
     }
-    service.dispatcher.expectedNodes = { [weak self] in self?.node.map { [$0.name] } }
+    service.nodes.expectedNodes = { [weak self] in self?.node.map { [$0.name] } }
     if let opening { service.restore(opening.readBatches()) }
     let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
     service.serve(
@@ -73,9 +73,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
 
   /// Whether the node has tasks whose results cannot be read yet.
   package var hasTasksInFlight: Bool {
-    let dispatcher = service.dispatcher
-    return !dispatcher.exchanges.isEmpty || !dispatcher.bodies.isEmpty
-      || dispatcher.book.all.contains { $0.unseen.total > 0 }
+    service.transport.hasShards || service.registry.all.contains { $0.unseen.total > 0 }
   }
 
   /// Returns once all results that have arrived are in the journal.

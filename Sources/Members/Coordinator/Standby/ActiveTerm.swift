@@ -69,7 +69,7 @@ final class ActiveTerm: @unchecked Sendable {
   /// The service is closed with the term.
   func adopt(_ service: CoordinatorService) {
     self.service = service
-    service.dispatcher.leases.mayBeReplaced = { [writer] in writer.mayBeReplaced }
+    service.leases.mayBeReplaced = { [writer] in writer.mayBeReplaced }
     service.onDeposed = { [weak self] in self?.end() }
   }
 

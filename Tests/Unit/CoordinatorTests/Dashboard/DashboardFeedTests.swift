@@ -60,8 +60,7 @@ import Testing
       let path = try await coordinator.submit("[\(task),\(task),\(task)]")
       _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
       let service = coordinator.service
-      let quota = AdditionQuota(journal: service.journal, keep: service.dispatcher.book.keep)
-      let watch = ProblemWatch(service.dispatcher, service.queues, quota)
+      let watch = Endpoints(of: service, memory: .max, folder: nil).problems
       let start = coordinator.loop.now
       func problems(after seconds: Int) throws -> [JSONValue] {
         watch.look(at: start + .seconds(seconds))

@@ -32,16 +32,17 @@ import Testing
   @Test("the first frame of a thousand nodes has at most 100 KB and later ones 8 KB, and each node has its turn")
   func thousand() async throws {
     try await TestCoordinator.run { coordinator in
-      let dispatcher = coordinator.service.dispatcher
-      var frame = DashboardFrame()
-      frame.take(dispatcher, Self.cluster(round: 0), problems: DashboardFrame.Problems())
+      let service = coordinator.service
+      var frame = DashboardFrame(
+        dispatcher: service.dispatcher, registry: service.registry, keeper: service.keeper, fencing: service.fencing)
+      frame.take(Self.cluster(round: 0), problems: DashboardFrame.Problems(), at: service.loop.now)
       let first = frame.everything
       #expect(first.count < 100_000)
       #expect(try JSONValue.parse(first)["nodes"]?.elements?.count == 1_000)
       frame.noteAllTold()
       var told: Set<Int> = []
       for round in 1...6 {
-        frame.take(dispatcher, Self.cluster(round: round), problems: DashboardFrame.Problems())
+        frame.take(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)
         let changes = frame.takeChanges()
         #expect(changes.count <= 8 << 10)
         let first = try JSONValue.parse(changes)["usage"]?.elements?.first?.elements?.prefix(2).map(\.int)
@@ -51,7 +52,7 @@ import Testing
       #expect(told.count == 1_000 - 1, "the dead one stays as it was")
       var usage: [Int] = []
       for round in 7...16 {
-        frame.take(dispatcher, Self.cluster(round: round), problems: DashboardFrame.Problems())
+        frame.take(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)
         usage +=
           try JSONValue.parse(frame.takeChanges())["usage"]?.elements?.compactMap { $0.elements?.first?.int } ?? []
       }

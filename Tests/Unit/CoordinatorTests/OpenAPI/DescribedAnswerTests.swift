@@ -85,7 +85,7 @@ struct DescribedAnswerTests {
         for task in shard.tasks { shard.fail(task, #"{"code":"dns","message":"no such host","retryable":true}"#) }
         shard.end()
       }
-      try await coordinator.until { coordinator.service.dispatcher.book.all.first { _ in true }?.resultCount == 1 }
+      try await coordinator.until { coordinator.service.registry.all.first { _ in true }?.resultCount == 1 }
       try coordinator.node("n2")
       #expect(try await events.value.contains("event: end"))
       #expect(try await lines.value.count == 2)
@@ -185,7 +185,7 @@ private final class Asker: @unchecked Sendable {
     peer.send(
       "POST /batches HTTP/1.1\r\nHost: c\r\nIdempotency-Key: held\r\nContent-Type: application/x-ndjson\r\n"
         + "Content-Length: 9\r\n\r\n{")
-    try await coordinator.until { coordinator.service.dispatcher.book.use(ofKey: ScopedKey("held", owner: nil)) != nil }
+    try await coordinator.until { coordinator.service.registry.use(ofKey: ScopedKey("held", owner: nil)) != nil }
     try await ask("POST", "/batches", "{}", key: "held", is: 409)
     peer.close()
   }
@@ -197,8 +197,8 @@ private final class Asker: @unchecked Sendable {
     for status in [202, 200] { try await ask("POST", "\(queue)/tasks", tasks, key: "k", is: status) }
     try await askWrongly("\(queue)/tasks", key: "k")
     let (busy, lost) = (ScopedKey("busy", owner: nil), ScopedKey("lost", owner: nil).within(queue: "q"))
-    coordinator.service.dispatcher.book.queues?["q"]?.keys.reserve(busy)
-    coordinator.service.dispatcher.book.lostKeys.insert(lost, record: try #require(UUIDv7(nobody)), lostAt: .max)
+    coordinator.service.registry.queues?["q"]?.keys.reserve(busy)
+    coordinator.service.registry.lostKeys.insert(lost, record: try #require(UUIDv7(nobody)), lostAt: .max)
     for (key, status) in [("busy", 409), ("lost", 410)] {
       try await ask("POST", "\(queue)/tasks", tasks, key: key, is: status)
     }

@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import JSON
+import Loop
 import Net
 
 /// `POST /queues/{name}/retry` and `DELETE /queues/{name}/errors`. Both work in pieces, each of which is durable before
@@ -10,7 +11,8 @@ import Net
 final class DeadLetterRemoval {
   private let queue: QueueRecord
   private let exchange: HTTPExchange
-  private let dispatcher: Dispatcher
+  private let fencing: Fencing
+  private let log: Log
   private let choice: RetryChoice
   private let settlement: WaitList
   private var removed = 0
@@ -18,13 +20,14 @@ final class DeadLetterRemoval {
   /// After it, the remaining pieces are only counted.
   private var obstacle: Problem?
 
-  init(in queue: QueueRecord, _ exchange: HTTPExchange, _ dispatcher: Dispatcher) throws(Problem) {
+  init(in queue: QueueRecord, _ exchange: HTTPExchange, journal: Journal, fencing: Fencing, log: Log) throws(Problem) {
     self.queue = queue
     self.exchange = exchange
-    self.dispatcher = dispatcher
+    self.fencing = fencing
+    self.log = log
     choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
-    settlement = WaitList(on: dispatcher.loop, within: CoordinatorLimits.deadLetterWait)
-    if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
+    settlement = WaitList(on: exchange.loop, within: CoordinatorLimits.deadLetterWait)
+    if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
   }
 
   func discard() throws(Problem) {
@@ -37,7 +40,7 @@ final class DeadLetterRemoval {
     }
   }
 
-  func retry(_ admission: TaskAddition.Admission) throws(Problem) {
+  func retry(through target: QueueAddition, _ admission: TaskAddition.Admission) throws(Problem) {
     try run(.retryDeadLetters, counting: "retried") {
       $0.taskToRetry
     } remove: { [self] log, piece, next in
@@ -46,7 +49,7 @@ final class DeadLetterRemoval {
       guard !tasks.isEmpty else { return next() }
       // An addition starts with the keys too, because it may rotate away the segment that has them.
       queue.keys.whenLoaded { [self] problem in
-        if let problem { refuse(tasks.count, problem, next) } else { add(tasks, of: log, admission, next) }
+        if let problem { refuse(tasks.count, problem, next) } else { add(tasks, of: log, to: target, admission, next) }
       }
     }
   }
@@ -55,11 +58,11 @@ final class DeadLetterRemoval {
     _ action: AuditAction, counting name: String, extract: @escaping @Sendable (DeadLetter) -> Value,
     remove: @escaping (DeadLetterLog, DeadLetterWalk<Value>.Piece, _ next: @escaping () -> Void) -> Void
   ) throws(Problem) {
-    let scan = DeadLetterScan<Value>(of: queue, exchange, dispatcher) { [choice] in
+    let scan = DeadLetterScan<Value>(of: queue, exchange, fencing) { [choice] in
       choice.includes($0) ? .some(extract($0)) : .none
     }
     try queue.deadLetters.lock(scan.remainingSegments, owner: queue.owner)
-    dispatcher.log.audit(action, queue.name, detail: choice.text, by: exchange)
+    log.audit(action, queue.name, detail: choice.text, by: exchange)
     scan.start { [self] log, piece, next in
       guard obstacle != nil else { return remove(log, piece) { next(nil) } }
       left += piece.count
@@ -71,13 +74,13 @@ final class DeadLetterRemoval {
   }
 
   private func add(
-    _ tasks: [(item: Int, task: TaskSpec)], of log: DeadLetterLog, _ admission: TaskAddition.Admission,
+    _ tasks: [(item: Int, task: TaskSpec)], of log: DeadLetterLog, to target: QueueAddition,
+    _ admission: TaskAddition.Admission,
     _ next: @escaping () -> Void
   ) {
     // Before any refusal, as for a client's addition.
     queue.rotateIfDue()
     let footprint = tasks.reduce(Footprint.zero) { $0 + Footprint(task: $1.task.bytes) }
-    let target = QueueAddition(queue: queue, dispatcher: dispatcher)
     if let problem = admission.obstacle(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
     queue.withOpenSegment(.ordinary) { [self] found in
       switch found.map(\.intake) {

@@ -11,12 +11,12 @@ import Net
 struct DeadLetterReport {
   private let queue: QueueRecord
   private let exchange: HTTPExchange
-  private let dispatcher: Dispatcher
+  private let fencing: Fencing
 
-  init(of queue: QueueRecord, _ exchange: HTTPExchange, _ dispatcher: Dispatcher) {
+  init(of queue: QueueRecord, _ exchange: HTTPExchange, _ fencing: Fencing) {
     self.queue = queue
     self.exchange = exchange
-    self.dispatcher = dispatcher
+    self.fencing = fencing
   }
 
   func listErrors() throws(Problem) {
@@ -24,7 +24,7 @@ struct DeadLetterReport {
     if let filter = RequestQuery(exchange).items.first(where: { RetryChoice.filters.contains($0.name) }) {
       throw .badRequest("?\(filter.name)= does not apply here; GET /queues/{name}/retryable counts what it selects.")
     }
-    let scan = DeadLetterScan(of: queue, exchange, dispatcher) { [redacts = exchange.needsRedaction] letter in
+    let scan = DeadLetterScan(of: queue, exchange, fencing) { [redacts = exchange.needsRedaction] letter in
       let result = letter.result.setting("value", to: nil)
       let shown = redacts ? RedactedTask(letter.task ?? .null).redactor.document(result) : result
       return (result: shown, index: letter.index, isUnknown: letter.status == .unknown)
@@ -49,14 +49,14 @@ struct DeadLetterReport {
 
   func previewRetry() throws(Problem) {
     let choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
-    let scan = DeadLetterScan(of: queue, exchange, dispatcher) {
+    let scan = DeadLetterScan(of: queue, exchange, fencing) {
       choice.includes($0) ? RetryPreview.mayHaveExecuted($0) : nil
     }
     var counts = (tasks: 0, mayHaveExecuted: 0, inDoubt: 0)
     scan.start { log, piece, next in
       counts.tasks += piece.count
       counts.mayHaveExecuted += piece.count(where: \.value)
-      let isInDoubt = log.isDamaged || dispatcher.fencing.dataDoubt.covers(segment: log.name.segment)
+      let isInDoubt = log.isDamaged || fencing.dataDoubt.covers(segment: log.name.segment)
       if isInDoubt { counts.inDoubt += piece.count }
       next(nil)
     } done: { problem in

@@ -14,7 +14,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
   private(set) var unavailable = 0
   private let queue: QueueRecord
   private let exchange: HTTPExchange
-  private let dispatcher: Dispatcher
+  private let fencing: Fencing
   private let select: @Sendable (DeadLetter) -> Value?
   private var segments: ArraySlice<(id: UUIDv7, through: Int)>
   private var visit: Visit = { $2(nil) }
@@ -23,12 +23,12 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
 
   /// - Parameter select: returns nil for a letter that is not wanted. It may be called beside the loop.
   init(
-    of queue: QueueRecord, _ exchange: HTTPExchange, _ dispatcher: Dispatcher,
+    of queue: QueueRecord, _ exchange: HTTPExchange, _ fencing: Fencing,
     select: @escaping @Sendable (DeadLetter) -> Value?
   ) {
     self.queue = queue
     self.exchange = exchange
-    self.dispatcher = dispatcher
+    self.fencing = fencing
     self.select = select
     segments = queue.deadLetters.segments(in: queue.chain)[...]
   }
@@ -45,7 +45,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
 
   private var obstacle: Problem? {
     guard exchange.isOpen else { return .submitterLeft }
-    return queue.isDropped ? QueueProblem.missing(queue.name) : dispatcher.fencing.refusal
+    return queue.isDropped ? QueueProblem.missing(queue.name) : fencing.refusal
   }
 
   private func updateNext() {
@@ -62,7 +62,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
 
   private func walk(_ log: DeadLetterLog, through seq: Int) {
     var interruption: Problem?
-    let walk = DeadLetterWalk(log, .pending, in: deadLetters.store, dispatcher) { [select] in
+    let walk = deadLetters.store.walk(log, .pending) { [select] in
       $0.seq <= seq ? select($0) : nil
     }
     walk.start { [self] piece, next in
@@ -79,7 +79,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
     }
   }
 
-  private func proceed() { dispatcher.loop.execute { self.updateNext() } }
+  private func proceed() { exchange.loop.execute { self.updateNext() } }
 
   /// The callbacks refer to the scan.
   private func finish(_ problem: Problem?) {

@@ -12,6 +12,8 @@ import Net
 struct QueueAddition: AdditionTarget {
   let queue: QueueRecord
   let dispatcher: Dispatcher
+  let registry: BatchBook
+  let loop: EventLoop
 
   func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
     let options = try SubmissionOptions(ofAddition: exchange)
@@ -33,7 +35,7 @@ struct QueueAddition: AdditionTarget {
           guard isSame else { return exchange.respond(.otherBody) }
           exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: earlier.receipt, in: segment))
         }
-      case nil: try dispatcher.book.lostKeys.check(key.within(queue: queue.name))
+      case nil: try registry.lostKeys.check(key.within(queue: queue.name))
       }
     }
     // Before any refusal: only a closed segment can finish, and only a finished one frees its space.
@@ -81,7 +83,7 @@ struct QueueAddition: AdditionTarget {
         guard let intake = segment.intake, let offer = offer.take() else { preconditionFailure("a closed segment") }
         intake.add(offer) { problem in
           if let problem { return completion(.failure(problem)) }
-          queue.backpressure.recordAcceptance(at: dispatcher.loop.now)
+          queue.backpressure.recordAcceptance(at: loop.now)
           if var addition {
             addition.receipt = intake.latestReceipt
             queue.keys.bind(addition, to: segment)
@@ -95,7 +97,7 @@ struct QueueAddition: AdditionTarget {
 
   func didRefuse(_ request: Footprint, with problem: Problem) {
     guard problem.code == Problem.full.code || problem.code == JournalTrouble.full.code else { return }
-    queue.backpressure.recordRefusal(of: request, at: dispatcher.loop.now)
+    queue.backpressure.recordRefusal(of: request, at: loop.now)
   }
 
   func release(key: ScopedKey) { queue.keys.release(key) }

@@ -70,7 +70,7 @@ struct QueueDocument {
       object.member("state", end.isCancelled ? "cancelled" : "done")
       object.member("total", end.counts.total)
       object.member("bytes", end.bytes)
-    } else if let batch = dispatcher.book[segment.id] {
+    } else if let batch = queue.batch(of: segment) {
       object.member("state", "running")
       object.member("total", batch.total)
       object.member("bytes", batch.journal.account.footprint.stored)

@@ -13,12 +13,27 @@ final class QueueEndpoints {
   /// A page of the list ends with the queue that reaches so many segments.
   private static let listedSegments = 10_000
 
-  private let registry: QueueRegistry
+  private let queues: QueueRegistry
+  private let registry: BatchBook
   private let dispatcher: Dispatcher
+  private let keeper: ResultKeeper
+  private let fencing: Fencing
+  private let changer: BatchChanger
   private let admission: TaskAddition.Admission
+  private let log: Log
 
-  init(_ registry: QueueRegistry, admission: TaskAddition.Admission) {
-    (self.registry, dispatcher, self.admission) = (registry, registry.dispatcher, admission)
+  init(
+    queues: QueueRegistry, registry: BatchBook, dispatcher: Dispatcher, keeper: ResultKeeper, fencing: Fencing,
+    changer: BatchChanger, admission: TaskAddition.Admission, log: Log
+  ) {
+    self.queues = queues
+    self.registry = registry
+    self.dispatcher = dispatcher
+    self.keeper = keeper
+    self.fencing = fencing
+    self.changer = changer
+    self.admission = admission
+    self.log = log
   }
 
   func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, isDraining: Bool) throws(Problem) {
@@ -29,17 +44,17 @@ final class QueueEndpoints {
     case (.queue(let name), "PATCH"): try change(name, exchange)
     case (.queue(let name), "DELETE"): try drop(name, exchange)
     case (.queue(let name), _): try show(name, exchange)
-    case (.queueTasks(let name), "DELETE"): try QueuePurge(of: find(name, exchange), exchange, dispatcher).start()
+    case (.queueTasks(let name), "DELETE"): try purge(name, exchange)
     case (.queueTasks(let name), _): try add(to: name, exchange)
     case (.queueResults(let name), _): try results(of: name, exchange)
     case (.queueAck(let name), _): try acknowledge(name, exchange)
-    case (.queueErrors(let name), "DELETE"):
-      try DeadLetterRemoval(in: find(name, exchange), exchange, dispatcher).discard()
+    case (.queueErrors(let name), "DELETE"): try removal(in: find(name, exchange), exchange).discard()
     case (.queueRetry(let name), _):
-      try DeadLetterRemoval(in: find(name, exchange), exchange, dispatcher).retry(admission)
-    case (.queueErrors(let name), _): try DeadLetterReport(of: find(name, exchange), exchange, dispatcher).listErrors()
+      let queue = try find(name, exchange)
+      try removal(in: queue, exchange).retry(through: addition(to: queue, exchange), admission)
+    case (.queueErrors(let name), _): try DeadLetterReport(of: find(name, exchange), exchange, fencing).listErrors()
     case (.queueRetryable(let name), _):
-      try DeadLetterReport(of: find(name, exchange), exchange, dispatcher).previewRetry()
+      try DeadLetterReport(of: find(name, exchange), exchange, fencing).previewRetry()
     default: try list(exchange)
     }
   }
@@ -50,7 +65,7 @@ final class QueueEndpoints {
     -> QueueRecord
   {
     try Self.check(name)
-    guard let queue = registry[name] else { throw QueueProblem.missing(name) }
+    guard let queue = queues[name] else { throw QueueProblem.missing(name) }
     if !exchange.request.isSafe { try permission.check(exchange.caller, at: queue) }
     return queue
   }
@@ -79,7 +94,7 @@ final class QueueEndpoints {
     let query = RequestQuery(exchange)
     let limit = try query.whole(
       "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
-    let rest = registry.sortedByName.drop { $0.name <= query["after"] ?? "" }
+    let rest = queues.sortedByName.drop { $0.name <= query["after"] ?? "" }
     var segments = 0
     let page = rest.prefix(limit).prefix { queue in
       defer { segments += queue.chain.segments.count }
@@ -97,9 +112,9 @@ final class QueueEndpoints {
     try Self.check(name)
     withBody(exchange) { [self] body throws(Problem) in
       let options = try QueueOptions(of: name, exchange, body: body)
-      guard registry[name] == nil else { return try confirm(name, options, isNew: false, exchange) }
-      try dispatcher.book.admitBatch(of: exchange.caller)
-      registry.create(name, holds: options.holds, options: options.digest, options.terms) { [self] isNew, failure in
+      guard queues[name] == nil else { return try confirm(name, options, isNew: false, exchange) }
+      try registry.admitBatch(of: exchange.caller)
+      queues.create(name, holds: options.holds, options: options.digest, options.terms) { [self] isNew, failure in
         if let failure { return exchange.respond(failure) }
         do throws(Problem) { try confirm(name, options, isNew: isNew, exchange) } catch { exchange.respond(error) }
       }
@@ -116,10 +131,11 @@ final class QueueEndpoints {
   private func change(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     try exchange.requireJSONBody()
-    withBody(exchange) { [dispatcher] body throws(Problem) in
+    withBody(exchange) { [dispatcher, changer] body throws(Problem) in
       guard !queue.isDropped else { throw QueueProblem.missing(name) }
-      let change = ChangeRequest(try ChangeDocument(body, isForQueue: true), dispatcher, exchange) { queue.unfinished }
-      try change.start(auditedAs: .queue(name)) { QueueDocument(queue, dispatcher).bytes }
+      let document = try ChangeDocument(body, isForQueue: true)
+      let request = ChangeRequest(document: document, exchange: exchange) { queue.unfinished }
+      try changer.start(request, auditedAs: .queue(name)) { QueueDocument(queue, dispatcher).bytes }
     }
   }
 
@@ -128,10 +144,10 @@ final class QueueEndpoints {
     let queue = try find(name, exchange)
     queue.whenSettled { [self] failure in
       if let problem = queue.isDropped ? QueueProblem.missing(name) : failure { return exchange.respond(problem) }
-      dispatcher.log.audit(.dropQueue, name, by: exchange)
-      let response = WaitList(on: dispatcher.loop)
+      log.audit(.dropQueue, name, by: exchange)
+      let response = WaitList(on: exchange.loop)
       response.wait { if let problem = $0 { exchange.respond(problem) } else { exchange.respond(status: 204) } }
-      registry.drop(queue) { [loop = dispatcher.loop] progress in
+      queues.drop(queue) { [loop = exchange.loop] progress in
         guard progress == .durable else { return response.resumeAll(nil) }
         loop.schedule(after: CoordinatorLimits.cancelAnswer) { response.resumeAll(nil) }
       }
@@ -142,7 +158,21 @@ final class QueueEndpoints {
 
   private func add(to name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange, needing: .add)
-    try QueueAddition(queue: queue, dispatcher: dispatcher).start(exchange, admission)
+    try addition(to: queue, exchange).start(exchange, admission)
+  }
+
+  private func addition(to queue: QueueRecord, _ exchange: HTTPExchange) -> QueueAddition {
+    QueueAddition(queue: queue, dispatcher: dispatcher, registry: registry, loop: exchange.loop)
+  }
+
+  private func purge(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+    let queue = try find(name, exchange)
+    try QueuePurge(of: queue, exchange, dispatcher: dispatcher, keeper: keeper, journal: registry.journal, log: log)
+      .start()
+  }
+
+  private func removal(in queue: QueueRecord, _ exchange: HTTPExchange) throws(Problem) -> DeadLetterRemoval {
+    try DeadLetterRemoval(in: queue, exchange, journal: registry.journal, fencing: fencing, log: log)
   }
 
   private func results(of name: String, _ exchange: HTTPExchange) throws(Problem) {
@@ -159,12 +189,15 @@ final class QueueEndpoints {
       throw .badParameter("after", String(after.prefix(60)), "the cursor of an earlier page")
     }
     // Stale data would make a valid cursor look foreign.
-    if let refusal = dispatcher.fencing.refusal { throw refusal }
-    CursorCheck(queue: queue, book: dispatcher.book).verify(cursor) { [dispatcher] checked in
+    if let refusal = fencing.refusal { throw refusal }
+    CursorCheck(queue: queue, book: registry).verify(cursor) { [self] checked in
       switch checked {
       case .failure(let problem): exchange.respond(problem)
       case .success(let cursor):
-        QueuePage(of: queue, after: cursor, wait: .seconds(seconds), dispatcher, exchange).read()
+        QueuePage(
+          of: queue, after: cursor, wait: .seconds(seconds), exchange, registry: registry, keeper: keeper,
+          fencing: fencing
+        ).read()
       }
     }
   }
@@ -192,9 +225,9 @@ final class QueueEndpoints {
     guard let id = route.batch else { return }
     switch (route, method) {
     case (.tasks, "POST"), (.code, _):
-      if let queue = dispatcher.book[id]?.manifest.queue { throw QueueProblem.segmentInUse(of: queue.name) }
+      if let queue = registry[id]?.manifest.queue { throw QueueProblem.segmentInUse(of: queue.name) }
     case (.close, _), (.batch, "DELETE"):
-      if let queue = registry.locate(id)?.queue, queue.isInUse(id) { throw QueueProblem.segmentInUse(of: queue.name) }
+      if let queue = queues.locate(id)?.queue, queue.isInUse(id) { throw QueueProblem.segmentInUse(of: queue.name) }
     default: break
     }
   }

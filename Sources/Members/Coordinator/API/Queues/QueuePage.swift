@@ -15,7 +15,9 @@ final class QueuePage: QueueConsumer {
   private static let copiedBytes = 8 << 10
 
   private let queue: QueueRecord
-  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let fencing: Fencing
   private let exchange: HTTPExchange
   private let start: QueueCursor
   private let deadline: Instant
@@ -26,32 +28,37 @@ final class QueuePage: QueueConsumer {
   private var byteCount = 0
 
   init(
-    of queue: QueueRecord, after cursor: QueueCursor, wait: Duration, _ dispatcher: Dispatcher, _ exchange: HTTPExchange
+    of queue: QueueRecord, after cursor: QueueCursor, wait: Duration, _ exchange: HTTPExchange, registry: BatchBook,
+    keeper: ResultKeeper, fencing: Fencing
   ) {
-    (self.queue, self.dispatcher, self.exchange) = (queue, dispatcher, exchange)
-    (start, self.cursor, deadline) = (cursor, cursor, dispatcher.loop.now + wait)
+    self.queue = queue
+    self.exchange = exchange
+    self.registry = registry
+    self.keeper = keeper
+    self.fencing = fencing
+    (start, self.cursor, deadline) = (cursor, cursor, exchange.loop.now + wait)
     exchange.onAbort { [weak self] in self?.stopWaiting() }
   }
 
   func read() {
     stopWaiting()
     guard exchange.isOpen else { return }
-    if let refusal = dispatcher.fencing.refusal { return fail(refusal) }
+    if let refusal = fencing.refusal { return fail(refusal) }
     guard !queue.isDropped else { return fail(QueueProblem.missing(queue.name)) }
     let next: QueueChain.Read?
     do { next = try queue.chain.nextRead(&cursor) } catch { return fail(QueueProblem.cursor(error, of: queue)) }
     if let next, byteCount < Self.pageBytes { return fetch(next) }
     // Refused producers wait for the acknowledgement of this cursor.
     let freesSpace = cursor != start && queue.exceedsShare && queue.chain.isWorthAcknowledging(cursor)
-    guard byteCount == 0, dispatcher.loop.now < deadline, queue.allowsWaits, !freesSpace else { return respond() }
+    guard byteCount == 0, exchange.loop.now < deadline, queue.allowsWaits, !freesSpace else { return respond() }
     queue.subscribe(self)
-    timer = dispatcher.loop.schedule(at: deadline) { [self] in read() }
+    timer = exchange.loop.schedule(at: deadline) { [self] in read() }
   }
 
   /// In a turn of its own, because the journal is in the middle of a commit.
   func queueChanged() {
     timer?.cancel()
-    timer = dispatcher.loop.schedule(after: .zero) { [self] in read() }
+    timer = exchange.loop.schedule(after: .zero) { [self] in read() }
   }
 
   func endWait() {
@@ -65,7 +72,7 @@ final class QueuePage: QueueConsumer {
   }
 
   private func fetch(_ next: QueueChain.Read) {
-    dispatcher.book.find(next.segment) { [self] segment in
+    registry.find(next.segment) { [self] segment in
       guard let segment else { return fetchFailed(next) }
       // Retention spares a batch that is being read.
       segment.reads.streams += 1
@@ -83,7 +90,7 @@ final class QueuePage: QueueConsumer {
   private func lines(of segment: BatchRecord, _ next: QueueChain.Read, _ completion: @escaping ([ResultLine]?) -> Void)
   {
     let bytes = Self.pageBytes - byteCount
-    if let lines = dispatcher.keeper.recent.lines(of: segment.id, after: next.after, upTo: bytes) {
+    if let lines = keeper.recent.lines(of: segment.id, after: next.after, upTo: bytes) {
       return completion(lines)
     }
     segment.journal.readResults(after: next.after, through: next.through, upTo: bytes) { completion(try? $0.get()) }
@@ -96,17 +103,17 @@ final class QueuePage: QueueConsumer {
     guard let lines else { return fetchFailed(next) }
     // Without a line, all remaining records are corrupt.
     let last = lines.stored.last?.seq ?? next.through
-    segment.reads.latest = dispatcher.book.worked.now
+    segment.reads.latest = registry.worked.now
     if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
-    dispatcher.keeper.didRead(segment, through: last)
+    keeper.didRead(segment, through: last)
     append(lines.shown, of: segment.id)
     queue.chain.advance(&cursor, in: next, through: last, line: lines.stored.last?.bytes ?? [])
-    timer = dispatcher.loop.schedule(after: .zero) { [self] in read() }
+    timer = exchange.loop.schedule(after: .zero) { [self] in read() }
   }
 
   /// The segment may have been deleted meanwhile, which the chain reports.
   private func fetchFailed(_ next: QueueChain.Read) {
-    if dispatcher.book.isThere(next.segment) { fail(.unreadable) } else { read() }
+    if registry.isThere(next.segment) { fail(.unreadable) } else { read() }
   }
 
   private func append(_ lines: [ResultLine], of segment: UUIDv7) {

@@ -19,6 +19,7 @@ final class QueuePurge {
 
   private let exchange: HTTPExchange
   private let dispatcher: Dispatcher
+  private let keeper: ResultKeeper
   private let segments: [BatchRecord]
   /// Then the journal is no evidence that a task has not run.
   private let isInDoubt: Bool
@@ -30,17 +31,21 @@ final class QueuePurge {
   private var atNodes: [Slice] = []
   private var deadline: Instant?
 
-  init(of queue: QueueRecord, _ exchange: HTTPExchange, _ dispatcher: Dispatcher) throws(Problem) {
+  init(
+    of queue: QueueRecord, _ exchange: HTTPExchange, dispatcher: Dispatcher, keeper: ResultKeeper, journal: Journal,
+    log: Log
+  ) throws(Problem) {
     self.exchange = exchange
     self.dispatcher = dispatcher
+    self.keeper = keeper
     segments = queue.unfinished.filter { $0.resultCount < $0.total }
     isInDoubt = segments.contains { $0.pendingDoubt != nil }
-    commit = WaitList(on: dispatcher.loop)
+    commit = WaitList(on: exchange.loop)
     unvisited = segments.reversed().map { ($0, 0..<$0.total) }
-    if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
-    if segments.contains(where: { dispatcher.machine.takeover.holds($0.id) }) { throw .recovering }
+    if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
+    if segments.contains(where: { dispatcher.isRecovering($0.id) }) { throw .recovering }
     cancelledBefore = cancelled
-    dispatcher.log.audit(.purgeQueue, queue.name, by: exchange)
+    log.audit(.purgeQueue, queue.name, by: exchange)
   }
 
   private var cancelled: Int { segments.reduce(0) { $0 + dispatcher.progress(of: $1).counts.cancelled } }
@@ -57,10 +62,10 @@ final class QueuePurge {
   /// A task that returns from its node for another reason has lost the cancellation, so it is repeated.
   private func revisit(_ slices: [Slice]) {
     if let slice = slices.last { return cancel(slice) { self.revisit(slices.dropLast()) } }
-    let deadline = deadline ?? dispatcher.loop.now + CoordinatorLimits.nodeAnswer
+    let deadline = deadline ?? exchange.loop.now + CoordinatorLimits.nodeAnswer
     self.deadline = deadline
-    guard !atNodes.isEmpty, dispatcher.loop.now < deadline else { return respond() }
-    dispatcher.loop.schedule(after: Self.poll) { [self] in visitNext() }
+    guard !atNodes.isEmpty, exchange.loop.now < deadline else { return respond() }
+    exchange.loop.schedule(after: Self.poll) { [self] in visitNext() }
   }
 
   /// - Parameter next: called in a later turn, once the results so far are durable.
@@ -73,11 +78,11 @@ final class QueuePurge {
     }
     if !undecided.isEmpty { atNodes.append(Slice(segment: segment, indexes: undecided)) }
     commit.wait { [self] problem in problem.map { exchange.respond($0) } ?? later(next) }
-    dispatcher.keeper.mark(segment) { [commit] in commit.resumeAll(nil) }
-    dispatcher.keeper.flush(segment)
+    keeper.mark(segment) { [commit] in commit.resumeAll(nil) }
+    keeper.flush(segment)
   }
 
-  private func later(_ step: @escaping () -> Void) { dispatcher.loop.schedule(after: .zero) { step() } }
+  private func later(_ step: @escaping () -> Void) { exchange.loop.schedule(after: .zero) { step() } }
 
   private func respond() {
     let pending = atNodes.reduce(0) { $0 + $1.indexes.count }

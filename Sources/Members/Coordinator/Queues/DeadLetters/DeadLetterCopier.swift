@@ -18,7 +18,10 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   private let store: DeadLetterStore
   private let dispatcher: Dispatcher
-  private var book: BatchBook { dispatcher.book }
+  private let registry: BatchBook
+  private let fencing: Fencing
+  private let loop: EventLoop
+  private let log: Log
   /// All by segment.
   private var updates: [UUIDv7: WaitList] = [:]
   private var failures: [UUIDv7: Failure] = [:]
@@ -28,19 +31,25 @@ final class DeadLetterCopier: @unchecked Sendable {
   private var scheduled: Set<UUIDv7> = []
   private var isClosed = false
 
-  init(_ store: DeadLetterStore, _ dispatcher: Dispatcher) {
+  init(
+    _ store: DeadLetterStore, dispatcher: Dispatcher, registry: BatchBook, fencing: Fencing, loop: EventLoop, log: Log
+  ) {
     self.store = store
     self.dispatcher = dispatcher
+    self.registry = registry
+    self.fencing = fencing
+    self.loop = loop
+    self.log = log
   }
 
   /// How many of the segment's failures its log lacks.
   func uncopied(in segment: QueueChain.Segment) -> Int {
-    let counts = segment.end?.counts ?? book[segment.id].map { dispatcher.progress(of: $0).counts }
+    let counts = segment.end?.counts ?? registry[segment.id].map { dispatcher.progress(of: $0).counts }
     guard let failures = counts?.failures, failures > 0 else { return 0 }
     return store[segment.id]?.index.uncopied(of: failures, among: segment.results) ?? failures
   }
 
-  func uncopied(in id: UUIDv7) -> Int { book.queues?.locate(id).map { uncopied(in: $0.segment) } ?? 0 }
+  func uncopied(in id: UUIDv7) -> Int { registry.queues?.locate(id).map { uncopied(in: $0.segment) } ?? 0 }
 
   /// Whether some of its dead letters only seem to be pending.
   func hasUnsettledRetries(_ segment: UUIDv7) -> Bool { batchRetries[segment] != nil }
@@ -56,7 +65,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// Schedules the settlement of the tasks that batches in the `RetryBook` have retried.
   func trackRetries(of segment: UUIDv7, owner: String?) {
     guard store[segment]?.index.pending ?? 0 > 0 || uncopied(in: segment) > 0 else { return }
-    for (id, record) in book.retries.retries(of: segment, for: owner) where book.isThere(id) {
+    for (id, record) in registry.retries.retries(of: segment, for: owner) where registry.isThere(id) {
       batchRetries[segment, default: [:]][id] = record
       schedule(segment)
     }
@@ -101,7 +110,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   }
 
   private func beginScheduled() {
-    while updates.count < CoordinatorLimits.segmentsCopiedAtOnce, !isClosed, !dispatcher.isFenced,
+    while updates.count < CoordinatorLimits.segmentsCopiedAtOnce, !isClosed, !fencing.isFenced,
       let segment = backlog.popFirst()
     {
       scheduled.remove(segment)
@@ -113,9 +122,9 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   /// Its first step is in a later turn, so that the caller can wait for it, and is never reentered.
   @discardableResult private func begin(_ segment: UUIDv7) -> WaitList {
-    let waiters = WaitList(on: dispatcher.loop, within: CoordinatorLimits.deadLetterWait)
+    let waiters = WaitList(on: loop, within: CoordinatorLimits.deadLetterWait)
     updates[segment] = waiters
-    dispatcher.loop.execute { [self] in
+    loop.execute { [self] in
       // Their tasks have all failed by now, so this copy has them.
       let retries = batchRetries[segment] ?? [:]
       copy(segment) { [self] problem in
@@ -129,11 +138,11 @@ final class DeadLetterCopier: @unchecked Sendable {
   private func copy(_ id: UUIDv7, _ then: @escaping (Problem?) -> Void) {
     guard !isClosed else { return then(QueueProblem.draining) }
     guard uncopied(in: id) > 0 else { return then(nil) }
-    book.find(id) { [self] segment in
+    registry.find(id) { [self] segment in
       guard let segment, let queue = segment.manifest.queue?.queue else { return then(.unreadable) }
       let log = store.open(DeadLetterLogName(queue: queue, segment: id))
       log.pin()
-      SegmentCopy(of: segment, to: log, dispatcher) { problem in
+      SegmentCopy(of: segment, to: log, registry, on: loop) { problem in
         log.unpin()
         then(problem)
       }.run()
@@ -150,14 +159,14 @@ final class DeadLetterCopier: @unchecked Sendable {
     }
     guard !retries.isEmpty, let log = store[segment] else { return done(nil) }
     let taken = RanAgain(takenBy: Array(retries.values))
-    DeadLetterWalk(log, .pending, in: store, dispatcher) { taken.contains($0) ? () : nil }
+    store.walk(log, .pending) { taken.contains($0) ? () : nil }
       .start(visit: { piece, next in log.settle(piece.map(\.item), as: .dismissed) { next(nil) } }, done: done)
   }
 
   private func finish(_ segment: UUIDv7, _ problem: Problem?) {
-    let queue = book.queues?.locate(segment)?.queue
+    let queue = registry.queues?.locate(segment)?.queue
     if let problem, queue != nil || hasUnsettledRetries(segment) {
-      let isReleasable = queue?.chain.releasable(at: book.worked.now).contains { $0.id == segment } == true
+      let isReleasable = queue?.chain.releasable(at: registry.worked.now).contains { $0.id == segment } == true
       recordFailure(of: segment, problem, isReleasable: isReleasable, holds: queue?.chain.holds == true)
     } else {
       failures[segment] = nil
@@ -173,14 +182,14 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// so that goes at once. A failing journal deletes nothing.
   private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holds: Bool) {
     if failures[segment] == nil {
-      dispatcher.log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
+      log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
     }
-    let now = book.worked.now
+    let now = registry.worked.now
     let since = failures[segment]?.delaysReleaseSince ?? now
-    let isOverdue = now - since >= book.keep.interval.inNanoseconds / 1_000_000
+    let isOverdue = now - since >= registry.keep.interval.inNanoseconds / 1_000_000
     let freesSpace = isReleasable && holds && problem.code == JournalTrouble.full.code
     failures[segment] = Failure(
       delaysReleaseSince: isReleasable ? since : nil,
-      isFinal: freesSpace || isOverdue && [nil, .full].contains(book.journal.engine.trouble))
+      isFinal: freesSpace || isOverdue && [nil, .full].contains(registry.journal.engine.trouble))
   }
 }

@@ -25,9 +25,9 @@ final class DeadLetterStore {
   /// Reports dead letters that are lost: their queue, their segment, their number and the cause.
   var onDropped: (DeadLetterLogName, _ count: Int, _ cause: String) -> Void = { _, _, _ in }
 
-  init(_ dispatcher: Dispatcher) {
-    book = dispatcher.book
-    loop = dispatcher.loop
+  init(_ book: BatchBook, on loop: EventLoop) {
+    self.book = book
+    self.loop = loop
     retention = DeadLetterRetention(keepBytes: book.keep.bytes, age: book.keep.age.inNanoseconds / 1_000_000)
   }
 
@@ -45,6 +45,17 @@ final class DeadLetterStore {
     let log = DeadLetterLog(name, DeadLetterIndex(), isDamaged: hadAnother, journal, book.journal.writer)
     insert(log)
     return log
+  }
+
+  /// Prepares a walk over the log's items that are in this state.
+  ///
+  /// - Parameter select: returns nil for a letter that is not wanted. It may be called off the event loop.
+  func walk<Value>(
+    _ log: DeadLetterLog, _ state: DeadLetterIndex.State, select: @escaping @Sendable (DeadLetter) -> Value?
+  ) -> DeadLetterWalk<Value> {
+    // A retry adds a piece at once, which must be a small part of a segment.
+    let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, book.keep.bytes / 64)
+    return DeadLetterWalk(log, state, in: self, pieceBytes: pieceBytes, on: loop, select: select)
   }
 
   private func insert(_ log: DeadLetterLog) {

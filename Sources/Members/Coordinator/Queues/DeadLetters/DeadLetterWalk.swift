@@ -23,16 +23,16 @@ final class DeadLetterWalk<Value: Sendable>: @unchecked Sendable {
 
   /// - Parameter select: returns nil for a letter that is not wanted. It may be called beside the loop.
   init(
-    _ log: DeadLetterLog, _ state: DeadLetterIndex.State, in store: DeadLetterStore, _ dispatcher: Dispatcher,
+    _ log: DeadLetterLog, _ state: DeadLetterIndex.State, in store: DeadLetterStore, pieceBytes: Int,
+    on loop: EventLoop,
     select: @escaping @Sendable (DeadLetter) -> Value?
   ) {
     self.log = log
     self.state = state
     self.store = store
     self.select = select
-    loop = dispatcher.loop
-    // A retry adds a piece at once, which must be a small part of a segment.
-    pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, dispatcher.book.keep.bytes / 64)
+    self.pieceBytes = pieceBytes
+    self.loop = loop
   }
 
   func start(visit: @escaping Visit, done: @escaping (Problem?) -> Void) {

@@ -19,19 +19,22 @@ final class DeadLetters {
   var onRetrySettled: () -> Void = {}
   private let queue: UUIDv7
   private let keys: QueueKeys
-  private let dispatcher: Dispatcher
+  private let registry: BatchBook
+  private let loop: EventLoop
   private var unsettledRetries = 0
   /// The start has found pending items, which a key may name.
   private var needsKeys = false
 
   init(
-    of queue: UUIDv7, _ keys: QueueKeys, _ store: DeadLetterStore, _ copier: DeadLetterCopier, _ dispatcher: Dispatcher
+    of queue: UUIDv7, _ keys: QueueKeys, _ store: DeadLetterStore, _ copier: DeadLetterCopier, _ registry: BatchBook,
+    on loop: EventLoop
   ) {
     self.queue = queue
     self.keys = keys
     self.store = store
     self.copier = copier
-    self.dispatcher = dispatcher
+    self.registry = registry
+    self.loop = loop
     keys.onRetry = { [weak self] in self?.settle($0) }
   }
 
@@ -39,7 +42,7 @@ final class DeadLetters {
 
   func recordDropped(_ count: Int) {
     dropped += count
-    droppedAt = dispatcher.loop.now
+    droppedAt = loop.now
   }
 
   /// Including the failures that are not copied yet.
@@ -73,8 +76,9 @@ final class DeadLetters {
 
   /// For a retry or a discard of these segments' dead letters, which must end with `unlock`.
   func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
-    let book = dispatcher.book
-    let drafts = segments.lazy.flatMap { book.retries.retries(of: $0, for: owner) }.filter { !book.isThere($0.id) }
+    let drafts = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter {
+      [registry] in !registry.isThere($0.id)
+    }
     guard !isLocked, drafts.isEmpty else { throw QueueProblem.retryInProgress }
     isLocked = true
     store.spare(queue)
@@ -133,7 +137,7 @@ final class DeadLetters {
       if let problem { return then(.failure(problem)) }
       let count = log.index.retried
       var indexes: Set<Int> = []
-      DeadLetterWalk(log, .retried, in: store, dispatcher) { $0.index }.start { piece, next in
+      store.walk(log, .retried) { $0.index }.start { piece, next in
         indexes.formUnion(piece.lazy.map(\.value))
         next(nil)
       } done: { [self] problem in

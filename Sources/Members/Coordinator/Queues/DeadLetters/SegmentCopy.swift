@@ -16,12 +16,15 @@ final class SegmentCopy: @unchecked Sendable {
   private var seq: Int
   private var failures: ArraySlice<ResultLine> = []
 
-  init(of segment: BatchRecord, to log: DeadLetterLog, _ dispatcher: Dispatcher, done: @escaping (Problem?) -> Void) {
+  init(
+    of segment: BatchRecord, to log: DeadLetterLog, _ book: BatchBook, on loop: EventLoop,
+    done: @escaping (Problem?) -> Void
+  ) {
     self.segment = segment
     self.log = log
     self.done = done
-    book = dispatcher.book
-    loop = dispatcher.loop
+    self.book = book
+    self.loop = loop
     last = segment.resultCount
     seq = log.index.through
   }

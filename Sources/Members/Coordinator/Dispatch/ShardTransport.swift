@@ -1,24 +1,104 @@
 import Batch
 import Clockwork
+import Gossip
 import HTTP
 import Loop
 import Messages
 import Net
 
-/// What the machine asks of the journal and the nodes.
-extension Dispatcher {
+/// Performs the dispatch machine's effects on shards: reads their tasks from the journal, sends them to nodes over HTTP,
+/// and reports the responses back to the `Dispatcher`.
+///
+/// Guarded by: the loop's thread.
+final class ShardTransport: @unchecked Sendable {
+  /// Receives the inputs for the machine.
+  weak var dispatcher: Dispatcher?
+  /// The time from choosing a shard's node until that node has responded.
+  private(set) var dispatchTimes = DurationHistogram()
+
+  private let registry: BatchBook
+  private let keeper: ResultKeeper
+  private let secrets: SecretStore
+  private let nodes: NodeRegistry
+  private let fencing: Fencing
+  private let leases: LeaseBroker
+  private let controller: BatchController
+  private let calls: MemberRequestBuilder
+  private let loop: EventLoop
+  private let log: Log
+  /// For shards, whose exchanges may use all connections to a node.
+  private let client: HTTPClient
+  /// For short requests, which must not wait for one of those connections.
+  private let control: HTTPClient
+  private let acknowledgements: Acknowledgements
+  private let distributor: CodeDistributor
+  private lazy var receipts = makeReceipts()
+  /// Limits the result bytes that all exchanges together read in one iteration of the event loop.
+  private let readingBudget: TurnBudget
+  private let resultReader = try? BackgroundThread("result-lines")
+  private var random = SystemRandomNumberGenerator()
+  /// The shard requests in progress.
+  private var exchanges: [ShardID: ShardExchange] = [:]
+  /// The request bodies of shards that are not sent yet, because the journal must first record the intent to send them.
+  private var bodies: [ShardID: ShardBody] = [:]
+
+  private var writer: JournalWriter { registry.journal.writer }
+  private var sender: ShardSender { fencing.sender }
+
+  init(
+    registry: BatchBook, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
+    leases: LeaseBroker, controller: BatchController, calls: MemberRequestBuilder, loop: EventLoop, log: Log,
+    client: HTTPClient, control: HTTPClient
+  ) {
+    self.registry = registry
+    self.keeper = keeper
+    self.secrets = secrets
+    self.nodes = nodes
+    self.fencing = fencing
+    self.leases = leases
+    self.controller = controller
+    self.calls = calls
+    self.loop = loop
+    self.log = log
+    self.client = client
+    self.control = control
+    readingBudget = TurnBudget(of: CoordinatorLimits.resultBytesInTurn, on: loop)
+    acknowledgements = Acknowledgements(client: control, calls: calls)
+    distributor = CodeDistributor(client: client, on: loop, log: log)
+  }
+
+  /// Whether any shard has been read from the journal, and has not ended.
+  var hasShards: Bool { !exchanges.isEmpty || !bodies.isEmpty }
+
+  /// Call it whenever a node is admitted or reports, because the coordinator's epoch may have changed since.
+  func updateSender() { acknowledgements.sender = sender }
+
+  func forget(node: String) {
+    acknowledgements.forget(node)
+    receipts.forget(node)
+  }
+
+  /// Aborts every exchange. The nodes keep running their shards for a while, so that a successor can resume them.
+  func close() {
+    acknowledgements.close()
+    for exchange in exchanges.values { exchange.drop() }
+    exchanges = [:]
+  }
+
+  private func feed(_ input: DispatchMachine.Input) { dispatcher?.feed(input) }
+
   // MARK: A shard's tasks
 
   func read(_ shard: Shard) {
-    guard let batch = book[shard.batch] else { return }
+    guard let dispatcher, let batch = registry[shard.batch] else { return }
     let (entries, code, chosen) = (shard.entries, writer.machine.code(of: batch.id), loop.now)
-    let version = query { $0.version(of: shard.node) }
+    let version = dispatcher.query { $0.version(of: shard.node) }
     let make: @Sendable (JournalTasks) -> ShardBody = {
       ShardBody(entries, $0, code: code, version: version, chosen: chosen)
     }
     keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: make) { [weak self] read in
       guard let self else { return }
-      guard let body = try? read.get(), !body.code.isEmpty, let authority = authorities[shard.node] else {
+      guard let body = try? read.get(), !body.code.isEmpty, let authority = nodes.authorities[shard.node] else {
         return take(try? read.get(), of: shard)
       }
       distributor.provide(Array(body.code.values)[...], to: ask(shard.node, at: authority)) { [weak self] in
@@ -31,9 +111,9 @@ extension Dispatcher {
   ///
   /// - Parameter body: nil where the journal cannot be read now.
   private func take(_ body: ShardBody?, of shard: Shard) {
-    guard query({ $0.awaitsTasks(of: shard.id) }) else { return }
+    guard dispatcher?.query({ $0.awaitsTasks(of: shard.id) }) == true else { return }
     if let lost = body?.lost, !lost.isEmpty {
-      book[shard.batch]?.noteLost(lost.count, first: lost[0])
+      registry[shard.batch]?.noteLost(lost.count, first: lost[0])
       log.warning("tasks_lost", ["batch": shard.batch.text, "count": "\(lost.count)", "first": "\(lost[0])"])
     }
     if let body, body.count > 0 { bodies[shard.id] = body }
@@ -51,26 +131,37 @@ extension Dispatcher {
     writer.feed(.record(batch, .returned(indexes: indexes), commits: true))
   }
 
+  /// Removes tasks from a shard that is not sent yet.
+  func leaveOut(_ indexes: [UInt32], of id: ShardID) { bodies[id]?.drop(Set(indexes.map(Int.init))) }
+
   // MARK: Its exchange
+
+  func abort(_ id: ShardID) {
+    bodies[id] = nil
+    exchanges.removeValue(forKey: id)?.drop()
+  }
 
   private func ask(_ node: String, at authority: Authority) -> ShardRequest {
     ShardRequest(node: node, authority: authority, calls: calls)
   }
 
   func post(_ shard: Shard, _ wireID: UUIDv7, beginWithin: Duration?) {
-    guard let authority = authorities[shard.node], let body = bodies.removeValue(forKey: shard.id) else {
+    guard let dispatcher else { return }
+    guard let authority = nodes.authorities[shard.node], let body = bodies.removeValue(forKey: shard.id) else {
       return feed(.heard(shard.id, .over(.unsent(why: "its node is gone", isRefused: false))))
     }
     let done = acknowledgements.take(for: shard.node)
-    let override = leases.enforcesLimits(shard.node) ? override(of: shard.batch) ?? .unchanged : nil
-    let (version, hasStorePeer) = query { ($0.version(of: shard.node), $0.scheduler.hasStorePeer(for: shard)) }
+    let override = leases.enforcesLimits(shard.node) ? controller.override(of: shard.batch) ?? .unchanged : nil
+    let (version, hasStorePeer) = dispatcher.query {
+      ($0.version(of: shard.node), $0.scheduler.hasStorePeer(for: shard))
+    }
     let context = version >= MessageVersion.scraping ? writer.machine.context(of: shard.batch) : nil
     // Such tasks go only to nodes that know the line. Without it, they would send their placeholders.
     let secrets = body.usesSecrets || context?.usesSecrets == true ? (secrets[shard.batch] ?? Secrets()).line : []
     let preamble = (override?.line ?? []) + secrets + (context?.line ?? [])
     let request = ask(shard.node, at: authority).post(
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,
-      trace: book[shard.batch]?.manifest.trace,
+      trace: registry[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), history: shard.history,
       hasStorePeer: hasStorePeer, from: sender)
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
@@ -82,12 +173,12 @@ extension Dispatcher {
   }
 
   func attach(_ shard: Shard, _ wireID: UUIDv7, after count: Int) {
-    guard let authority = authorities[shard.node] else {
+    guard let authority = nodes.authorities[shard.node] else {
       return feed(.heard(shard.id, .over(.broken(why: "its node is gone", isRefused: false))))
     }
     let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
     // The previous process may have ended before the node heard of a change.
-    if let override = override(of: shard.batch) { leases.send(override, to: shard.node) }
+    if let override = controller.override(of: shard.batch) { leases.send(override, to: shard.node) }
     begin(ask(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
 
@@ -106,7 +197,7 @@ extension Dispatcher {
         onAnswer(answer)
       }
       receipts.note(news, at: &cursor)
-      feed(.heard(id, findings.addingClockWarnings(to: news, from: node)))
+      feed(.heard(id, nodes.findings.addingClockWarnings(to: news, from: node)))
     }
     exchanges[id] = exchange
     exchange.start(request, on: client)
@@ -114,14 +205,14 @@ extension Dispatcher {
 
   /// Of the batch's results log. No successor on intact data finds fewer.
   private func durableBytes(of batch: UUIDv7) -> Int {
-    let (engine, log) = (book.journal.engine, LogID(batch, .results))
+    let (engine, log) = (registry.journal.engine, LogID(batch, .results))
     return engine.end(of: log) - engine.pendingBytes(of: log)
   }
 
   // MARK: What is short
 
   func cancel(_ number: Int, _ shard: Shard, _ wireID: UUIDv7, _ wish: ShardCancellation) {
-    guard let authority = authorities[shard.node] else { return feed(.cancelAnswered(number, isTaken: false)) }
+    guard let authority = nodes.authorities[shard.node] else { return feed(.cancelAnswered(number, isTaken: false)) }
     var status = 0
     _ = control.start(
       ask(shard.node, at: authority).cancel(wireID, wish, from: sender), onHead: { status = $0.status },
@@ -131,25 +222,25 @@ extension Dispatcher {
 
   /// Once all that the shard's exchange told is durable, its node is told so.
   func acknowledge(_ shard: Shard, _ wireID: UUIDv7) {
-    guard let authority = authorities[shard.node] else { return }
+    guard let authority = nodes.authorities[shard.node] else { return }
     // Behind this turn, whose results are on their way to the journal.
     loop.execute { [weak self] in
       guard let self else { return }
       let tell = { [weak self] in
-        guard let self, authorities[shard.node] == authority else { return }
+        guard let self, nodes.authorities[shard.node] == authority else { return }
         acknowledgements.add([wireID], of: shard.node, at: authority)
       }
-      if let batch = book[shard.batch] { keeper.mark(batch, tell) } else { tell() }
+      if let batch = registry[shard.batch] { keeper.mark(batch, tell) } else { tell() }
     }
   }
 
-  func makeReceipts() -> ResultReceipts {
-    ResultReceipts(on: loop) { [book, keeper] id, then in
-      guard let batch = book[id] else { return then() }
+  private func makeReceipts() -> ResultReceipts {
+    ResultReceipts(on: loop) { [registry, keeper] id, then in
+      guard let batch = registry[id] else { return then() }
       keeper.mark(batch, then)
       keeper.flush(batch)
     } send: { [weak self] node, lines, batches in
-      guard let self, let authority = authorities[node] else { return }
+      guard let self, let authority = nodes.authorities[node] else { return }
       let lengths = Dictionary(uniqueKeysWithValues: batches.map { ($0, durableBytes(of: $0)) })
       let request = ask(node, at: authority).confirm(ShardReceipt(sender: sender, lines: lines, durableBytes: lengths))
       _ = control.start(request, onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
@@ -158,7 +249,7 @@ extension Dispatcher {
 
   /// Asked once, for the node forgets by itself what nobody takes up.
   func tellToForget(_ wireID: UUIDv7, _ node: String) {
-    guard let authority = authorities[node] else { return }
+    guard let authority = nodes.authorities[node] else { return }
     _ = control.start(
       ask(node, at: authority).forget(wireID, from: sender), onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
   }
@@ -166,7 +257,7 @@ extension Dispatcher {
   // MARK: What nodes hold
 
   func ask(_ node: String, _ inquiry: Int) {
-    guard let authority = authorities[node] else { return }
+    guard let authority = nodes.authorities[node] else { return }
     keptShards(of: node, at: authority) { [weak self] answer in
       switch answer {
       case .success(let shards): self?.take(shards, keptBy: node, inquiry)

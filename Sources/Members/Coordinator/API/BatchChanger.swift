@@ -5,90 +5,105 @@ import Loop
 import Messages
 import Net
 
-/// Applies a `ChangeDocument` to a batch or to a queue's segments, and responds once a restart would know of it.
+/// One `PATCH` of a batch or a queue.
+struct ChangeRequest {
+  let document: ChangeDocument
+  let exchange: HTTPExchange
+  /// The running batches to change. The list may change while secrets are being stored.
+  let batches: () -> [BatchRecord]
+}
+
+/// Applies a `ChangeRequest` to a batch or to a queue's segments, and responds once a restart would know of it.
 ///
 /// Guarded by: the loop's thread.
-struct ChangeRequest {
+struct BatchChanger {
   enum Target {
     case batch(UUIDv7)
     case queue(String)
   }
 
-  private let document: ChangeDocument
-  private let dispatcher: Dispatcher
-  private let exchange: HTTPExchange
-  private let batches: () -> [BatchRecord]
+  private let controller: BatchController
+  private let secrets: SecretStore
+  private let fencing: Fencing
+  private let journal: Journal
+  private let log: Log
 
-  /// - Parameter batches: those that are running, which may change while secrets are being stored.
-  init(
-    _ document: ChangeDocument, _ dispatcher: Dispatcher, _ exchange: HTTPExchange,
-    batches: @escaping () -> [BatchRecord]
-  ) {
-    (self.document, self.dispatcher, self.exchange, self.batches) = (document, dispatcher, exchange, batches)
+  init(controller: BatchController, secrets: SecretStore, fencing: Fencing, journal: Journal, log: Log) {
+    self.controller = controller
+    self.secrets = secrets
+    self.fencing = fencing
+    self.journal = journal
+    self.log = log
   }
 
-  func start(auditedAs target: Target, response: @escaping () -> [UInt8]) throws(Problem) {
-    if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
-    let checked = try batches().map { batch throws(Problem) in (id: batch.id, secrets: try check(batch)) }
+  func start(_ request: ChangeRequest, auditedAs target: Target, response: @escaping () -> [UInt8]) throws(Problem) {
+    if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
+    let checked = try request.batches().map { batch throws(Problem) in
+      (id: batch.id, secrets: try check(request.document, for: batch))
+    }
     var failure: VaultFailure?
     Self.forAll(checked) { batch, done in
-      dispatcher.secrets.store(batch.secrets, for: batch.id) {
+      secrets.store(batch.secrets, for: batch.id) {
         failure = failure ?? $0
         done()
       }
     } then: {
-      if let failure { return exchange.respond(.secretsNotStored(failure)) }
-      audit(target)
-      apply(response)
+      if let failure { return request.exchange.respond(.secretsNotStored(failure)) }
+      audit(request, target)
+      apply(request, response)
     }
   }
 
   /// - Returns: the batch's new secrets; empty if they stay as they are.
-  private func check(_ batch: BatchRecord) throws(Problem) -> Secrets {
+  private func check(_ document: ChangeDocument, for batch: BatchRecord) throws(Problem) -> Secrets {
     var all = batch.change
     all.merge(document.change)
     guard all.limits.count <= CoordinatorLimits.changedLimits else {
       throw .badRequest("A batch can have at most \(CoordinatorLimits.changedLimits) new limits.", pointer: "/limits")
     }
-    if document.isPaused == false, let name = dispatcher.missingSecrets(of: batch, given: document.secrets).first {
+    if document.isPaused == false, let name = secrets.missingNames(for: batch, given: document.secrets).first {
       throw .missingSecret(name)
     }
     guard !document.secrets.isEmpty else { return Secrets() }
     return try SubmissionOptions.checked(
-      secrets: document.secrets.json, over: dispatcher.secrets[batch.id] ?? Secrets())
+      secrets: document.secrets.json, over: secrets[batch.id] ?? Secrets())
   }
 
-  private func audit(_ target: Target) {
+  private func audit(_ request: ChangeRequest, _ target: Target) {
+    let document = request.document
+    let exchange = request.exchange
     let (name, change, pause, resume): (String, AuditAction, AuditAction, AuditAction) =
       switch target {
       case .batch(let id): (id.text, .changeBatch, .pauseBatch, .resumeBatch)
       case .queue(let name): (name, .changeQueue, .pauseQueue, .resumeQueue)
       }
-    let (log, fields) = (dispatcher.log, document.changedFields)
+    let fields = document.changedFields
     if !fields.isEmpty { log.audit(change, name, detail: fields.joined(separator: " "), by: exchange) }
     guard let isPaused = document.isPaused else { return }
     log.audit(isPaused ? pause : resume, name, detail: document.resends ? "resend" : nil, by: exchange)
   }
 
-  private func apply(_ response: @escaping () -> [UInt8]) {
+  private func apply(_ request: ChangeRequest, _ response: @escaping () -> [UInt8]) {
+    let document = request.document
+    let exchange = request.exchange
     var isAnswered = false
     let timer = exchange.loop.schedule(after: CoordinatorLimits.changeAnswer) {
       isAnswered = true
-      exchange.respond(dispatcher.book.journal.engine.trouble.map { .noSpace($0) } ?? Self.notDurable)
+      exchange.respond(journal.engine.trouble.map { .noSpace($0) } ?? Self.notDurable)
     }
     var resolvesDoubt = false
-    Self.forAll(batches()) { batch, done in
+    Self.forAll(request.batches()) { batch, done in
       var change = document.change
       if document.isPaused == false, let doubt = batch.pendingDoubt {
         (change.doubt, resolvesDoubt) = (doubt, true)
         change.doubt?.decision = document.resends ? .resend : .abandon
       }
-      dispatcher.change(batch, isPaused: document.isPaused, change, done)
+      controller.change(batch, isPaused: document.isPaused, change, done)
     } then: {
       timer.cancel()
       if !isAnswered { exchange.respond(json: response()) }
     }
-    if resolvesDoubt { dispatcher.fencing.feed(.takeOver(reusesItems: false)) }
+    if resolvesDoubt { fencing.feed(.takeOver(reusesItems: false)) }
   }
 
   /// Starts an operation for each element at once, and calls `then` when all are done.

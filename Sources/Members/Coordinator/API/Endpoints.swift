@@ -1,0 +1,68 @@
+/// The endpoints of the coordinator's HTTP API, each created with only the parts that it uses.
+///
+/// Guarded by: the loop's thread.
+struct Endpoints {
+  let batches: BatchEndpoints
+  let submissions: SubmissionEndpoint
+  let additions: AdditionEndpoint
+  let changes: ChangeEndpoint
+  let cancellations: CancellationEndpoint
+  let code: CodeEndpoint
+  let results: ResultEndpoints
+  let reports: ReportEndpoints
+  let pools: PoolEndpoints
+  let queues: QueueEndpoints
+  let hosts: HostListing
+  let backups: BackupEndpoint
+  let problems: ProblemWatch
+  let dashboard: DashboardFeed
+
+  /// - Parameters:
+  ///   - memory: the coordinator's memory budget in bytes, which bounds the request bodies that it holds.
+  ///   - folder: the journal's data directory, for backups. Nil for a journal in memory.
+  init(of service: CoordinatorService, memory: Int, folder: JournalFolder?) {
+    let dispatcher = service.dispatcher
+    let registry = service.registry
+    let journal = service.journal
+    let keeper = service.keeper
+    let fencing = service.fencing
+    let renderer = service.renderer
+    let loop = service.loop
+    let log = service.log
+    let room = CallRoom(memory: memory)
+    let quota = AdditionQuota(journal: journal, keep: registry.keep)
+    let admission = TaskAddition.Admission(book: registry, room: room, quota: quota)
+    let taskRenderer = TaskRenderer(dispatcher: dispatcher, keeper: keeper, leases: service.leases, loop: loop)
+    let changer = BatchChanger(
+      controller: service.controller, secrets: service.secrets, fencing: fencing, journal: journal, log: log)
+
+    batches = BatchEndpoints(
+      registry: registry, controller: service.controller, renderer: renderer, taskRenderer: taskRenderer, log: log)
+    results = ResultEndpoints(
+      dispatcher: dispatcher, registry: registry, keeper: keeper, fencing: fencing, renderer: renderer)
+    submissions = SubmissionEndpoint(
+      registry: registry, journal: journal, creator: service.creator, pools: service.pools, secrets: service.secrets,
+      fencing: fencing, renderer: renderer, results: results, log: log)
+    additions = AdditionEndpoint(registry: registry, renderer: renderer, admission: admission, log: log)
+    changes = ChangeEndpoint(dispatcher: dispatcher, leases: service.leases, renderer: renderer, changer: changer)
+    cancellations = CancellationEndpoint(
+      dispatcher: dispatcher, keeper: keeper, renderer: renderer, taskRenderer: taskRenderer, log: log)
+    code = CodeEndpoint(dispatcher: dispatcher, journal: journal, room: room)
+    reports = ReportEndpoints(
+      dispatcher: dispatcher, nodes: service.nodes, results: results, renderer: renderer, taskRenderer: taskRenderer,
+      loop: loop)
+    pools = PoolEndpoints(service.pools, registry: registry, journal: journal, room: room, quota: quota)
+    queues = QueueEndpoints(
+      queues: service.queues, registry: registry, dispatcher: dispatcher, keeper: keeper, fencing: fencing,
+      changer: changer, admission: admission, log: log)
+    hosts = HostListing(dispatcher: dispatcher, keeper: keeper, names: service.keyNames, loop: loop)
+    backups = BackupEndpoint(folder: folder, registry: registry, pools: service.pools, log: log)
+    problems = ProblemWatch(
+      queues: QueueProblems(queues: service.queues, registry: registry, quota: quota),
+      tasks: TaskProblems(dispatcher: dispatcher, registry: registry, keeper: keeper, secrets: service.secrets),
+      limits: LimitNotices(dispatcher: dispatcher, registry: registry, keeper: keeper, keyNames: service.keyNames),
+      dispatcher: dispatcher, registry: registry, nodes: service.nodes, log: log)
+    dashboard = DashboardFeed(
+      DashboardFrame(dispatcher: dispatcher, registry: registry, keeper: keeper, fencing: fencing), problems, on: loop)
+  }
+}
