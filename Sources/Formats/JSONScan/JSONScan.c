@@ -3,12 +3,16 @@
 
 #include <string.h>
 
-// HTML has a quote or a line break every few bytes, so a search that restarts at each of them is slow. These loops turn
-// a block of 64 bytes into bit masks instead (Langdale, Lemire: "Parsing Gigabytes of JSON per Second", 2019). They are
-// C because Swift's SIMD types cannot produce such a mask. The vectors compile to baseline SSE2 or NEON.
+// SIMD routines that validate, skip and escape JSON strings.
+//
+// Strings that contain HTML have a quote or a line break every few bytes, so a search that restarts at each of them is
+// slow. These loops turn a block of 64 bytes into bit masks instead (Langdale, Lemire: "Parsing Gigabytes of JSON per
+// Second", 2019). They are C because Swift's SIMD types cannot produce such a mask. The vectors compile to baseline
+// SSE2 or NEON.
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "bit n of a mask must stand for byte n");
 
+// UTF-8 validation of a block also reads the `lookbehind` bytes before the block.
 enum { block = 64, lookbehind = 3 };
 
 typedef uint8_t vector __attribute__((ext_vector_type(16)));
@@ -25,7 +29,7 @@ INLINE vector load(const uint8_t *bytes) {
 
 INLINE uint64_t pack(matches found) { return __builtin_bit_cast(uint16_t, __builtin_convertvector(found, bits)); }
 
-// Bit n says whether `condition` holds for `c`, the block's byte n.
+// Bit n of the result is set if `condition` holds for byte n of the block, which `condition` refers to as `c`.
 #define MASK(bytes, condition)                                       \
   ({                                                                 \
     uint64_t mask = 0;                                               \
@@ -36,7 +40,7 @@ INLINE uint64_t pack(matches found) { return __builtin_bit_cast(uint16_t, __buil
     mask;                                                            \
   })
 
-// Includes the lookbehind, where a sequence may have begun.
+// Also checks the lookbehind bytes, where a multibyte sequence may have begun.
 INLINE bool is_ascii(const uint8_t *bytes) {
   vector all = load(bytes - lookbehind) | load(bytes) | load(bytes + 16) | load(bytes + 32) | load(bytes + 48);
   return !pack((matches)(all >= 0x80));
@@ -57,8 +61,8 @@ static bool is_utf8(const uint8_t *bytes) {
 
 typedef uint8_t padded_block[lookbehind + 2 * block];
 
-// The block at `offset`, with its lookbehind and another block after it. At both ends of the text that is a copy
-// among spaces, which need no escape and reveal a truncated last character.
+// Returns the block at `offset`, such that its lookbehind and the following block are readable. Near either end of the
+// input, returns a copy padded with spaces, which need no escaping and make a truncated last character invalid.
 INLINE const uint8_t *block_at(const uint8_t *bytes, size_t count, size_t offset, padded_block padded) {
   size_t left = count - offset;
   if (offset > 0 && left >= 2 * block) return bytes + offset;
@@ -79,11 +83,12 @@ bool jsonscan_is_utf8(const uint8_t *bytes, size_t count, bool *has_non_ascii) {
   return true;
 }
 
-// The bytes that a backslash escapes. `carry` is 1 if the first one is, and is updated for the next block.
+// Returns the mask of the bytes that a backslash escapes. `carry` is 1 if the block's first byte is escaped, and is
+// updated for the next block.
 INLINE uint64_t escaped_by(uint64_t backslashes, uint64_t *carry) {
   const uint64_t even = 0x5555555555555555;
   backslashes &= ~*carry;
-  // Adding its lowest bit clears a run. Within a run, every other backslash begins an escape.
+  // Adding a run's lowest bit clears that run of backslashes. Within a run, every other backslash begins an escape.
   uint64_t even_runs = backslashes & ~(backslashes + (backslashes & ~(backslashes << 1) & even));
   uint64_t escapes = (even_runs & even) | (backslashes & ~even_runs & ~even);
   uint64_t escaped = escapes << 1 | *carry;
@@ -91,7 +96,8 @@ INLINE uint64_t escaped_by(uint64_t backslashes, uint64_t *carry) {
   return escaped;
 }
 
-// `bytes` follow a backslash. Surrogates are left to the scalar parser.
+// Whether `bytes`, which follow a backslash, are a valid `/`, `b`, `f` or `u` escape. Surrogates are left to the scalar
+// parser.
 static bool is_rare_escape(const uint8_t *bytes, size_t count) {
   if (*bytes != 'u') return *bytes == '/' || *bytes == 'b' || *bytes == 'f';
   if (count < 5) return false;
@@ -134,7 +140,8 @@ size_t jsonscan_skip(const uint8_t *bytes, size_t count, size_t offset) {
 static const uint8_t short_escapes[256] = {
     ['"'] = '"', ['\\'] = '\\', ['\b'] = 'b', ['\f'] = 'f', ['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't'};
 
-// Each run is copied at a fixed length, which needs no branch. So it reads and writes up to a block too much.
+// Each run of unescaped bytes is copied with a fixed length, which avoids a branch. This function therefore reads and
+// writes up to one block past the end.
 INLINE uint8_t *escape_block(const uint8_t *bytes, uint8_t *output) {
   memcpy(output, bytes, block);
   for (uint64_t found = MASK(bytes, (c < 0x20) | (c == '"') | (c == '\\')); found; found &= found - 1) {
@@ -184,7 +191,8 @@ bool jsonscan_has_line_break(const uint8_t *bytes, size_t count) {
   return count > 0 && (memchr(bytes, '\n', count) || memchr(bytes, '\r', count));
 }
 
-// Compares a needle's first and middle byte at 16 offsets at once. Its last byte is often a quote, which is frequent.
+// Compares the needle's first and middle bytes at 16 offsets at once. The last byte would be a poor filter, because it
+// is often a quote, and quotes are frequent in JSON.
 INLINE const uint8_t *find_in_vector(const uint8_t *at, const uint8_t *needle, size_t count) {
   uint64_t found = pack((matches)((load(at) == needle[0]) & (load(at + count / 2) == needle[count / 2])));
   for (; __builtin_expect(found != 0, 0); found &= found - 1)
@@ -201,7 +209,7 @@ static const uint8_t *find_short(const uint8_t *bytes, size_t count, const uint8
 }
 
 size_t jsonscan_find(const uint8_t *bytes, size_t count, const uint8_t *needle, size_t needle_count) {
-  // `memmem` builds a table first, which costs more than searching a task.
+  // `memmem` builds a table first, which costs more than searching an input as short as one task's JSON.
   bool is_short = needle_count > 0 && needle_count <= sizeof(vector) && count >= needle_count + sizeof(vector);
   const uint8_t *found =
       is_short ? find_short(bytes, count, needle, needle_count) : memmem(bytes, count, needle, needle_count);

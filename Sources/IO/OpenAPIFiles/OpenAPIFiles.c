@@ -1,5 +1,6 @@
 #include "OpenAPIFiles.h"
 
+// Embeds the fragments of the OpenAPI documents at compile time. The `0` after each file is its NUL terminator.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 static const struct OpenAPIFile files[] = {

@@ -1,7 +1,7 @@
 #include "Pages.h"
 
-// The compiler reads the files, so no program looks for them at run time. As an array literal in Swift they cost it
-// thirteen seconds, here none.
+// Embeds the dashboard's files at compile time, so the executable needs no files at run time. This is C because the
+// same bytes take 13 seconds to compile as a Swift array literal, whereas `#embed` is instant.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 #define BYTES(name) static const unsigned char name[]

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-// This is C because Swift cannot use the CPU's CRC instructions. Without them, eight lookup tables process eight bytes
-// per step ("slicing by 8": Kounavis, Berry, 2005), at about 2 GB/s.
+// CRC-32C and gzip's CRC-32. This is C because Swift cannot use the CPU's CRC instructions. On CPUs without them, eight
+// lookup tables process eight bytes per step ("slicing by 8": Kounavis, Berry, 2005), at about 2 GB/s.
 
 static uint32_t castagnoli[8][256], gzip[8][256];
 
@@ -89,6 +89,7 @@ __attribute__((target("crc"))) static uint32_t by_instruction(uint32_t crc, cons
   return crc;
 }
 
+// Bit 7 is HWCAP_CRC32.
 static int has_instruction(void) { return getauxval(AT_HWCAP) >> 7 & 1; }
 
 __attribute__((target("crc"))) static uint32_t gzip_by_instruction(uint32_t crc, const uint8_t *bytes, size_t count) {

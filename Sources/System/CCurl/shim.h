@@ -1,5 +1,5 @@
-// libcurl's variadic setters as typed functions: Swift cannot call C varargs. One function for each type of argument
-// that an option can have; libcurl reads the wrong bytes where the type does not match the option's.
+// Typed wrappers for libcurl's variadic functions, which Swift cannot call. There is one wrapper per argument type. The
+// wrapper must match the option's type, or libcurl reads the wrong bytes.
 #pragma once
 #define CURL_DISABLE_TYPECHECK 1
 #include <curl/curl.h>
@@ -22,15 +22,13 @@ static inline CURLcode shim_set_list(CURL *easy, CURLoption option, struct curl_
   return curl_easy_setopt(easy, option, value);
 }
 
-// Macros with casts are not seen from Swift.
-
 // libcurl copies the bytes.
 static inline CURLcode shim_set_blob(CURL *easy, CURLoption option, const void *bytes, size_t size) {
   struct curl_blob blob = {(void *)bytes, size, CURL_BLOB_COPY};
   return curl_easy_setopt(easy, option, &blob);
 }
 
-// Easy handle: callbacks, each with the pointer that it is given back.
+// Easy handle: callbacks. libcurl passes `context` back to each callback.
 typedef size_t (*shim_bytes_callback)(char *bytes, size_t size, size_t count, void *context);
 typedef int (*shim_seek_callback)(void *context, curl_off_t offset, int origin);
 typedef int (*shim_prerequest_callback)(void *context, char *peer, char *local, int peer_port, int local_port);
@@ -71,8 +69,8 @@ static inline void shim_on_close(CURL *easy, shim_close_callback callback, void 
   curl_easy_setopt(easy, CURLOPT_CLOSESOCKETDATA, context);
 }
 
-// Makes libcurl dial a local address instead of the one that it was about to. `bytes` is the kernel's form of it and no
-// longer than a `struct sockaddr`.
+// Makes libcurl connect to a Unix domain socket instead of `target`'s original address. `bytes` is the raw socket
+// address, and must not be longer than a `struct sockaddr`.
 static inline void shim_set_local_address(struct curl_sockaddr *target, const void *bytes, unsigned length) {
   target->family = AF_UNIX;
   target->protocol = 0;
@@ -80,7 +78,7 @@ static inline void shim_set_local_address(struct curl_sockaddr *target, const vo
   memcpy(&target->addr, bytes, length);
 }
 
-// Easy handle: what a transfer can be asked. 0 or NULL when libcurl does not know.
+// Easy handle: information about a transfer. Each getter returns 0 or NULL if the value is unavailable.
 static inline long shim_get_long(CURL *easy, CURLINFO info) {
   long value = 0;
   return curl_easy_getinfo(easy, info, &value) == CURLE_OK ? value : 0;
@@ -118,9 +116,9 @@ static inline void shim_multi_on_timer(CURLM *multi, shim_timer_callback callbac
   curl_multi_setopt(multi, CURLMOPT_TIMERDATA, context);
 }
 
-// What this libcurl was built with: CURL_VERSION_ bits.
+// The features that this libcurl was built with, as CURL_VERSION_* bits.
 static inline int shim_features(void) { return curl_version_info(CURLVERSION_NOW)->features; }
-// 0x075801 is 7.88.1.
+// The libcurl version, with one byte per component: 0x075801 is 7.88.1.
 static inline unsigned shim_version(void) { return curl_version_info(CURLVERSION_NOW)->version_num; }
 
 // Share handle.

@@ -1,4 +1,4 @@
-// OpenSSL's headers, and its macros as functions that Swift can call.
+// Imports OpenSSL's headers, and wraps its macros in functions that Swift can call.
 #pragma once
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -9,7 +9,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-// A connection.
+// Connections (SSL).
 static inline void shim_set_server_name(SSL *ssl, const char *name) { SSL_set_tlsext_host_name(ssl, name); }
 static inline void shim_set_owner(SSL *ssl, void *owner) { SSL_set_app_data(ssl, owner); }
 static inline void *shim_owner(const SSL *ssl) { return SSL_get_app_data(ssl); }
@@ -19,11 +19,11 @@ static inline SSL *shim_connection(X509_STORE_CTX *check) {
 
 static inline long shim_renegotiations(SSL *ssl) { return SSL_total_renegotiations(ssl); }
 
-// A context.
+// Contexts (SSL_CTX).
 static inline void shim_set_mode(SSL_CTX *context, long mode) { SSL_CTX_set_mode(context, mode); }
-// Compression gives secrets away.
+// TLS compression can leak secrets (the CRIME attack).
 static inline void shim_refuse_compression(SSL_CTX *context) { SSL_CTX_set_options(context, SSL_OP_NO_COMPRESSION); }
-// Clients could keep a server at work with handshakes.
+// Renegotiation would let a client exhaust a server's CPU with repeated handshakes.
 static inline void shim_refuse_renegotiation(SSL_CTX *context) {
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
 }
@@ -50,7 +50,7 @@ static inline GENERAL_NAME *shim_name(const GENERAL_NAMES *names, int index) {
 static inline void *shim_string_of(const GENERAL_NAME *name) { return name->d.ia5; }
 static inline void shim_free_names(GENERAL_NAMES *names) { GENERAL_NAMES_free(names); }
 
-// Nobody is asked for a key's password: OpenSSL would do so at the terminal, and wait.
+// A password callback that always fails. OpenSSL's default callback would block on a terminal prompt.
 static inline int shim_no_password(char *buffer, int size, int is_writing, void *context) { return -1; }
 static inline X509 *shim_read_certificate(BIO *source) {
   return PEM_read_bio_X509(source, NULL, shim_no_password, NULL);
@@ -63,7 +63,7 @@ static inline EVP_PKEY *shim_read_key(BIO *source) {
 static inline void shim_retry_read(BIO *bio) { BIO_set_retry_read(bio); }
 static inline void shim_clear_retry(BIO *bio) { BIO_clear_retry_flags(bio); }
 
-// Keys and certificates that are made here.
+// Key and certificate generation.
 static inline EVP_PKEY *shim_make_key(void) { return EVP_EC_gen("P-256"); }
 static inline char *shim_text_of(BIO *memory, long *count) {
   char *bytes = NULL;

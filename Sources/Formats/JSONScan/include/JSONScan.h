@@ -43,11 +43,12 @@ bool jsonscan_has_line_break(const uint8_t *bytes, size_t count);
 
 /// Validates the contents of a JSON string from `start`, which must be a boundary between characters or escapes.
 ///
-/// Returns a later boundary up to which all is valid. It stops no later than at the closing quote, a surrogate escape
-/// or an error, and may stop early: the caller's scalar parser decides what comes next.
+/// Returns a later boundary up to which the contents are valid. Validation stops at the closing quote, a surrogate
+/// escape or an error, and may stop earlier. The caller's scalar parser continues from the returned offset.
 size_t jsonscan_validate(const uint8_t *bytes, size_t count, size_t start);
 
-/// The same for a string that is known to be valid. The returned offset is not within a two-byte escape.
+/// Like `jsonscan_validate`, but skips over a string that is known to be valid. The returned offset is never inside a
+/// two-byte escape.
 size_t jsonscan_skip(const uint8_t *bytes, size_t count, size_t start);
 
 /// The progress of `jsonscan_escape`. Starts as all zeros.
@@ -58,7 +59,7 @@ typedef struct {
   bool has_non_ascii;
 } jsonscan_escaping;
 
-/// The output capacity with which `jsonscan_escape` always makes progress.
+/// The minimum output capacity that guarantees that `jsonscan_escape` makes progress.
 enum { jsonscan_escape_capacity = 7 * 64 };
 
 /// Validates UTF-8 and writes it as the contents of a JSON string, until it is done or the output is nearly full.
@@ -66,7 +67,7 @@ enum { jsonscan_escape_capacity = 7 * 64 };
 /// Returns the number of bytes written.
 size_t jsonscan_escape(const uint8_t *bytes, size_t count, uint8_t *output, size_t capacity, jsonscan_escaping *state);
 
-/// Whether the bytes are UTF-8. Sets `has_non_ascii` if there is such a byte.
+/// Whether the bytes are valid UTF-8. Sets `has_non_ascii` if any byte is not ASCII.
 bool jsonscan_is_utf8(const uint8_t *bytes, size_t count, bool *has_non_ascii);
 
 /// The offset of the first occurrence of `needle`, or `count` if there is none.

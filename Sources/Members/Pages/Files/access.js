@@ -1,6 +1,8 @@
-// Who is logged in, and which actions that role permits. This only hides buttons: the coordinator enforces the roles.
+// The logged-in user, and the actions that the user's role permits. These checks only hide buttons; the coordinator
+// enforces the roles.
 import { ask, path } from "./api.js";
 
+/** In ascending order: each role includes the permissions of the roles before it. */
 const roles = ["read", "submit", "operate"];
 const { caller: name, role } = document.body.dataset;
 

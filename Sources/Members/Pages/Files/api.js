@@ -1,38 +1,42 @@
-// Calls to the coordinator. What it refuses comes as an error whose message is for people.
+// The dashboard's HTTP client for the coordinator's API: URL building, retries and polling. It also formats a task as a
+// curl command. A failed request throws an error whose message can be shown to the user.
 import { t } from "./texts.js";
 
-/** How long a change is resent while no coordinator is active. */
+/** How long a mutating request is retried while no coordinator is active, in milliseconds. */
 const patience = 60000;
-/** Problems by which a coordinator says that a later attempt will be served. */
+/** The coordinator's error codes that mean that a retry may succeed. */
 const transient = ["starting", "draining", "standby", "deposed", "twin_active", "journal_failing", "key_in_use"];
 
+/** The timeout of a request that scans a queue's dead letters (its failed tasks), in milliseconds. */
 const scanTimeout = 600000;
-/** A body gets a second more for each 100 kB. */
+/** The timeout of other requests: 10 seconds, plus one second for each 100 kB of the request body. */
 const timeoutFor = content => 10000 + Math.round((content?.length ?? content?.size ?? 0) / 100);
 
-/** A connection that has died silently must not hold a page for ever. */
+/** Adds a timeout to `signal`, so that a silently dropped connection cannot block a page forever. */
 function limited(signal, timeout) {
   if (!AbortSignal.any) return signal;
   return AbortSignal.any([AbortSignal.timeout(timeout), ...(signal ? [signal] : [])]);
 }
 
-/** `crypto.randomUUID` is missing on a page without TLS. */
+/** Makes an idempotency key. `crypto.randomUUID` is unavailable on a page without TLS. */
 const newKey = () => "dashboard-" + crypto.getRandomValues(new Uint32Array(4)).join("-");
 
-/** The coordinator's URL, with its final slash. A reverse proxy may serve it under a sub-path. */
+/** The coordinator's URL, with its trailing slash. A reverse proxy may serve the coordinator under a sub-path. */
 const base = import.meta.url.replace(/assets\/[^/]*$/, "");
 const prefix = base.replace(/^[a-z]+:\/\/[^/]*/, "");
 
-/** The path in the browser of one of the coordinator's resources. Every link and request uses it. */
+/** Builds the URL path of a coordinator resource, including the proxy's sub-path. All links and requests use this. */
 export const path = (...parts) => prefix + parts.map(encodeURIComponent).join("/");
 
-/** The reverse: the coordinator's own path for a path in the browser; "" if that is outside the sub-path. */
+/** The inverse of `path`: strips the proxy's sub-path. Returns "" if `pathname` is outside the sub-path. */
 export const route = pathname => (pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "");
 
 /**
- * JSON of a GET, or of a change. A change is resent through a failover, a POST with a key so that it takes effect once.
- * A GET fails at once, because its view shows that and polls. A request that `scans` a queue's dead letters may take
- * minutes, and has no key, so it is sent only once.
+ * Sends a request and returns the parsed JSON response.
+ *
+ * A mutating request is retried during a failover; a POST carries an idempotency key, so it takes effect only once. A
+ * GET is not retried, because its view shows the error and polls again. Set `scans` for a request that scans a queue's
+ * dead letters. Such a request may take minutes and is not idempotent, so it is sent only once.
  */
 export async function ask(address, { method = "GET", body, type = "application/json", signal, scans = false } = {}) {
   const headers = { Accept: "application/json" };
@@ -42,7 +46,7 @@ export async function ask(address, { method = "GET", body, type = "application/j
   const deadline = performance.now() + patience;
   for (;;) {
     try {
-      // The browser's cache would mix it with the page of the same address.
+      // Caching is disabled because the browser would confuse the JSON with the HTML page at the same URL.
       const timeout = scans ? scanTimeout : timeoutFor(content);
       const options = { method, headers, body: content, cache: "no-store", signal: limited(signal, timeout) };
       return await attempt(address, options);
@@ -55,7 +59,7 @@ export async function ask(address, { method = "GET", body, type = "application/j
 
 const unreachable = () => Object.assign(new Error(t("unreachable")), { isTransient: true });
 
-/** Handles a rejected `fetch` or read, whose own message tells the user nothing. */
+/** Handles a rejected `fetch` or read. Replaces the browser's error, whose message would not help the user. */
 export function networkFailed(error) {
   throw error.name === "AbortError" ? error : unreachable();
 }
@@ -65,21 +69,21 @@ async function attempt(address, options) {
   return parsed(await answer.text().catch(networkFailed));
 }
 
-/** A successful response whose body has not been read yet. */
+/** Sends one request. Returns the response with its body unread, or throws if the status is not 2xx. */
 export async function request(address, options) {
   // A relative URL would inherit `user:password@` from the page's URL, and `fetch` rejects such URLs.
   const answer = await fetch(location.origin + address, options).catch(networkFailed);
   if (answer.ok) return answer;
   const value = parsed(await answer.text().catch(networkFailed));
   const code = /^urn:ignareo:problem:(.*)/.exec(value?.type)?.[1];
-  // A secured cluster serves its login page at the URL of this page.
+  // Reloading shows the login page, which a secured cluster serves at the current URL.
   if (answer.status === 401 || code === "unauthorized") location.reload();
   if (!code && [502, 503, 504].includes(answer.status)) throw unreachable();
   const refusal = new Error(value?.detail ?? value?.title ?? `${answer.status} ${answer.statusText}`);
   throw Object.assign(refusal, { status: answer.status, isTransient: transient.includes(code) });
 }
 
-/** The value of a JSON text; null if it is invalid. */
+/** Parses JSON text. Returns null if the text is invalid. */
 export function parsed(content) {
   try {
     return JSON.parse(content);
@@ -89,8 +93,8 @@ export function parsed(content) {
 }
 
 /**
- * Asks again and again while the view is there and the tab is seen, until `ask` gives "end". The function that it gives
- * asks at once, and never twice at a time.
+ * Calls `ask` every `seconds` while the view is open and the tab is visible, until `ask` returns "end". Errors go to
+ * `view.failed`. Returns a function that triggers an immediate poll. Calls to `ask` never overlap.
  */
 export function poll(view, seconds, ask) {
   const controller = new AbortController();
@@ -99,6 +103,7 @@ export function poll(view, seconds, ask) {
   let isAsking = false;
   let isWanted = false;
 
+  /** Polls once. Returns the seconds until the next poll, or null to stop. */
   async function once() {
     const late = setTimeout(() => view.failed?.(new Error(t("unreachable"))), 3000);
     try {
@@ -133,7 +138,7 @@ export function poll(view, seconds, ask) {
 
 const quoted = text => "'" + String(text).replaceAll("'", "'\\''") + "'";
 
-/** The request of a task as a line for a shell. Of other types, the line that submits the task again. */
+/** Formats an HTTP task as an equivalent curl command. For other task types, the command resubmits the task. */
 export function curl(task) {
   const args = task?.args;
   if (task?.task !== "http" || typeof args?.url !== "string") {
@@ -141,7 +146,7 @@ export function curl(task) {
     const url = location.protocol === "file:" ? '"$IGNAREO_COORDINATOR/batches"' : location.origin + path("batches");
     return `curl -s ${url} -H 'Content-Type: application/json' -d ${body}`;
   }
-  // Whoever runs the line must send what the task says, and no file or list of URLs of his own.
+  // The command must send only what the task specifies, so it avoids curl's URL globbing and `@file` arguments.
   const words = ["curl", "-i", "--globoff"];
   const method = args.method ?? "GET";
   const content = args.json !== undefined ? JSON.stringify(args.json) : args.body;
@@ -153,13 +158,13 @@ export function curl(task) {
   for (const [flag, fields] of [["--data-urlencode", args.form], ["--url-query", args.query]]) {
     for (const [name, value] of Object.entries(fields ?? {})) words.push(flag, quoted(`${name}=${value}`));
   }
-  // The coordinator shows nobody who asks and how that is proved.
+  // The coordinator redacts credentials, so the command has a placeholder.
   if ("auth" in args) words.push("-u", "USER:PASSWORD");
   if (args.follow_redirects !== false) words.push("-L");
   return [...words, "--url", quoted(args.url)].join(" ");
 }
 
-/** Whether all of the task is shown, so that it can be sent once more from here. */
+/** Returns whether the coordinator redacted nothing from the task, so that the dashboard can resubmit it. */
 export function isWhole(task) {
   const hidden = ["auth", "client_cert", "ca"];
   const text = JSON.stringify(task ?? {}, (key, value) => (hidden.includes(key) ? "\u0000" : value));

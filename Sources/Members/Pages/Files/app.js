@@ -1,4 +1,4 @@
-// The frame of all pages: head, address, and what the reader is told.
+// The dashboard's entry point: the page header, the connection indicator, and client-side routing.
 import { caller, logOut, may } from "./access.js";
 import { path, route } from "./api.js";
 import { h, show, text } from "./dom.js";
@@ -16,6 +16,7 @@ import { queues } from "./queues.js";
 import { submit } from "./submit.js";
 import { button, notices } from "./dialog.js";
 
+/** Each route has a path pattern, a view, and the path of the navigation link to highlight. */
 const routes = [
   [/^\/$/, overview, path()],
   [/^\/batches$/, batches, path("batches")],
@@ -53,13 +54,17 @@ function showState() {
   document.body.classList.toggle("broken", isBroken);
   state.className = "live " + live.state;
   const silent = Math.round((performance.now() - live.heardAt) / 1000);
-  // Said once to those who listen; the seconds stand beside it.
+  // Screen readers announce each change of `state`, so the ticking seconds are in a separate element.
   text(state, isBroken ? t("no_news") : live.state === "live" ? t("live") : t("connecting"));
   text(news, isBroken ? t("for_seconds", { n: count(silent) }) : live.at ? time(live.at) : "");
 }
 
+/** The cleanup callbacks of the current view. */
 let leave = [];
-/** Shows the view of the address. A view gives its element; what it starts ends with it. */
+/**
+ * Replaces the current view with the view for the URL. A view is a function that takes a context and the path
+ * parameters, and returns an element. The view registers cleanup callbacks with `context.atEnd`.
+ */
 function render(isFirst) {
   for (const end of leave) end();
   leave = [];
@@ -100,7 +105,7 @@ function go(address) {
   render(false);
 }
 
-/** Links within the dashboard keep the page and its stream. */
+/** Handles a click on an internal link without a page load, which keeps the event stream open. */
 function follow(event) {
   const link = event.target.closest?.("a[href]");
   if (!link || event.defaultPrevented || event.button !== 0 || event.ctrlKey || event.metaKey || event.shiftKey) return;

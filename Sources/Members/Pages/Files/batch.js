@@ -1,4 +1,4 @@
-// How far is it, why not faster, what broke?
+// The page of one batch: its progress, why its tasks are queued, its failures, charts and results.
 import { mayChange } from "./access.js";
 import { ask, path, poll } from "./api.js";
 import { button, confirmRerun, copyButton, form, notice, trouble } from "./dialog.js";
@@ -61,13 +61,14 @@ export function batch(context, id) {
   const jump = button(t("results"), () => listed.node.scrollIntoView());
   const save = h("a.button", { href: address + "/report", download: `${id}.html` }, t("save"));
 
+  /** Reruns the matching tasks. Asks for confirmation first if any of them may already have executed. */
   async function again(condition, amount) {
     const send = () => rerun(condition, amount);
     const counts = await ask(`${address}/retryable?${new URLSearchParams({ ...condition, new: true })}`);
     return counts.may_have_executed > 0 ? confirmRerun(counts, send) : send();
   }
 
-  /** A new batch of the failed tasks that have not been rerun yet: all, or those with a status, a code or a host. */
+  /** Creates a batch of the failed tasks that have not been rerun yet. `condition` filters by status, code or host. */
   async function rerun(condition, amount) {
     try {
       const query = new URLSearchParams({ ...condition, new: true });
@@ -82,6 +83,7 @@ export function batch(context, id) {
     }
   }
 
+  /** Renders the batch. Returns whether it is still running. */
   function fill(batch) {
     now = batch;
     show(page, true);
@@ -114,6 +116,7 @@ export function batch(context, id) {
   }
 
   const family = h("p.soft.about", { hidden: true });
+  /** Links to the batch's queue, to the batch that it reruns, and to the batches that rerun it. */
   function relatives({ queue, retry_of: old, retried_as: next = [] }) {
     const links = [
       ...(queue ? [[t("segment_of"), "queues", queue]] : []),
@@ -139,7 +142,7 @@ export function batch(context, id) {
       ask(address + "/errors", { signal }),
       ask(address + "/activity", { signal }).catch(() => null),
     ]);
-    // The owner decides which buttons are shown, and the other request may not have brought it yet.
+    // The batch's owner determines which buttons are shown, and the other poll may not have loaded the batch yet.
     const isPermitted = mayChange(now ?? await ask(address, { signal }));
     show(parts.errors, broken.update(errors, isPermitted) > 0);
     show(parts.charts, work !== null);
@@ -167,7 +170,7 @@ export function batch(context, id) {
   return h("div", problem.node, page);
 }
 
-/** A task by its place in the batch, or by the name that its submitter gave it. */
+/** A form that finds a task by its index in the batch, or by the ID that the client gave it. */
 function finder(context, address) {
   const field = h("input", { name: "task", required: true, size: "12" });
   const kind = h("select", { name: "by", "aria-label": t("find_by") },
@@ -178,7 +181,7 @@ function finder(context, address) {
   const left = new AbortController();
   context.atEnd(() => left.abort());
 
-  /** Each call looks at some of the tasks, so that nobody waits for one. */
+  /** Each request searches only some of the tasks, so that a search does not block the coordinator. */
   async function indexOf(id) {
     for (let after = 0; after !== undefined;) {
       const answer = await ask(`${address}/tasks?${new URLSearchParams({ id, after })}`, { signal: left.signal });

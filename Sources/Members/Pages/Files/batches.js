@@ -1,4 +1,5 @@
-// All retained batches except the segments of queues, newest first, searchable by name, id and owner.
+// The page that lists the retained batches, newest first, searchable by name, ID and owner. It omits segments (the
+// batches that store a queue's tasks).
 import { ask, path } from "./api.js";
 import { batchTable } from "./batchtable.js";
 import { h, show } from "./dom.js";
@@ -7,7 +8,7 @@ import { live } from "./live.js";
 import { menu, pageSize, paging, searchField } from "./paging.js";
 import { t } from "./texts.js";
 
-/** The coordinator reads finished batches from disk, so one page of a search examines only so many. */
+/** The most batches that one page of a search examines, because the coordinator reads finished batches from disk. */
 const searchBudget = 2000;
 const searchStep = 200;
 const refreshPause = 3000;
@@ -42,7 +43,7 @@ export function batches(context) {
     return { next: after, note };
   });
 
-  // A search is not repeated: it may read thousands of batches.
+  // A search is not refreshed, because it may read thousands of batches.
   const timer = setInterval(() => {
     if (!document.hidden && !filters.find.value && !pages.isLoading()) pages.reload();
   }, refreshPause);
@@ -54,5 +55,5 @@ export function batches(context) {
   return h("div.batches", h("section.head", h("h1", t("batches"))), h("section", pages.node, listed.node));
 }
 
-/** Null until the event stream has reported the number. */
+/** The number of batches, without segments. Null until the event stream has reported it. */
 const total = rows => (live.tasks ? Math.max(live.batches.count - live.segments, rows.length) : null);

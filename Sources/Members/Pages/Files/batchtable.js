@@ -16,7 +16,7 @@ const titles = {
   eta: "time_left", reason: "waits_for", errors: "errors",
 };
 
-/** `names` are the columns; `wide` ones are left out on a phone. Only a secured cluster knows owners. */
+/** `names` lists the columns; those in `wide` are hidden on narrow screens. Only a secured cluster has owners. */
 export function batchTable(names, wide) {
   const shown = names.filter(name => caller || name !== "owner");
   const columns = Object.fromEntries(shown.map(name => [name, t(titles[name])]));

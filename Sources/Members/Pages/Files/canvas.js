@@ -1,4 +1,5 @@
-// Canvases that are as sharp as the screen, follow its colours, and can be read with pointer and keys.
+// Chart primitives: a canvas that adapts to the pixel density and color scheme and supports pointer and keyboard
+// selection, plus axes, scales and a time series chart.
 import { h, list, text } from "./dom.js";
 import { t } from "./texts.js";
 
@@ -6,7 +7,7 @@ const dark = matchMedia("(prefers-color-scheme: dark)");
 let colours = new Map();
 dark.addEventListener("change", () => (colours = new Map()));
 
-/** A colour of the style sheet: --ok is colour("ok"). */
+/** Returns a color from the style sheet. For example, `colour("ok")` reads the custom property `--ok`. */
 export function colour(name) {
   if (!colours.has(name)) {
     colours.set(name, getComputedStyle(document.documentElement).getPropertyValue("--" + name).trim());
@@ -15,9 +16,13 @@ export function colour(name) {
 }
 
 /**
- * `height(width)` gives the height in pixels, `draw(pen, width, height)` paints. Of `cells`, where there are any,
- * `at(x, y)` and `move(cell, dx, dy)` give one, `box(cell)` its place, `tell(cell)` a sentence, and `open(cell)`
- * follows it.
+ * Creates a canvas that repaints itself. `height(width)` returns its height in pixels, and `draw(pen, width, height)`
+ * paints it. The optional `cells` makes regions of the canvas selectable:
+ * - `at(x, y)` returns the cell at a point, or null.
+ * - `move(cell, dx, dy)` returns the cell that an arrow key selects.
+ * - `box(cell)` returns the cell's `[x, y, width, height]`.
+ * - `tell(cell)` returns the text to show below the canvas. `hint` is shown while no cell is selected.
+ * - `open(cell)` handles a click or the Enter key.
  */
 export function canvas(context, { label, height, draw, cells }) {
   const surface = h("canvas", { role: "img", "aria-label": label });
@@ -111,13 +116,13 @@ export function roundScale(highest, format) {
 
 export const rateScale = highest => roundScale(highest, value => compact.format(value) + "/s");
 
-/** One horizontal line for each label of `roundScale`. */
+/** Draws one horizontal line for each label of `roundScale`. */
 export function gridLines(pen, width, top, bottom) {
   pen.fillStyle = colour("line");
   for (const y of [top, (top + bottom) / 2, bottom]) pen.fillRect(0, Math.round(y), width, 1);
 }
 
-/** The last five minutes: `values()` has one for each five seconds, or null where none is known. */
+/** A line chart of the last five minutes. `values()` returns a sample for every five seconds, with null for gaps. */
 export function timeChart(context, label, values, scale) {
   const [side, bottom] = [axis("y"), axis("x")];
   bottom.update([5, 4, 3, 2, 1].map(n => "−" + t("minutes", { n })).concat(t("now")));
@@ -136,7 +141,7 @@ export function timeChart(context, label, values, scale) {
         else runs.at(-1).push([(60 - all.length + index) * step, height - 1 - (value / top) * (height - 2)]);
       });
       for (const points of runs) {
-        // A single point would have no extent.
+        // A single point would be invisible, so extend it to a short line.
         if (points.length === 1) points.unshift([points[0][0] - step, points[0][1]]);
         if (points.length) filledLine(pen, points, height);
       }

@@ -1,4 +1,6 @@
-// One tile for each node: its colour is the state or problem, and its depth how busy the node is.
+// A grid with one tile per node. A tile's color shows the node's state or problem, and its opacity shows the load.
+// Each entry of `live.nodes` is `[slot, state, load, lag]`: the node's index in the arrays of `live`, an index into
+// `nodeStates`, the percentage of its capacity in use, and its event loop lag in milliseconds.
 import { canvas, colour } from "./canvas.js";
 import { path } from "./api.js";
 import { h, list, text } from "./dom.js";
@@ -7,16 +9,17 @@ import { live, nodeStates } from "./live.js";
 import { shortened, textWidth } from "./names.js";
 import { t } from "./texts.js";
 
-/** The states of the stream, and the severities of a live node's `problem`, in the order of the legend. */
+/** The symbol for each node state and for each severity of a live node's problem, in legend order. */
 const signs = { alive: "", warning: "!", error: "!", slow: "~", draining: "–", suspect: "?", dead: "×", left: "" };
 const severities = ["alive", "warning", "error"];
 const title = condition => t(condition === "warning" || condition === "error" ? "with_" + condition : condition);
+/** Tiles show names only if the cluster has at most this many nodes. */
 const named = 60;
 const font = "500 12.5px system-ui, sans-serif";
-/** The part of a named tile's first line that its padding and its sign take. */
+/** The pixels that padding and the symbol take from the first line of a named tile. */
 const reserved = 28;
 
-/** A few nodes get cells as wide as their names, at least two in a row; a thousand are small squares. */
+/** Computes the layout. Named tiles are as wide as the names, at least two per row; other tiles are small squares. */
 function grid(width) {
   const amount = live.nodes.length;
   const isNamed = amount <= named;
@@ -83,7 +86,7 @@ export function nodeCells(context) {
 
 const conditionOf = ([slot, state]) => (state === 0 ? severities[live.usage[slot]?.severity ?? 0] : nodeStates[state]);
 
-/** Tasks per second, CPU and memory, as far as the node reports them. */
+/** Formats the node's task rate, CPU and memory usage, omitting values that the node does not report. */
 function usageTexts(slot) {
   const usage = live.usage[slot] ?? {};
   if (usage.cores === undefined) return usage.rate === undefined ? [] : [rate(usage.rate)];
@@ -103,7 +106,7 @@ function cell(pen, node, [x, y, wide, tall], label, fastest) {
   const [slot, , load] = node;
   const condition = conditionOf(node);
   const isStrong = signs[condition] !== "";
-  // A node has thousands of slots, so the share in use says little about one that finishes its tasks quickly.
+  // A node can run thousands of tasks at once, so `load` understates the activity of a node whose tasks are short.
   const activity = Math.min(1, Math.max(load / 100, (live.usage[slot]?.rate ?? 0) / fastest));
   const depth = label === undefined ? 0.14 + 0.86 * activity : 0.1 + 0.24 * activity;
   pen.fillStyle = colour("panel");
@@ -123,7 +126,7 @@ function cell(pen, node, [x, y, wide, tall], label, fastest) {
   if (label !== undefined) caption(pen, label, usageTexts(slot), title(condition), [x, y, wide]);
 }
 
-/** The name, and below it the figures that fit, or the state of a node without any. */
+/** Draws the node's name, and below it the statistics that fit, or the state if there are no statistics. */
 function caption(pen, label, texts, state, [x, y, wide]) {
   pen.textAlign = "start";
   pen.font = "11.5px system-ui, sans-serif";

@@ -1,4 +1,4 @@
-// Smaller parts of a batch's page: its figures, its longest attempts, and nodes that differ from the others.
+// Small sections of a batch's page: statistics, longest-running attempts, and outlier nodes.
 import { path } from "./api.js";
 import { h, list, show, table, text } from "./dom.js";
 import { count, milliseconds, rate, share, span } from "./format.js";
@@ -18,7 +18,7 @@ export function figures() {
   return { node, update };
 }
 
-/** The tasks that results added, and those that they skipped, by reason. */
+/** Shows how many tasks were added by results (as in a crawl), and how many were skipped for each reason. */
 export function growth() {
   const node = h("dl.figures.growth", { hidden: true });
   function update({ added = 0, skipped = {} }) {
@@ -31,7 +31,10 @@ export function growth() {
   return { node, update };
 }
 
-/** Results by HTTP status. A crawl's 404 is `ok`, so no other count shows it. `choose(code)` lists those results. */
+/**
+ * Shows result counts by HTTP status. A crawl counts a 404 as `ok`, so no other counter reveals it. A click on a count
+ * calls `choose(code)`.
+ */
 export function httpStatuses(choose) {
   const node = h("dl.figures.statuses", { hidden: true });
   function begin([code]) {
@@ -46,7 +49,7 @@ export function httpStatuses(choose) {
   return { node, update };
 }
 
-/** Running attempts, the longest first: what hangs is here long before it ends. */
+/** A table of running attempts, longest first, which reveals a hung task before it times out. */
 export function oldest(id) {
   const { node, body, make } = table(t("running_longest"), {
     task: t("task"), host: t("host"), node: t("node"), time: t("running_for"),
@@ -69,6 +72,7 @@ export function oldest(id) {
   return { node, update };
 }
 
+/** A table of per-node statistics, outliers first. */
 export function strangers() {
   const { node, body, make } = table(t("deviating_nodes"), {
     node: t("node"), tasks: t("tasks"), mean: t("mean"), errors: t("failed"),

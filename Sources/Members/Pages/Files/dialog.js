@@ -1,4 +1,4 @@
-// Questions before what cannot be taken back, forms, and what came of an action.
+// Modal forms, confirmation dialogs, action buttons, and the notices that report an action's outcome.
 import { ask, path } from "./api.js";
 import { h, show, text } from "./dom.js";
 import { tasks } from "./format.js";
@@ -12,14 +12,14 @@ export function notice(message, isError = false) {
   setTimeout(() => node.remove(), isError ? 12000 : 5000);
 }
 
-/** What stands above a view that got no answer; `says` is null once it has one. */
+/** An error banner for the top of a view whose request failed. `says(error)` shows it, and `says(null)` hides it. */
 export function trouble() {
   const words = h("span");
   const node = h("p.trouble", { role: "alert", hidden: true }, words, " ", h("a", { href: path() }, t("to_overview")));
   return { node, says: error => text(words, error?.message) && show(node, Boolean(error)) };
 }
 
-/** A form in front of the page. `send` throws what stands under the form then; the dialog stays. */
+/** Opens a modal form. If `send` throws, the dialog stays open and shows the error below the form. */
 export function form({ title, body, action, isGrave = false, send }) {
   const problem = h("p.problem", { role: "alert" });
   const go = h("button" + (isGrave ? ".grave" : ".first"), { type: "submit" }, action);
@@ -46,14 +46,16 @@ export function form({ title, body, action, isGrave = false, send }) {
   return dialog;
 }
 
-/** Asks before tasks that may have taken effect are rerun. `counts` is from `GET /batches/{id}/retryable`. */
+/**
+ * Asks for confirmation before rerunning tasks that may have executed. `counts` is from `GET /batches/{id}/retryable`.
+ */
 export function confirmRerun(counts, send) {
   const title = t("rerun_sure", { tasks: tasks(counts.tasks) });
   const body = h("p", t("rerun_help", { tasks: tasks(counts.may_have_executed) }));
   form({ title, body, action: t("rerun_anyway"), isGrave: true, send });
 }
 
-/** A button that cannot be pressed twice while its call is under way. */
+/** A button that ignores clicks while `act` is running. If `act` returns a string, that is shown as a notice. */
 export function button(name, act, classes = "") {
   const node = h("button" + classes, { type: "button" }, name);
   node.addEventListener("click", async () => {
@@ -79,7 +81,7 @@ export function copyButton(name, what) {
 }
 
 async function copy(content) {
-  // Plain HTTP has no clipboard of its own except on this very machine.
+  // The Clipboard API is available only over HTTPS or on localhost.
   if (navigator.clipboard) return navigator.clipboard.writeText(content);
   const area = h("textarea.hidden", { readonly: true });
   area.value = content;
@@ -90,7 +92,10 @@ async function copy(content) {
   if (!isDone) throw new Error(t("not_copied"));
 }
 
-/** Changes the limit of a key for all tasks of a batch that have not been sent. */
+/**
+ * Opens a form that changes the rate and concurrency limits of `key` (a group of tasks, usually those for one host).
+ * The new limits apply to the batch's tasks that have not been sent yet.
+ */
 export function changeLimit({ key, allowed, batch, done }) {
   const rate = h("input", { type: "number", min: "0.00001", max: "1000000", step: "any", name: "rate" });
   const places = h("input", { type: "number", min: "1", step: "1", name: "concurrency" });

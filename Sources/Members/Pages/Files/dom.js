@@ -1,6 +1,9 @@
-// Makes and changes elements. Texts of others become text nodes, never markup.
+// Helpers that create and update DOM elements. Strings always become text nodes, never markup, which prevents XSS.
 
-/** h("a.wide", {href: "/"}, "text", node, [more]): strings are text, functions under `on…` are listeners. */
+/**
+ * Creates an element, as in `h("a.wide", { href: "/" }, "text", node, [children])`. Strings become text, objects become
+ * attributes, and attributes named `on…` become event listeners.
+ */
 export function h(name, ...parts) {
   const [tag, ...classes] = name.split(".");
   const node = document.createElement(tag);
@@ -22,7 +25,7 @@ function attributes(node, members) {
   }
 }
 
-/** Touches the document only where something differs: an unchanged text keeps its selection. */
+/** Sets the node's text only if it differs, so that the user's selection survives an update. */
 export function text(node, value) {
   const next = value === null || value === undefined ? "" : String(value);
   if (node.textContent !== next) node.textContent = next;
@@ -40,13 +43,16 @@ export function show(node, isShown) {
   if (node.hidden === isShown) node.hidden = !isShown;
 }
 
-/** One child an item behind the `first` ones, reused by key, so that focus and selection stay where they are. */
+/**
+ * Renders one child of `parent` per item, after the `first` existing children. Children are reused by key, which
+ * preserves focus and selection. `make` creates a child, and `fill` updates it.
+ */
 export function list(parent, items, keyOf, make, fill, first = 0) {
   const known = parent.known ?? (parent.known = new Map());
   const kept = new Set();
   items.forEach((item, place) => {
     let key = keyOf(item, place);
-    // Two that are called the same are two all the same.
+    // Items with duplicate keys still get separate children.
     while (kept.has(key)) key += "·";
     kept.add(key);
     let node = known.get(key);
@@ -65,7 +71,7 @@ export function list(parent, items, keyOf, make, fill, first = 0) {
   }
 }
 
-/** A table row whose cells are found by name: row(["name"]).parts.name */
+/** Creates a table row whose cells are accessible by name, as in `row(["name"]).parts.name`. */
 export function row(names, wide = []) {
   const cells = {};
   const node = h("tr", names.map(name => (cells[name] = h("td." + name + (wide.includes(name) ? ".wide" : "")))));
@@ -73,7 +79,10 @@ export function row(names, wide = []) {
   return node;
 }
 
-/** A table with a heading a column; `numbers` are set to the right, `wide` ones are left out on a phone. */
+/**
+ * Creates a table. `columns` maps names to headings. The columns in `numbers` are right-aligned, and those in `wide`
+ * are hidden on narrow screens. The returned `make` creates a row.
+ */
 export function table(caption, columns, { numbers = [], wide = [] } = {}) {
   const body = h("tbody");
   const heads = Object.entries(columns).map(([name, title]) => {

@@ -1,4 +1,4 @@
-// When a TLS certificate expires, how urgent that is, and how to renew it.
+// Describes a TLS certificate's expiry: when it is, how urgent it is, and how to renew the certificate.
 import { span } from "./format.js";
 import { live } from "./live.js";
 import { t } from "./texts.js";
@@ -7,7 +7,7 @@ const day = 86400;
 
 /** `kind` is "member" or "ca". The level is "bad", "warn", or null while more than 30 days are left. */
 export function expiry({ member, kind, expires_at: at }) {
-  // The coordinator's clock counts, because the browser's may be wrong.
+  // Prefer the coordinator's clock, because the browser's may be wrong.
   const left = (Date.parse(at) - (live.at ? Date.parse(live.at) : Date.now())) / 1000;
   const subject = t("certificate_" + kind, { member });
   const words = t(left > 0 ? "expires" : "expired", { subject, time: span(Math.round(left)) });

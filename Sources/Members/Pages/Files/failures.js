@@ -1,4 +1,4 @@
-// What broke: alike failures together, each with an example and what can be done about all of them.
+// Lists failures in groups of similar errors, each with an example task and a rerun button. Also lists warnings.
 import { ask, curl, path } from "./api.js";
 import { button, copyButton } from "./dialog.js";
 import { attribute, h, list, show, text } from "./dom.js";
@@ -8,9 +8,11 @@ import { t } from "./texts.js";
 const shownGroups = 5;
 
 /**
- * `retry({ code, host, status }, count)` reruns all tasks of a group. It is null in a report, which has no cluster:
- * there `tasks` has the examples by their index. A queue's dead letters have no `id`: each group names the segment of
- * its examples, which may be deleted.
+ * The failure groups of the batch `id`. `retry({ code, host, status }, count)` reruns all tasks of a group.
+ *
+ * In a saved report, which is read offline, `retry` is null and `tasks` holds the example tasks by index. For a queue's
+ * dead letters (its failed tasks), `id` is null, and each group names the batch that holds its examples. That batch may
+ * have been deleted.
  */
 export function failures(id, retry, tasks = {}) {
   const groups = h("ol.failures");
@@ -27,7 +29,7 @@ export function failures(id, retry, tasks = {}) {
       h("div.actions"));
     const actions = made.lastChild;
     const again = retry && !group.isRetried && button("", rerun, ".quiet");
-    // A group has no status of its own, and the coordinator reruns only errors unless the request names another.
+    // Groups have no status, so use the example's. By default the coordinator reruns only the status `error`.
     async function rerun() {
       const { state } = !id ? { state: "unknown" } : address ? await ask(address) : {};
       const status = ["unknown", "cancelled"].includes(state) && `error,${state}`;
@@ -47,7 +49,7 @@ export function failures(id, retry, tasks = {}) {
       line.append(" ", h("code", brief(task)));
       actions.append(copyButton(t("copy_curl"), () => curl(task)));
     } catch (error) {
-      // The group says enough without its example.
+      // The group is still useful without its example.
       if (error.status === 404) line.remove();
     }
   }
@@ -70,7 +72,7 @@ export function failures(id, retry, tasks = {}) {
       nodes: nodes === 1 ? group.nodes[0] : t("n_nodes", { n: nodes >= 10 ? "10+" : nodes }),
     }));
     if (!item.again) return;
-    // The row says at which host; the whole condition stands behind the button.
+    // The row already shows the host, so the full condition goes in the button's tooltip.
     const values = { n: count(group.alike), code: group.code, host: group.host };
     text(item.again, t(group.host ? "again_here" : "again_code", values));
     attribute(item.again, "title", group.host && t("again_code_host", values));
@@ -78,7 +80,8 @@ export function failures(id, retry, tasks = {}) {
   }
 
   function update(answer, mayRetry = false) {
-    // What runs again is all with one code at one host, whatever the messages: said once, at the largest group of them.
+    // A rerun covers every group with the same code and host, whatever its message, so only the largest of those groups
+    // gets the button.
     const isAlike = (group, other) => group.code === other.code && (!group.host || group.host === other.host);
     const shown = answer.groups.slice(0, shownGroups).map((group, place, all) => ({
       ...group,
@@ -113,7 +116,7 @@ export function warningGroups() {
 
 const conditionOf = ({ code, host }) => (host ? { code, host } : { code });
 
-/** `GET http://…`, or what else says most about a task in a line. */
+/** A one-line summary of a task: `GET http://…` if it has a URL, otherwise its type and arguments. */
 export function brief(task) {
   if (!task) return "";
   const args = task.args ?? {};

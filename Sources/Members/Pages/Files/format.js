@@ -1,4 +1,4 @@
-// Numbers and times as people read them, in the browser's language.
+// Formats numbers, sizes and times for display, in the browser's language.
 import { isChinese, t } from "./texts.js";
 
 const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
@@ -14,7 +14,7 @@ export function rate(value) {
   return (value >= 100 || Number.isInteger(value) ? whole : tenth).format(value) + "/s";
 }
 
-/** A percentage that says 100 only when it is all, and 0 only when it is nothing. */
+/** Formats a percentage. Rounding never produces 0 or 100; those appear only when exact. */
 export function share(part, total) {
   if (!total) return "–";
   const percent = (part / total) * 100;
@@ -22,7 +22,7 @@ export function share(part, total) {
   return tenth.format(Math.min(99.9, Math.max(0.1, percent))) + " %";
 }
 
-/** In decimal units, as the command line prints sizes. */
+/** Formats a size in decimal units, as the CLI does. */
 export function bytes(value) {
   if (value === null || value === undefined) return "–";
   const units = ["B", "kB", "MB", "GB", "TB"];
@@ -39,7 +39,7 @@ export function milliseconds(value) {
   return span(value / 1000);
 }
 
-/** 0.4 s, 58 s, 13 min, 3.2 h, 4 days. */
+/** Formats a duration, such as 0.4 s, 58 s, 13 min, 3.2 h or 4 days. */
 export function span(seconds) {
   if (seconds === null || seconds === undefined) return "–";
   if (seconds < 10 && !Number.isInteger(seconds)) return t("seconds", { n: tenth.format(seconds) });
@@ -49,12 +49,12 @@ export function span(seconds) {
   return t("days", { n: whole.format(seconds / 86400) });
 }
 
-/** How long ago, without tenths that nobody can read while they run. */
+/** Formats the time elapsed since a timestamp, rounded to seconds because tenths would change too fast to read. */
 export const since = text => span(Math.max(0, Math.round((Date.now() - Date.parse(text)) / 1000)));
 
 export const clockTime = text => clock.format(new Date(text));
 
-/** The time of day; with the date where it is not today's. */
+/** Formats the time of day, with the date unless that is today. */
 export function time(text) {
   const date = new Date(text);
   if (Number.isNaN(date.getTime())) return "–";
@@ -62,7 +62,7 @@ export function time(text) {
   return isToday ? clock.format(date) : `${day.format(date)}, ${clock.format(date)}`;
 }
 
-/** `5/s, 2 at a time`: what a limit allows. */
+/** Formats a rate and concurrency limit, such as `5/s, 2 concurrent`. */
 export function limit(value) {
   if (!value || (!value.rate_per_s && !value.concurrency && !value.auto)) return t("no_limit");
   const places = value.concurrency && t("at_a_time", { n: count(value.concurrency) });

@@ -1,4 +1,5 @@
-// What went on over time, in columns of some seconds: outcomes above, below them a row a host coloured by its delay.
+// A batch's activity charts: a bar chart of task outcomes, and below it a latency heat map with one row per host. Each
+// column covers a few seconds. Marks flag events, such as a node's death or a pause.
 import { axis, canvas, colour, gridLines, rateScale } from "./canvas.js";
 import { h, list, show, text } from "./dom.js";
 import { clockTime, count, milliseconds, share, time } from "./format.js";
@@ -7,14 +8,14 @@ import { outcomes } from "./sum.js";
 import { t } from "./texts.js";
 
 const rowHeight = 20;
-/** The space above the bars, for the heads of the event marks. */
+/** The pixels above the bars that are reserved for the dots on top of the event marks. */
 const headroom = 18;
 const ends = outcomes.slice(0, 4);
 
-/** Some tasks name neither a host nor a key. */
+/** Some tasks have neither a host nor a rate limit key. */
 const nameOf = host => host?.host ?? t("no_host_named");
 
-/** 0 for a millisecond and less, 1 for 100 seconds and more. */
+/** Maps a latency in milliseconds to a logarithmic scale from 0 (1 ms or less) to 1 (100 s or more). */
 const depth = value => Math.min(1, Math.max(0, Math.log10(Math.max(value, 1)) / 5));
 
 function mixed(value) {
@@ -44,6 +45,7 @@ export function activity(context) {
       tell: column => outcomeWords(column),
     },
   });
+  // A heat map cell is encoded as row * 1000 + column.
   const below = canvas(context, {
     label: t("heat_chart"),
     height: () => Math.max(1, data.hosts.length) * rowHeight,
@@ -104,7 +106,7 @@ export function activity(context) {
   function update(next) {
     data = next;
     const all = [data.outcomes, ...data.hosts.map(host => host.cells)].flatMap(cells => cells.map(cell => cell[0]));
-    // A batch of a minute fills the width, too; then it grows to all of the time that is kept.
+    // Skip leading empty columns, so that a short batch also fills the chart's width.
     first = Math.max(0, Math.min(data.columns - 12, Math.min(...all) - 1));
     const make = host => h("li", { title: nameOf(host) }, nameOf(host));
     list(names, data.hosts, (host, place) => `${nameOf(host)} ${place}`, make);
@@ -136,7 +138,7 @@ function drawOutcomes(pen, width, height, data, top, x, columns) {
     let y = height - 1;
     values.forEach((value, place) => {
       if (!value) return;
-      // One failure among thousands is seen.
+      // The minimum height keeps a single failure among thousands of tasks visible.
       const tall = Math.max(place ? 2 : 1, (value / top) * room);
       pen.fillStyle = colour("fill-" + ends[place]);
       pen.fillRect(x(column), y - tall, width / columns - gap, tall);

@@ -1,4 +1,5 @@
-// Are we polite, and who brakes us?
+// The hosts page: the request rate, limit and latency of each target host, and which hosts are throttling requests.
+// Each row is a key: a group of tasks that share a limit, usually those for one host.
 import { mayChange } from "./access.js";
 import { ask, path, poll } from "./api.js";
 import { changeLimit, trouble } from "./dialog.js";
@@ -8,7 +9,7 @@ import { live } from "./live.js";
 import { t } from "./texts.js";
 
 const onePage = 50;
-/** Where there is nothing to see, the eye is not called. */
+/** Cells with these texts are dimmed, because they need no attention. */
 const nothing = ["0", "0 / 0", t("no_limit")];
 
 export function hosts(context) {
@@ -22,6 +23,7 @@ export function hosts(context) {
   const problem = trouble();
   const none = h("section.empty", h("h2", t("no_hosts")), h("p", t("no_hosts_how")),
     h("div.command", h("pre", "ignareo submit urls.txt --limit 5/s")));
+  /** The cursor at which each visited page starts. The last entry is the current page. */
   const pages = [""];
   let following = null;
 
@@ -47,7 +49,7 @@ export function hosts(context) {
     const refusals = (host.status_429_per_min ?? 0) + (host.status_503_per_min ?? 0);
     parts.refused.classList.toggle("bad", refusals > 0);
     parts.failed.classList.toggle("bad", host.failures_per_min > 0);
-    // A host without a key has no limit that could be changed, and a batch that has ended needs none.
+    // A limit can be changed only if the host has one and still has running or queued tasks.
     const hasLimit = Boolean(host.allowed && host.running + host.waiting > 0);
     show(parts.actions.firstChild, hasLimit && mayChange(live.batches.rows.get(host.batch)));
     for (const part of Object.values(parts)) part.classList.toggle("calm", nothing.includes(part.textContent));
@@ -83,7 +85,7 @@ export function hosts(context) {
   return h("div", problem.node, none, page);
 }
 
-/** A 429 asks for it. A 503 now and then is only a fault. */
+/** Any 429 response means throttling. An occasional 503 is just an error, so 503s count only above 5% of requests. */
 function isBraking({ started_per_s: started, status_429_per_min: limited, status_503_per_min: busy }) {
   return limited > 0 || busy > Math.max(1, started * 60 * 0.05);
 }

@@ -22,7 +22,7 @@ export async function submission(input) {
   const whole = parsed(content);
   const row = Array.isArray(whole) ? whole[0] : parsed(content.split("\n", 1)[0]);
   if (holdsURL(row) || (row?.task && !Array.isArray(whole))) return file;
-  // The text is sent, not `whole`: JavaScript would round large integers.
+  // Send the original text instead of reserializing it, because JavaScript would round large integers.
   const list = Array.isArray(whole) ? content : whole?.task && !whole.tasks && `[${content}]`;
   return { body: list ? `{"tasks":${list}}` : content, type: "application/json" };
 }
@@ -30,7 +30,7 @@ export async function submission(input) {
 const holdsURL = row => typeof row === "string"
   || (!row?.task && !row?.tasks && Object.keys(row ?? {}).some(name => /^(url|link|href)$/i.test(name)));
 
-/** Stops just beyond the limit: a small gzip file can expand a thousandfold. */
+/** Decompresses a gzip file. Stops just past the size limit, because a small file can expand a thousandfold. */
 async function decompressed(file) {
   const reader = file.stream().pipeThrough(new DecompressionStream("gzip")).getReader();
   const chunks = [];

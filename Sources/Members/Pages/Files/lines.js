@@ -2,12 +2,12 @@
 /* global TextDecoderStream */
 import { networkFailed, request } from "./api.js";
 
-/** Characters that are kept of one line. A result may have 64 MiB. */
+/** A line is truncated after about this many characters, because a result can be as large as 64 MiB. */
 const longestLine = 1 << 20;
 
 /**
- * Calls `take(lines, size)` with the complete lines of each chunk and the characters read so far. The request ends as
- * soon as `take` returns false. Returns whether the response was read to its end.
+ * Calls `take(lines, size)` with the complete lines of each chunk and the number of characters read so far. Cancels the
+ * request as soon as `take` returns false. Returns whether the response was read to its end.
  */
 export async function readLines(address, signal, take) {
   const response = await request(address, { signal, cache: "no-store" });

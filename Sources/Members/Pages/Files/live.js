@@ -1,9 +1,10 @@
-// The one stream of the page: what the cluster is now, kept from its frames.
+// Maintains `live`, the cluster's current state, from the coordinator's server-sent events (`GET /events`). All views
+// share this one stream. Each event's JSON payload is called a frame.
 import { ask, path, route } from "./api.js";
 
 const watchers = new Set();
 
-/** `state` is "begin", "live" or "broken"; everything else is as the coordinator tells it. */
+/** `state` is the connection's state: "begin", "live" or "broken". The cluster data comes from the coordinator. */
 export const live = {
   state: "begin",
   heardAt: 0,
@@ -16,16 +17,21 @@ export const live = {
   rates: [],
   problems: [],
   problemsOmitted: 0,
-  /** How many of `batches.count` are segments of queues. */
+  /** How many of `batches.count` are segments: the batches that store a queue's tasks. */
   segments: 0,
   batches: { count: 0, rows: new Map(), order: [] },
+  /** `nodes`, `usage` and `names` share one index per node, its slot. A node is `[slot, state, load, lag]`. */
   nodes: [],
   usage: [],
   names: [],
 };
 
+/** The stream counts as broken after this many milliseconds without a frame. */
 const silence = 3000;
-/** A load balancer needs some health checks to stop sending requests to a standby, and the page waits for that. */
+/**
+ * Milliseconds to wait before leaving a standby coordinator, because a load balancer needs several health checks to
+ * stop routing requests to it.
+ */
 const standbyPatience = 10000;
 const ratesKept = 60;
 let source = null;
@@ -35,7 +41,7 @@ let nextTry = 0;
 let standby = null;
 let sums = { seconds: 0, results: 0 };
 
-/** Calls `body` at most four times a second while the tab is seen. Gives what ends that. */
+/** Calls `body` on changes, at most four times a second while the tab is visible. Returns an unsubscribe function. */
 export function watch(body) {
   watchers.add(body);
   if (live.state !== "begin") body(live);
@@ -62,7 +68,7 @@ export function start() {
     if (document.hidden || performance.now() - live.heardAt < silence) return;
     live.state = "broken";
     changed();
-    // The line may have died without a word, as when a laptop changes its network.
+    // The connection may have dropped silently, for example when a laptop switches networks.
     if (source && performance.now() > nextTry) {
       nextTry = performance.now() + pause;
       pause = Math.min(pause * 2, 8000);
@@ -71,7 +77,7 @@ export function start() {
   }, 1000);
 }
 
-/** A tab that nobody sees needs no stream; seen again, it has a moment to hear the first word. */
+/** Closes the stream while the tab is hidden. When the tab is visible, reopens it and restarts the timeout. */
 function begin() {
   if (document.hidden) return close();
   live.heardAt = performance.now();
@@ -92,7 +98,7 @@ function open() {
     try {
       frame = JSON.parse(event.data);
     } catch {
-      return; // One broken record never breaks the page.
+      return; // Ignore a malformed frame instead of breaking the page.
     }
     live.heardAt = performance.now();
     live.state = "live";
@@ -102,16 +108,19 @@ function open() {
     changed();
   };
   source.onerror = () => {
-    // A browser gives up for good where it is refused once, as a coordinator that starts does.
+    // Reconnect manually: `EventSource` gives up after one error response, such as from a starting coordinator.
     close();
-    // A stream does not say why it was refused; a call does, and knows the way out.
+    // `EventSource` does not expose the error. A regular request detects an expired login or a standby.
     ask(path("status")).then(followActive).catch(() => {});
     retry = setTimeout(open, pause);
     pause = Math.min(pause * 2, 3000);
   };
 }
 
-/** The page may call only its own origin. If that has become a standby, the same view opens at the active one. */
+/**
+ * If this coordinator has become a standby, opens the same view on the active coordinator. The page has to navigate
+ * there, because it may send requests only to its own origin.
+ */
 function followActive(status) {
   const active = status.standby && /^https?:\/\//.test(status.active) ? status.active : null;
   if (standby?.active !== active) standby = { active, since: performance.now() };
@@ -119,7 +128,7 @@ function followActive(status) {
   location.assign(active + route(location.pathname) + location.search);
 }
 
-/** Later frames have only what changed. */
+/** Applies a frame to `live`. A `full` frame replaces the state; other frames contain only changes. */
 export function take(frame) {
   if (frame.full) {
     live.batches = { count: 0, rows: new Map(), order: [] };
@@ -145,7 +154,7 @@ export function take(frame) {
 function takeNames(names) {
   if (Array.isArray(names)) live.names = names;
   else for (const [place, name] of Object.entries(names)) live.names[place] = name;
-  // Whose name has gone has left the list, and its place is free.
+  // A null name means that the node was removed and its slot is free.
   live.names.forEach((name, place) => name === null && (live.nodes[place] = live.usage[place] = null));
 }
 
@@ -154,14 +163,14 @@ function takeBatches({ count, rows = [], gone = [] }) {
   if (count !== undefined) batches.count = count;
   for (const id of gone) batches.rows.delete(id);
   for (const row of rows) batches.rows.set(row.id, row);
-  // Running ones first, then newest: an identifier begins with its birth.
+  // Running batches first, then newest first. IDs sort by time, because they begin with a timestamp.
   const rank = row => (row.state === "running" ? 0 : 1);
   // Queues have their own page, and a thousand of them would hide all other batches.
   const listed = [...batches.rows.values()].filter(row => !row.queue);
   batches.order = listed.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? 1 : -1));
 }
 
-/** A value each five seconds, as in the first frame. */
+/** Averages the per-second rates into one sample every five seconds, matching the history in the first frame. */
 function takeRate() {
   sums.seconds += 1;
   sums.results += live.rate;
@@ -170,7 +179,7 @@ function takeRate() {
   sums = { seconds: 0, results: 0 };
 }
 
-/** Nodes by state, as places 0 to 5: alive, slow, draining, suspect, dead, left. */
+/** Returns the number of nodes in each state, in the order of `nodeStates`. */
 export function nodeCounts() {
   const counts = [0, 0, 0, 0, 0, 0];
   for (const node of live.nodes) if (node) counts[node[1]] += 1;

@@ -8,7 +8,7 @@ export function textWidth(words, font) {
   return ruler.measureText(words).width;
 }
 
-/** Keeps the part where `name` departs from the most similar of `others`, and as much around it as `fits`. */
+/** Truncates `name` until `fits` accepts it, keeping the part where it differs from the most similar of `others`. */
 export function shortened(name, others, fits) {
   if (fits(name)) return name;
   const agreement = other => {
@@ -30,14 +30,14 @@ export function shortened(name, others, fits) {
 }
 
 /**
- * Fits the elements of `container` that match `selector` to their widths, which must not depend on their texts. Each
- * has its whole name in `title`. Returns the function to call when they have changed.
+ * Shortens the text of each element in `container` that matches `selector` to fit the element's width. The width must
+ * not depend on the text, and `title` must hold the full name. Returns a function to call after the elements change.
  */
 export function nameFitter(context, container, selector, otherNames = () => []) {
   function fit() {
     const elements = [...container.querySelectorAll(selector)];
     const names = [...elements.map(element => element.title), ...otherNames()];
-    // All widths are read first, because reading one after a change would lay the page out again.
+    // Read all widths first, because reading a width after a change would force another layout.
     const labels = elements.map(element => {
       const { fontWeight, fontSize, fontFamily } = getComputedStyle(element);
       const [font, width] = [`${fontWeight} ${fontSize} ${fontFamily}`, element.clientWidth];

@@ -1,4 +1,5 @@
-// Who is ill, who says so, and on what evidence?
+// The nodes page and the page of a single node: each cluster member's state and load, and the evidence for any problem,
+// such as which members suspect it of having failed.
 import { may } from "./access.js";
 import { ask, path, poll } from "./api.js";
 import { nodeCells } from "./cells.js";
@@ -20,7 +21,7 @@ const columns = () => ({
   rtt: t("round_trip"), actions: "",
 });
 
-/** One word for what counts first. */
+/** The member's most important condition, as one word. */
 export function condition(member) {
   if (member.state !== "alive") return member.state;
   return member.slow ? "slow" : member.draining ? "draining" : member.ejected ? "ejected" : "alive";
@@ -32,7 +33,7 @@ export function nodes(context, name) {
   const outdated = h("p.soft.outdated");
   const problem = trouble();
   const search = h("input", { type: "search", "aria-label": t("find_node"), placeholder: t("find_node") });
-  // The address may choose as the API does: /nodes?state=dead.
+  // The page accepts the same query parameters as the API, such as /nodes?state=dead.
   const given = new URLSearchParams(location.search);
   const state = h("select", { "aria-label": t("state") }, h("option", { value: "" }, t("any_state")),
     states.map(word => h("option", { value: word }, t(word))));
@@ -44,11 +45,11 @@ export function nodes(context, name) {
   const wide = ["running", "queued", "rate", "disk", "failed", "lag", "rtt"];
   const numbers = [...wide, "cpu", "memory"];
   const { node, body, make } = table(t("nodes"), columns(), { numbers, wide });
-  // A body a member: its row, and under it what speaks for and against it.
+  // Each member has its own `tbody`, with its row and, below that, a row of details about its health.
   const groups = body.parentNode;
   body.remove();
   const range = h("span.soft");
-  // Where each page began, the one that is shown last.
+  // The cursor at which each visited page starts. The last entry is the current page.
   let pages = [""];
   let following = null;
   search.value = name ?? given.get("find") ?? "";
@@ -58,7 +59,7 @@ export function nodes(context, name) {
   search.addEventListener("input", choose);
   state.addEventListener("change", choose);
   order.addEventListener("change", choose);
-  /** What is chosen stands in the address, so that it is there when one comes back. */
+  /** Stores the filters in the URL, so that the Back button restores them. */
   function choose() {
     const chosen = { find: search.value.trim(), state: state.value, order: order.selectedIndex > 0 && order.value };
     for (const [key, value] of Object.entries(chosen)) {
@@ -118,7 +119,7 @@ export function nodes(context, name) {
     else if (!told.length) made.under.remove();
   }
 
-  /** The address names one member, the field all whose names have its text. */
+  /** Fetches the one member that the URL's path names, or else a page of the members that match the filters. */
   async function look(signal) {
     if (name && search.value === name && !state.value) {
       const member = await ask(path("nodes", name), { signal });
@@ -175,7 +176,7 @@ export function nodes(context, name) {
   return h("div", problem.node, page);
 }
 
-/** Counts all nodes, listed or not. The stream knows the slow ones and those with a problem. */
+/** The headline, which counts all nodes. The event stream supplies the unhealthy nodes that are not on this page. */
 function judged({ cluster: { alive, suspect, dead }, nodes }) {
   const hasExpired = ({ certificate_expires_at: at }) => at && expiry({ kind: "member", expires_at: at }).hasExpired;
   const faulty = nodes.filter(member => member.role === "node" && ["alive", "ejected"].includes(condition(member)))
@@ -188,7 +189,10 @@ function judged({ cluster: { alive, suspect, dead }, nodes }) {
   return t(said, { n: count(ill || alive), all: count(alive + suspect + dead) });
 }
 
-/** What speaks for and against it, as [kind, text, link]. A healthy node's details only where it was asked for. */
+/**
+ * The details about a member's health, as `[kind, text, link]` lines. `kind` is a CSS class: "against" for a sign of
+ * failure, "for" for a sign of life. General information is included only on the member's own page.
+ */
 function evidence(member, isAsked) {
   const lines = [];
   const word = condition(member);
@@ -201,7 +205,8 @@ function evidence(member, isAsked) {
   if (member.dead_in_s !== undefined) {
     lines.push(["against", t("dead_in", { time: span(Math.round(member.dead_in_s)) })]);
   }
-  // Only what it said since it is suspect; by the coordinator's clock, for this one may be wrong.
+  // Show only a response from after the member became suspect. Use the coordinator's clock, because the browser's may
+  // be wrong.
   if (member.last_answer_s * 1000 < Date.parse(live.at) - Date.parse(member.since)) {
     const nodes = (member.suspected_by ?? []).slice(0, 5).join(", ");
     lines.push(["for", t("answered", { time: span(member.last_answer_s), nodes })]);

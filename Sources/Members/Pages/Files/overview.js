@@ -1,4 +1,4 @@
-// The first page: the cluster's problems, its task counts and throughput, recent batches, and the nodes.
+// The home page: the cluster's problems, its task counts and throughput, recent batches, and the nodes.
 import { may } from "./access.js";
 import { path } from "./api.js";
 import { batchTable } from "./batchtable.js";
@@ -63,7 +63,7 @@ export function overview(context) {
   return h("div", problem.node, page);
 }
 
-/** How to submit the first batch. */
+/** The empty state, which explains how to submit the first batch. */
 function empty(context) {
   const address = location.origin + path("healthz");
   const command = `printf '%s\\n' ${address} > urls.txt\nignareo submit urls.txt`;

@@ -6,13 +6,13 @@ export const pageSize = 50;
 const typingPause = 250;
 
 /**
- * `filters` are fields by the name of their query parameter. `load({ cursor, signal, report })` draws one page and
- * returns `{ next, note }`: the next page's cursor or null, and a function that makes the status line, whose totals
- * may grow while the page stays the same. `report` shows a status line during the load.
+ * `filters` maps query parameter names to form fields. `load({ cursor, signal, report })` renders one page and returns
+ * `{ next, note }`. `next` is the next page's cursor, or null. `note` returns the status line; it is a function because
+ * totals may grow while the page stays the same. `report` shows a status line during the load.
  */
 export function paging(context, filters, load) {
   const query = new URLSearchParams(location.search);
-  /** Where each page up to the current one starts. */
+  /** The cursor at which each visited page starts. The last entry is the current page. */
   let cursors = history.state?.cursors ?? [null];
   let following = null;
   let pending = null;
@@ -81,7 +81,7 @@ export function paging(context, filters, load) {
 
 export const searchField = label => h("input", { type: "search", "aria-label": label, placeholder: label });
 
-/** A menu of API values, each with its translation, after an entry that selects all. */
+/** A drop-down of API values with translated labels. Its first option, labeled `all`, disables the filter. */
 export function menu(label, all, values, prefix = "") {
   const options = values.map(value => h("option", { value }, t(prefix + value)));
   return h("select", { "aria-label": label }, h("option", { value: "" }, all), options);

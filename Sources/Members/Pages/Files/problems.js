@@ -14,7 +14,7 @@ export function problems(context) {
   const sign = h("i.sign", { "aria-hidden": "true" });
   const headline = h("span");
   const items = problemList();
-  /** The event stream has only the worst ones. Null until the reader asks for the others. */
+  /** The full list, or null until the user requests it. The event stream carries only the worst problems. */
   let whole = null;
   const more = h("button.quiet.more", { type: "button", onclick: showAll });
 
@@ -53,7 +53,7 @@ export function problemList({ hasLinks = true } = {}) {
   return { node, update };
 }
 
-/** A message has its commands in backticks. */
+/** Renders a message, showing the commands in backticks as code. */
 function write(paragraph, words) {
   if (paragraph.dataset.words === words) return;
   paragraph.dataset.words = words;
@@ -66,7 +66,7 @@ function calmHeadline(isEmpty) {
   return t(isLimited ? "well_limited" : live.tasks.running + live.tasks.queued ? "well" : "well_done");
 }
 
-/** The name of a problem's texts. */
+/** The problem's key in `chineseProblems`. */
 function topic({ kind, state, cause, in_doubt: doubt }) {
   if (kind === "node") return state;
   return kind === "queue_full" ? `full_${cause}` : doubt ? "in_doubt" : kind;
@@ -75,7 +75,8 @@ function topic({ kind, state, cause, in_doubt: doubt }) {
 function headlineOf(problem) {
   if (problem.kind === "certificate") return expiryOf(problem).words;
   const isStuck = ({ kind }) => kind === "task_type" || kind === "where";
-  // "Cannot run" counts every task type and tag that lacks a node, and "dead" every node in that state.
+  // The "cannot run" headline sums all problems of tasks without a suitable node. A node state's headline counts all
+  // nodes in that state.
   const alike = isStuck(problem) ? live.problems.filter(isStuck) : [problem];
   const total = Math.max(1, nodeCounts()[nodeStates.indexOf(problem.state)] ?? 0);
   const summary = { ...problem, total, tasks: alike.reduce((sum, { tasks }) => sum + tasks, 0) };
@@ -84,7 +85,7 @@ function headlineOf(problem) {
 
 const expiryOf = ({ node: member, certificate: kind, expires_at }) => expiry({ member, kind, expires_at });
 
-/** The coordinator's messages are in English. */
+/** A problem's text. The coordinator's messages are in English, so Chinese texts are built here. */
 function description(problem) {
   if (problem.kind === "outdated") return t("problem_outdated", values(problem));
   const end = problem.ends_in_s ? t("about", { time: span(problem.ends_in_s) }) : "";
@@ -95,19 +96,22 @@ function description(problem) {
   return (chinese ? interpolate(chinese, values(problem)) : english) + end + start;
 }
 
-/** The coordinator names the first few of the nodes that lack features of its release. Upgrades take time. */
+/**
+ * A synthetic problem for nodes that lack features of the coordinator's release. It is only informational, because
+ * rolling upgrades take time.
+ */
 function outdated() {
   const nodes = live.cluster?.outdated;
   return nodes ? [{ kind: "outdated", severity: "info", names: nodes.names, total: nodes.count }] : [];
 }
 
-/** The sentence about those nodes; empty if there are none. */
+/** The sentence about outdated nodes; empty if there are none. */
 export const outdatedText = () => outdated().map(description).join("");
 
 const identity = ({ kind, key, type, code, subject, http_status: status }) =>
   [kind, key ?? type ?? code ?? subject, status].join();
 
-/** The placeholders of a problem's texts. */
+/** The values for the placeholders in a problem's texts. */
 function values(problem) {
   const { names = [], total = names.length, queue, batch, secrets = [] } = problem;
   const first = names.slice(0, 3).join(", ");
@@ -132,12 +136,13 @@ function values(problem) {
 
 const batchLabel = ({ batch, name }) => t("see_batch", { name: name ?? shortID(batch) });
 
+/** The `[path, label]` of a problem's link, if it has one. */
 function destination(problem) {
   const { kind, state, node, queue, batch } = problem;
   if (kind === "outdated") return [path("nodes"), t("see_node")];
   if (state === "dead") return [`${path("nodes")}?state=dead`, t("see_node")];
   if (node) return [path("nodes", node), t("see_node")];
-  // Only a segment's own page says what its tasks wait for.
+  // Other kinds link to the segment (the batch that stores the queue's tasks), whose page shows why tasks are queued.
   const isOfQueue = queue && ["queue_full", "paused", "dead_letters", "errors", "failed", "unknown"].includes(kind);
   if (isOfQueue) return [path("queues", queue), t("see_queue", { name: queue })];
   return batch && [path("batches", batch), queue ? t("see_segment", { name: queue }) : batchLabel(problem)];

@@ -1,4 +1,4 @@
-// The headline of each kind of problem, in English and Chinese, and its description in Chinese.
+// The texts for cluster problems: headlines as `[English, Chinese]` pairs, and descriptions in Chinese.
 
 export const problemTexts = {
   headline_journal: ["The journal cannot be written", "无法写入日志"],
@@ -37,7 +37,7 @@ export const problemTexts = {
   renew_wildcard: [". For a wildcard certificate, issue its name, such as 'node-*'", "。通配符证书请用其名称，如 'node-*'"],
 };
 
-/** In English, the dashboard shows a problem's `message`. */
+/** There is no English counterpart, because in English the dashboard shows the coordinator's `message`. */
 export const chineseProblems = {
   journal: "无法写入日志，暂不发送新任务：{text}",
   storage: "运行中的批次和池占用了 --keep（{keep}）的 {share}。请关闭长期运行的批次和池，或调高 --keep",

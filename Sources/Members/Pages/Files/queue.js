@@ -1,4 +1,5 @@
-// One queue: its problems and figures, its dead letters, and its segments.
+// The page of one queue: its problems and statistics, its dead letters (failed tasks that are kept for a retry), and
+// its segments (the batches that store its tasks).
 import { mayChange } from "./access.js";
 import { ask, path, poll } from "./api.js";
 import { button, confirmRerun, notice, trouble } from "./dialog.js";
@@ -11,7 +12,7 @@ import { sum } from "./sum.js";
 import { t } from "./texts.js";
 
 const shownSegments = 20;
-/** The coordinator reads every dead letter to group them, so the page waits this many times as long as that took. */
+/** Grouping dead letters requires a full scan, so the page waits this multiple of a scan's duration before the next. */
 const scanPauseFactor = 10;
 
 export function queue(context, name) {
@@ -102,14 +103,14 @@ function deadLetters(context, name, done) {
       notice(t(result.left ? "retried_left" : "runs_again", values), result.left > 0);
       done();
     }
-    // A dead letter in doubt may have been retried already.
+    // `in_doubt` counts dead letters that may have been retried already, without a record in the journal.
     const risky = Math.max(counts.may_have_executed, counts.in_doubt);
     return risky > 0 ? confirmRerun({ ...counts, may_have_executed: risky }, send) : send();
   }
   return { node, buttons: [failed, unknown], update };
 }
 
-/** The newest segments. Their pages have the tasks and results. */
+/** A table of the newest segments. Each links to its batch page, which shows the tasks and results. */
 function segmentTable() {
   const columns = { name: t("name"), total: t("tasks"), size: t("size") };
   const { node, body, make } = table(t("segments"), columns, { numbers: ["total", "size"] });

@@ -1,4 +1,4 @@
-// All queues by name, with the figures that show a stuck consumer or a backlog.
+// The page that lists all queues by name, with statistics that reveal a stuck consumer or a backlog.
 import { mayChange } from "./access.js";
 import { ask, path } from "./api.js";
 import { button, form } from "./dialog.js";
@@ -11,7 +11,7 @@ import { t } from "./texts.js";
 const refreshPause = 2000;
 const shownProblems = 5;
 
-/** The texts of a queue's figures, by the name of their column. */
+/** A queue's formatted statistics, by column name. */
 export const queueFigures = queue => ({
   queued: count(queue.queued),
   running: count(queue.running),
@@ -21,7 +21,10 @@ export const queueFigures = queue => ({
   dead: count(queue.dead_letters),
 });
 
-/** `listed` is the response to `GET /problems`. If that omits some, a queue without an entry may still be full. */
+/**
+ * Renders a queue's state into `node`. `listed` is the response to `GET /problems`. If that response is truncated, a
+ * queue without an entry may still be full, so the queue is not shown as open.
+ */
 export function queueState(node, queue, listed) {
   const problems = listed.problems.filter(problem => problem.queue === queue.name);
   const full = problems.find(({ kind }) => kind === "queue_full");
@@ -33,7 +36,7 @@ export function queueState(node, queue, listed) {
   text(node, words.length ? words.map(word => t(word)).join(", ") : t("queue_open"));
 }
 
-/** Pauses or resumes the queue that `update` was last given, and then calls `done`. */
+/** A button that pauses or resumes the queue last passed to `update`, and then calls `done`. */
 export function pauseButton(done, classes) {
   let queue = null;
   async function send(paused) {
@@ -41,7 +44,8 @@ export function pauseButton(done, classes) {
     done();
     return t(paused ? "is_paused" : "goes_on");
   }
-  // Resuming after a doubt ends tasks as unknown.
+  // `in_doubt` means that another coordinator may have run the queue's tasks. Resuming then ends those tasks as
+  // `unknown`, so it needs confirmation.
   const confirm = () => form({
     title: t("resume_sure", queue), body: h("p", queue.stop_reason), action: t("resume"), isGrave: true,
     send: () => send(false),

@@ -1,4 +1,4 @@
-// The texts of the pages of queues: English, Chinese.
+// The texts of the queue pages, as `[English, Chinese]` pairs.
 
 export const queueTexts = {
   queues: ["Queues", "队列"],

@@ -1,5 +1,5 @@
-// A batch as one file: the page of a batch with its data inside, for reading without a cluster. The coordinator puts
-// this file and those that it imports into one script, so no two of them may name the same thing at their top level.
+// The entry point of a saved report: a single HTML file with a batch's page and data, for offline reading. The
+// coordinator concatenates this module and its imports into one script, so their top-level names must be unique.
 import { figures, httpStatuses, oldest, strangers } from "./details.js";
 import { h, text } from "./dom.js";
 import { failures, warningGroups } from "./failures.js";
@@ -11,7 +11,7 @@ import { waits } from "./waits.js";
 
 const { at, batch, errors, examples, activity: work } = JSON.parse(document.getElementById("data").textContent);
 
-/** A heading over what there is to show. */
+/** A section with a heading, or null if there is nothing to show. */
 function part(title, { node, update }, data) {
   return data && update(data) ? h("section", h("h2", t(title)), node) : null;
 }

@@ -1,4 +1,5 @@
-// A member's throughput, CPU, memory and disks over time. The coordinator keeps no history, so the page collects it.
+// Charts of a cluster member's throughput, CPU, memory and disks. The coordinator keeps no history, so the page
+// collects the samples.
 import { rateScale, roundScale, timeChart } from "./canvas.js";
 import { h, list, show, text } from "./dom.js";
 import { bytes, cores, rate } from "./format.js";
@@ -30,7 +31,7 @@ export function resourceCharts(context) {
     return made;
   }
 
-  /** A chart stays when its figure is no longer reported: the minutes before a crash may explain it. */
+  /** A chart stays after its metric is no longer reported, because the minutes before a crash may explain the crash. */
   const known = new Map();
   function update(member) {
     for (const [title, figure] of known) known.set(title, { ...figure, value: null, words: "–" });
@@ -43,7 +44,7 @@ export function resourceCharts(context) {
 
 const currentSlot = () => Math.floor(performance.now() / period);
 
-/** A hidden tab requests nothing, which leaves gaps. */
+/** Returns the samples in order, with null for gaps. Gaps occur because a hidden tab does not poll. */
 function series(samples) {
   const first = currentSlot() - samplesKept + 1;
   return Array.from({ length: samplesKept }, (_, index) => samples.get(first + index) ?? null);
@@ -64,7 +65,10 @@ function figuresOf({ rate_per_s: speed, resources }) {
   ];
 }
 
-/** A quota above the member's cores does not limit it. A sample can exceed the quota by a part of its period. */
+/**
+ * The CPU quota is the limit only if it does not exceed the member's cores. Samples are clamped to the quota, because a
+ * sample that covers a partial quota period can exceed it.
+ */
 function cpuFigure({ cpu, cpu_limit: limit, cpu_quota: quota }) {
   const isBound = quota <= limit;
   return {

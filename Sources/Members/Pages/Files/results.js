@@ -10,7 +10,7 @@ import { outcomes } from "./sum.js";
 import { t } from "./texts.js";
 
 const statuses = outcomes.slice(0, 4);
-/** A page ends early after so many characters, so that large values or a rare search term cannot stall it. */
+/** A page stops loading after this many characters, so that large values or a rare search term cannot stall it. */
 const pageBudget = 32 << 20;
 const searchBudget = 256 << 20;
 const refreshPause = 3000;
@@ -33,13 +33,13 @@ export function results(context, id) {
 
   const total = (status = "") => (status ? batch[status] : statuses.reduce((sum, name) => sum + batch[name], 0));
 
-  /** How many results the table can list with the chosen statuses. */
+  /** The number of results that match the status filter, without a crawl's setup tasks (such as for robots.txt). */
   function listable() {
     const status = filters.status.value;
     return total(status) - (status === "" || status === "ok" ? batch.setup_results ?? 0 : 0);
   }
 
-  /** A status that the URL names must be in the menu before the batch has loaded. */
+  /** Fills the HTTP status menu. A status from the URL must be in the menu even before the batch has loaded. */
   function offerHTTPStatuses(codes) {
     list(filters.http, codes, String, code => h("option", { value: code }, `HTTP ${code}`), null, 1);
     show(filters.http, codes.length > 0);
@@ -58,7 +58,7 @@ export function results(context, id) {
 
   const pages = paging(context, filters, async ({ cursor, signal, report }) => {
     const status = filters.status.value;
-    // The lines are searched as they are, so the term needs JSON's escapes.
+    // The search runs on raw JSON lines, so the term must be JSON-escaped.
     const term = JSON.stringify(filters.find.value.trim().toLowerCase()).slice(1, -1);
     const http = filters.http.value;
     const isSearch = Boolean(term || http);
@@ -72,7 +72,7 @@ export function results(context, id) {
         if ((term && !line.toLowerCase().includes(term)) || (http && !line.includes(`"status":${http}`))) continue;
         const row = rowOf(line);
         if (row.isSetup || (http && String(row.http) !== http)) continue;
-        // One match more than fits shows that there is a next page.
+        // A match beyond the page size means that there is a next page.
         if (rows.length === pageSize) return false;
         rows.push(row);
         last = rows.at(-1).seq;
@@ -92,7 +92,10 @@ export function results(context, id) {
     omitted);
   show(node, false);
 
-  /** New results can only extend the last page. A search is not repeated for them: it may read the whole batch. */
+  /**
+   * Reloads only the last page, which new results can extend. A search is not repeated, because it may read the whole
+   * batch.
+   */
   function update(next) {
     batch = next;
     show(section, total() > 0);

@@ -6,13 +6,14 @@ import { nameFitter } from "./names.js";
 import { t } from "./texts.js";
 
 const previewLength = 200;
-/** Further fields are shown together, in the column of the value. */
+/** The most extracted fields that get their own column. Further fields share the value column. */
 const fieldLimit = 5;
 const setupKinds = ["robots", "sitemap", "moved", "skipped"];
 const bodies = ["json", "body", "body_base64"];
 /**
- * The members that describe a response, a crawl's page, a listing's page and a download; the task's page shows them.
- * A group applies if the value has its first two, because other jobs may extract a `location` or a `page`.
+ * Metadata properties that the table hides and the task's page shows. The groups describe an HTTP response, a crawled
+ * page, a page of a paginated listing, and a download. A group applies only if the value has the group's first two
+ * properties, because other jobs may extract a field named `location` or `page`.
  */
 const metadata = [
   ["status", "url", "http_version", "headers", "bytes", "timing_ms", ...bodies],
@@ -21,7 +22,7 @@ const metadata = [
   ["bytes", "sha256"],
 ];
 
-/** `nodeNames()` are all known ones, from which a shortened name must differ. */
+/** `nodeNames()` returns all known node names, so that shortened names stay distinct. */
 export function resultTable(context, id, nodeNames) {
   const node = h("div", { hidden: true });
   const fitters = [nameFitter(context, node, "td.node div", nodeNames), nameFitter(context, node, "td.task small")];
@@ -38,7 +39,7 @@ export function resultTable(context, id, nodeNames) {
       node: t("node"),
       time: t("duration"),
     };
-    // The table is kept while its columns are, so that focus and selection survive new results.
+    // The table is rebuilt only when its columns change, so that focus and selection survive new results.
     if (current.layout !== JSON.stringify(columns)) {
       const made = table(t("results"), columns, { numbers: ["time"], wide: ["node", "time"] });
       current = { layout: JSON.stringify(columns), ...made };
@@ -77,7 +78,7 @@ function remainder(row, fields) {
   return shorten([...others, row.preview].filter(Boolean).join(" · "));
 }
 
-/** Only what the table shows, so that a page does not keep large values in memory. */
+/** Parses a result line and keeps only what the table shows, so that large values do not stay in memory. */
 export function rowOf(line) {
   const result = parsed(line) ?? truncated(line);
   const { seq, index, id, status, value, error, node, duration_ms: duration, warnings = [] } = result;
@@ -99,7 +100,7 @@ function extracted(response) {
   return Object.entries(response).filter(([name]) => !hidden.includes(name));
 }
 
-/** A crawl's redirect has its target in place of a body. */
+/** The response body as text. For a redirect in a crawl, this is the redirect's target. */
 function bodyOf(response) {
   const target = "content_type" in response ? response.location : null;
   return plain(bodies.map(name => response[name]).find(body => body !== undefined) ?? target ?? null);
@@ -108,7 +109,7 @@ function bodyOf(response) {
 const plain = value => (value === null ? "" : typeof value === "string" ? value : JSON.stringify(value));
 const shorten = words => (words.length > previewLength ? words.slice(0, previewLength) + "…" : words);
 
-/** The fields that precede the value, from a line that `readLines` has cut off. */
+/** Recovers the fields that precede the value from a line that `readLines` has truncated. */
 function truncated(line) {
   const start = /^\{"seq":\d+,"index":\d+(,"id":"([^"\\]|\\.)*")?/.exec(line)[0];
   const status = /"status":"(ok|error|cancelled|unknown)","(value|error)":/.exec(line)?.[1];

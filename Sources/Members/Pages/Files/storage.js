@@ -1,4 +1,4 @@
-// The journal's size compared with --keep.
+// Formats the journal's size and its limit, which the coordinator's `--keep` flag sets.
 import { bytes } from "./format.js";
 import { t } from "./texts.js";
 

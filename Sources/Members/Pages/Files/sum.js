@@ -1,15 +1,16 @@
-// The sum that is true at every moment: what the tasks are, as numbers and as a bar to scale.
+// Shows task counts by state, as an equation that adds up to the total and as a proportional bar.
 import { h, list, show, text } from "./dom.js";
 import { count, tasks } from "./format.js";
 import { t } from "./texts.js";
 
 export const outcomes = ["ok", "error", "cancelled", "unknown", "running", "queued"];
+/** The reasons why a task can be queued: the API's `waiting_for` values. */
 export const reasons = [
   "capacity", "connection", "limit", "backoff", "delay", "paused",
   "dns", "host_down", "node_suspect", "where", "task_type",
 ];
 
-/** Writes a batch's state into `node`. The API's `done` means only that it has ended: green needs every task `ok`. */
+/** Renders a batch's state into `node`. `done` means only that the batch has ended; green requires all tasks `ok`. */
 export function batchState(node, batch) {
   const word = batch.paused ? "paused" : batch.state;
   const flaws = word === "done" ? ["unknown", "error", "cancelled"].filter(name => batch[name] > 0) : [];
@@ -54,7 +55,7 @@ export function sum() {
   return { node, update };
 }
 
-/** One part a kind of task, as wide as its share; what is there at all can be seen. */
+/** Fills `bar` with one proportional segment per task state or wait reason. Every nonzero count stays visible. */
 export function segments(bar, counts, waiting = {}) {
   const parts = outcomes.slice(0, 5).map(name => [name, counts[name]]);
   const held = reasons.map(name => [name, waiting?.[name] ?? 0]);

@@ -1,4 +1,4 @@
-// One task: where it stands, why it waits, and its attempts on a line of time to scale.
+// The page of one task: its state, why it is queued, a timeline of its attempts, and its result.
 import { may, mayChange } from "./access.js";
 import { ask, curl, isWhole, path, poll } from "./api.js";
 import { button, confirmRerun, copyButton, notice, trouble } from "./dialog.js";
@@ -31,7 +31,7 @@ export function task(context, id, index) {
     const [batch, query] = [path("batches", id), new URLSearchParams({ index, status: now.state, new: true })];
     const counts = await ask(`${batch}/retryable?${query}`);
     if (counts.tasks === 0) return t("already_rerun");
-    // The coordinator records a retry, unlike a copy, so that no other client sends the task again.
+    // Prefer a retry to a copy: the coordinator records a retry, so no other client reruns the task.
     const send = mayChange(await ask(batch)) ? () => rerun(`${batch}/retry?${query}`) : copy;
     return counts.may_have_executed > 0 ? confirmRerun(counts, send) : send();
   });
@@ -72,7 +72,7 @@ export function task(context, id, index) {
     const came = now.result?.error ? error : now.result?.value;
     text(answered, beginning(JSON.stringify(came, null, 2) ?? ""));
     show(result, came !== undefined);
-    // Shipped code belongs to its batch, so a new batch could not run the task.
+    // Uploaded code belongs to its batch, so a new batch could not run the task.
     show(actions, now.task?.task !== "python.call");
     show(again, hasEnded && may("submit") && isWhole(now.task));
     return hasEnded ? "end" : null;
@@ -81,12 +81,12 @@ export function task(context, id, index) {
   return h("div", problem.node, page);
 }
 
-/** A value of many megabytes would stop the page: `GET` of the same address has all of it. */
+/** Truncates long text, because many megabytes would freeze the page. The API still returns the full value. */
 function beginning(words) {
   return words.length <= SHOWN ? words : `${words.slice(0, SHOWN)}\n… ${t("cut_off", { n: count(words.length) })}`;
 }
 
-/** How it stands, in a sentence with numbers. */
+/** Describes the task's state in one sentence. */
 function told(task) {
   const { result, attempts, limit: line } = task;
   if (result) {

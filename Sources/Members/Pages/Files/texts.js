@@ -1,9 +1,9 @@
-// All texts of the dashboard: English, Chinese. Words in braces are filled in.
+// The dashboard's texts, as `[English, Chinese]` pairs, and their lookup. Words in braces are placeholders.
 import { problemTexts } from "./problemtexts.js";
 import { queueTexts } from "./queuetexts.js";
 
 const texts = {
-  // The frame
+  // Header, navigation and shared controls
   overview: ["Overview", "总览"],
   nodes: ["Nodes", "节点"],
   hosts: ["Hosts", "主机"],
@@ -73,7 +73,7 @@ const texts = {
   adds_up: ["The counts add up to the total.", "各项之和等于总数。"],
   adds_up_not: ["The counts do not add up to the total. Please report this bug.", "各项之和不等于总数：请报告此问题。"],
 
-  // What tasks wait for, as a legend and as a word
+  // Why tasks are queued: legend entries (`held_`) and short labels (`reason_`)
   waits_for: ["Waiting for", "等待原因"],
   held_capacity: ["{tasks} waiting for capacity", "{tasks} 等待空位"],
   held_limit: ["{tasks} throttled by a limit", "{tasks} 受限速"],
@@ -387,7 +387,7 @@ const texts = {
 export const isChinese = (navigator.languages ?? [navigator.language])
   .find(language => /^(en|zh)\b/i.test(language))?.toLowerCase().startsWith("zh") ?? false;
 
-/** What has no text here is a word of a newer coordinator: it stands as it came. */
+/** Translates `key`. An unknown key comes from a newer coordinator, so the key itself is shown as words. */
 export function t(key, values = {}) {
   const words = texts[key]?.[isChinese ? 1 : 0] ?? key.replace(/^[a-z]+_(?=[a-z])/, "").replaceAll("_", " ");
   return interpolate(words, values);

@@ -1,4 +1,4 @@
-// Why a batch is not faster: a row a reason, with its numbers, its end and the way out.
+// Explains why a batch's tasks are queued: one row per reason, with the task count, the expected end and the remedy.
 import { ask, path } from "./api.js";
 import { button, changeLimit } from "./dialog.js";
 import { h, list, show, text } from "./dom.js";
@@ -6,10 +6,10 @@ import { count, limit, span, time } from "./format.js";
 import { reasons } from "./sum.js";
 import { t } from "./texts.js";
 
-/** `mayChange(batch)` says whether the user may change a limit. A report passes only `id`. */
+/** `mayChange(batch)` returns whether the user may change a limit. A saved (offline) report passes only `id`. */
 export function waits(id, refresh = null, mayChange = () => false) {
   const rows = h("ul.reasons");
-  let line = null; // Where a task stands that has many before it at its key's limit.
+  let line = null; // The rate or concurrency limit that delays the batch's last queued task, if known.
   let isAsking = false;
 
   function make(reason) {
@@ -30,7 +30,7 @@ export function waits(id, refresh = null, mayChange = () => false) {
       const answer = await ask(path("batches", id, "tasks", batch.last_in_line));
       line = answer.limit ?? null;
     } catch {
-      line = null; // It may have ended meanwhile.
+      line = null; // The task may have finished in the meantime.
     } finally {
       isAsking = false;
     }

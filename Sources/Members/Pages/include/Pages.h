@@ -1,12 +1,12 @@
 #pragma once
 #include <stddef.h>
 
-/// A file of the dashboard, as it is built into the program.
+/// A dashboard file (HTML, CSS, JavaScript or SVG) that is embedded in the executable.
 struct PageFile {
   const char *name;
   const unsigned char *bytes;
   size_t count;
 };
 
-/// The file at this place; one without a name behind the last one. What it points to lives as long as the program.
+/// Returns the file at this index. Past the last file, `name` is NULL. The pointers have static storage duration.
 struct PageFile page_file(size_t place);
