@@ -184,7 +184,7 @@ static const struct PageFile files[] = {
     FILE("waits.js", waits_js),
 };
 
-struct PageFile page_file(size_t place) {
+struct PageFile page_file(size_t index) {
   static const struct PageFile none = {NULL, NULL, 0};
-  return place < sizeof files / sizeof files[0] ? files[place] : none;
+  return index < sizeof files / sizeof files[0] ? files[index] : none;
 }

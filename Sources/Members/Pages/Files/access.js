@@ -1,6 +1,6 @@
 // The logged-in user, and the actions that the user's role permits. These checks only hide buttons; the coordinator
 // enforces the roles.
-import { ask, path } from "./api.js";
+import { fetchJSON, path } from "./api.js";
 
 /** In ascending order: each role includes the permissions of the roles before it. */
 const roles = ["read", "submit", "operate"];
@@ -16,6 +16,6 @@ export const mayChange = batch => may("operate") || (may("submit") && batch?.own
 
 /** Only the coordinator can delete the cookie, which is `HttpOnly`. The reload then gets the login page. */
 export async function logOut() {
-  await ask(path("login"), { method: "DELETE" });
+  await fetchJSON(path("login"), { method: "DELETE" });
   location.reload();
 }

@@ -3,7 +3,7 @@
 import { t } from "./texts.js";
 
 /** How long a mutating request is retried while no coordinator is active, in milliseconds. */
-const patience = 60000;
+const retryTimeout = 60000;
 /** The coordinator's error codes that mean that a retry may succeed. */
 const transient = ["starting", "draining", "standby", "deposed", "twin_active", "journal_failing", "key_in_use"];
 
@@ -13,7 +13,7 @@ const scanTimeout = 600000;
 const timeoutFor = content => 10000 + Math.round((content?.length ?? content?.size ?? 0) / 100);
 
 /** Adds a timeout to `signal`, so that a silently dropped connection cannot block a page forever. */
-function limited(signal, timeout) {
+function withTimeout(signal, timeout) {
   if (!AbortSignal.any) return signal;
   return AbortSignal.any([AbortSignal.timeout(timeout), ...(signal ? [signal] : [])]);
 }
@@ -38,17 +38,19 @@ export const route = pathname => (pathname.startsWith(prefix) ? pathname.slice(p
  * GET is not retried, because its view shows the error and polls again. Set `scans` for a request that scans a queue's
  * dead letters. Such a request may take minutes and is not idempotent, so it is sent only once.
  */
-export async function ask(address, { method = "GET", body, type = "application/json", signal, scans = false } = {}) {
+export async function fetchJSON(
+  address, { method = "GET", body, type = "application/json", signal, scans = false } = {},
+) {
   const headers = { Accept: "application/json" };
   if (body !== undefined) headers["Content-Type"] = type;
   if (method === "POST") headers["Idempotency-Key"] = newKey();
   const content = body === undefined || typeof body === "string" || body instanceof Blob ? body : JSON.stringify(body);
-  const deadline = performance.now() + patience;
+  const deadline = performance.now() + retryTimeout;
   for (;;) {
     try {
       // Caching is disabled because the browser would confuse the JSON with the HTML page at the same URL.
       const timeout = scans ? scanTimeout : timeoutFor(content);
-      const options = { method, headers, body: content, cache: "no-store", signal: limited(signal, timeout) };
+      const options = { method, headers, body: content, cache: "no-store", signal: withTimeout(signal, timeout) };
       return await attempt(address, options);
     } catch (error) {
       if (method === "GET" || scans || !error.isTransient || performance.now() > deadline) throw error;
@@ -65,22 +67,22 @@ export function networkFailed(error) {
 }
 
 async function attempt(address, options) {
-  const answer = await request(address, options);
-  return parsed(await answer.text().catch(networkFailed));
+  const response = await request(address, options);
+  return parsed(await response.text().catch(networkFailed));
 }
 
 /** Sends one request. Returns the response with its body unread, or throws if the status is not 2xx. */
 export async function request(address, options) {
   // A relative URL would inherit `user:password@` from the page's URL, and `fetch` rejects such URLs.
-  const answer = await fetch(location.origin + address, options).catch(networkFailed);
-  if (answer.ok) return answer;
-  const value = parsed(await answer.text().catch(networkFailed));
+  const response = await fetch(location.origin + address, options).catch(networkFailed);
+  if (response.ok) return response;
+  const value = parsed(await response.text().catch(networkFailed));
   const code = /^urn:ignareo:problem:(.*)/.exec(value?.type)?.[1];
   // Reloading shows the login page, which a secured cluster serves at the current URL.
-  if (answer.status === 401 || code === "unauthorized") location.reload();
-  if (!code && [502, 503, 504].includes(answer.status)) throw unreachable();
-  const refusal = new Error(value?.detail ?? value?.title ?? `${answer.status} ${answer.statusText}`);
-  throw Object.assign(refusal, { status: answer.status, isTransient: transient.includes(code) });
+  if (response.status === 401 || code === "unauthorized") location.reload();
+  if (!code && [502, 503, 504].includes(response.status)) throw unreachable();
+  const error = new Error(value?.detail ?? value?.title ?? `${response.status} ${response.statusText}`);
+  throw Object.assign(error, { status: response.status, isTransient: transient.includes(code) });
 }
 
 /** Parses JSON text. Returns null if the text is invalid. */
@@ -93,47 +95,47 @@ export function parsed(content) {
 }
 
 /**
- * Calls `ask` every `seconds` while the view is open and the tab is visible, until `ask` returns "end". Errors go to
- * `view.failed`. Returns a function that triggers an immediate poll. Calls to `ask` never overlap.
+ * Calls `load` every `seconds` while the view is open and the tab is visible, until `load` returns "end". Errors go to
+ * `view.failed`. Returns a function that triggers an immediate poll. Calls to `load` never overlap.
  */
-export function poll(view, seconds, ask) {
+export function poll(view, seconds, load) {
   const controller = new AbortController();
   const { signal } = controller;
   let timer = 0;
-  let isAsking = false;
-  let isWanted = false;
+  let isLoading = false;
+  let isPollRequested = false;
 
   /** Polls once. Returns the seconds until the next poll, or null to stop. */
-  async function once() {
-    const late = setTimeout(() => view.failed?.(new Error(t("unreachable"))), 3000);
+  async function pollOnce() {
+    const slowTimer = setTimeout(() => view.failed?.(new Error(t("unreachable"))), 3000);
     try {
-      return (await ask(signal)) === "end" ? null : seconds;
+      return (await load(signal)) === "end" ? null : seconds;
     } catch (error) {
       if (signal.aborted) return null;
       view.failed?.(error);
       return error.status === 404 ? null : Math.max(seconds, 3);
     } finally {
-      clearTimeout(late);
+      clearTimeout(slowTimer);
     }
   }
 
-  async function turn() {
+  async function tick() {
     clearTimeout(timer);
-    isWanted = isAsking;
-    if (isAsking) return;
-    isAsking = true;
-    const pause = document.hidden ? seconds : await once();
-    isAsking = false;
-    if (signal.aborted || (pause === null && !isWanted)) return;
-    timer = setTimeout(turn, isWanted ? 0 : pause * 1000);
+    isPollRequested = isLoading;
+    if (isLoading) return;
+    isLoading = true;
+    const delay = document.hidden ? seconds : await pollOnce();
+    isLoading = false;
+    if (signal.aborted || (delay === null && !isPollRequested)) return;
+    timer = setTimeout(tick, isPollRequested ? 0 : delay * 1000);
   }
 
   view.atEnd(() => {
     clearTimeout(timer);
     controller.abort();
   });
-  turn();
-  return turn;
+  tick();
+  return tick;
 }
 
 const quoted = text => "'" + String(text).replaceAll("'", "'\\''") + "'";
@@ -165,7 +167,7 @@ export function curl(task) {
 }
 
 /** Returns whether the coordinator redacted nothing from the task, so that the dashboard can resubmit it. */
-export function isWhole(task) {
+export function isUnredacted(task) {
   const hidden = ["auth", "client_cert", "ca"];
   const text = JSON.stringify(task ?? {}, (key, value) => (hidden.includes(key) ? "\u0000" : value));
   return !text.includes("\\u0000") && !text.includes("…");

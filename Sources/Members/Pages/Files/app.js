@@ -35,17 +35,19 @@ const links = [
   ...["batches", "queues", "nodes", "hosts"].map(name => h("a", { href: path(name) }, t(name))),
 ];
 const state = h("span.live", { role: "status" });
-const news = h("time");
+const lastUpdate = h("time");
 
-function head() {
-  const wide = may("submit") && h("button.first", { type: "button", onclick: () => submit(go) }, t("submit_batch"));
-  const who = caller && `${caller.name} · ${caller.role}`;
-  const account = caller && h("div.account", h("span", { title: who }, who), button(t("log_out"), logOut, ".quiet"));
+function header() {
+  const submitButton = may("submit")
+    && h("button.first", { type: "button", onclick: () => submit(go) }, t("submit_batch"));
+  const userLabel = caller && `${caller.name} · ${caller.role}`;
+  const account = caller
+    && h("div.account", h("span", { title: userLabel }, userLabel), button(t("log_out"), logOut, ".quiet"));
   return h("header.top",
     h("a.skip", { href: "#main" }, t("skip")),
     h("a.mark", { href: path(), "aria-label": "Ignareo" }, h("span.logo", { "aria-hidden": "true" }), "Ignareo"),
     h("nav", { "aria-label": t("pages") }, links),
-    h("div.end", state, news, wide),
+    h("div.end", state, lastUpdate, submitButton),
     account);
 }
 
@@ -53,34 +55,34 @@ function showState() {
   const isBroken = live.state === "broken";
   document.body.classList.toggle("broken", isBroken);
   state.className = "live " + live.state;
-  const silent = Math.round((performance.now() - live.heardAt) / 1000);
+  const silentSeconds = Math.round((performance.now() - live.lastFrameAt) / 1000);
   // Screen readers announce each change of `state`, so the ticking seconds are in a separate element.
   text(state, isBroken ? t("no_news") : live.state === "live" ? t("live") : t("connecting"));
-  text(news, isBroken ? t("for_seconds", { n: count(silent) }) : live.at ? time(live.at) : "");
+  text(lastUpdate, isBroken ? t("for_seconds", { n: count(silentSeconds) }) : live.at ? time(live.at) : "");
 }
 
 /** The cleanup callbacks of the current view. */
-let leave = [];
+let cleanups = [];
 /**
  * Replaces the current view with the view for the URL. A view is a function that takes a context and the path
  * parameters, and returns an element. The view registers cleanup callbacks with `context.atEnd`.
  */
 function render(isFirst) {
-  for (const end of leave) end();
-  leave = [];
+  for (const cleanup of cleanups) cleanup();
+  cleanups = [];
   const address = route(location.pathname);
-  const [pattern, view, place] = routes.find(([pattern]) => pattern.test(address)) ?? [/(.*)/, unknown, ""];
+  const [pattern, view, navPath] = routes.find(([pattern]) => pattern.test(address)) ?? [/(.*)/, unknown, ""];
   const names = address.match(pattern).slice(1).map(decoded);
   const context = {
-    atEnd: end => leave.push(end),
-    watch: body => leave.push(watch(body)),
+    atEnd: cleanup => cleanups.push(cleanup),
+    watch: body => cleanups.push(watch(body)),
     go,
     title: name => (document.title = name ? `${name} · Ignareo` : "Ignareo"),
   };
   context.title("");
   main.replaceChildren(view(context, ...names));
   for (const link of links) {
-    if (link.getAttribute("href") === place) link.setAttribute("aria-current", "page");
+    if (link.getAttribute("href") === navPath) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
   if (isFirst) return;
@@ -106,7 +108,7 @@ function go(address) {
 }
 
 /** Handles a click on an internal link without a page load, which keeps the event stream open. */
-function follow(event) {
+function handleLinkClick(event) {
   const link = event.target.closest?.("a[href]");
   if (!link || event.defaultPrevented || event.button !== 0 || event.ctrlKey || event.metaKey || event.shiftKey) return;
   if (link.origin !== location.origin || link.hasAttribute("download") || link.target || link.hash) return;
@@ -116,11 +118,11 @@ function follow(event) {
 }
 
 document.documentElement.lang = isChinese ? "zh" : "en";
-document.body.append(head(), main, notices);
-document.addEventListener("click", follow);
+document.body.append(header(), main, notices);
+document.addEventListener("click", handleLinkClick);
 addEventListener("popstate", () => render(false));
 watch(showState);
 showState();
 start();
 render(true);
-show(news, true);
+show(lastUpdate, true);

@@ -1,6 +1,6 @@
 // The page that lists the retained batches, newest first, searchable by name, ID and owner. It omits segments (the
 // batches that store a queue's tasks).
-import { ask, path } from "./api.js";
+import { fetchJSON, path } from "./api.js";
 import { batchTable } from "./batchtable.js";
 import { h, show } from "./dom.js";
 import { count } from "./format.js";
@@ -11,7 +11,7 @@ import { t } from "./texts.js";
 /** The most batches that one page of a search examines, because the coordinator reads finished batches from disk. */
 const searchBudget = 2000;
 const searchStep = 200;
-const refreshPause = 3000;
+const refreshInterval = 3000;
 
 export function batches(context) {
   const filters = {
@@ -28,7 +28,7 @@ export function batches(context) {
     do {
       const limit = term ? searchStep : pageSize;
       const query = { limit, segments: false, ...(state && { state }), ...(after && { after }) };
-      const page = await ask(`${path("batches")}?${new URLSearchParams(query)}`, { signal });
+      const page = await fetchJSON(`${path("batches")}?${new URLSearchParams(query)}`, { signal });
       rows.push(...page.batches.filter(matches));
       after = page.next ?? null;
       examined += query.limit;
@@ -46,7 +46,7 @@ export function batches(context) {
   // A search is not refreshed, because it may read thousands of batches.
   const timer = setInterval(() => {
     if (!document.hidden && !filters.find.value && !pages.isLoading()) pages.reload();
-  }, refreshPause);
+  }, refreshInterval);
   context.atEnd(() => clearInterval(timer));
   context.watch(pages.updateNote);
   context.title(t("batches"));

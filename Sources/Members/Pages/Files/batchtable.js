@@ -22,11 +22,11 @@ export function batchTable(names, wide) {
   const columns = Object.fromEntries(shown.map(name => [name, t(titles[name])]));
   const numbers = ["total", "done", "rate", "eta"].filter(name => name in columns);
   const { node, body, make } = table(t("batches"), columns, { numbers, wide });
-  function begin() {
-    const made = make();
-    made.parts.name.append(h("a"), " ", h("small"));
-    made.parts.progress.append(h("div.bar.small", { role: "img" }));
-    return made;
+  function makeRow() {
+    const row = make();
+    row.parts.name.append(h("a"), " ", h("small"));
+    row.parts.progress.append(h("div.bar.small", { role: "img" }));
+    return row;
   }
   function fill({ parts }, batch) {
     const [link, state] = parts.name.children;
@@ -38,7 +38,7 @@ export function batchTable(names, wide) {
     if (parts.owner) attribute(parts.owner, "title", batch.owner);
     parts.errors?.classList.toggle("bad", batch.error > 0);
   }
-  return { node, update: rows => list(body, rows, batch => batch.id, begin, fill) };
+  return { node, update: rows => list(body, rows, batch => batch.id, makeRow, fill) };
 }
 
 function cells(batch) {

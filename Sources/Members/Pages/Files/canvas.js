@@ -4,65 +4,65 @@ import { h, list, text } from "./dom.js";
 import { t } from "./texts.js";
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
-let colours = new Map();
-dark.addEventListener("change", () => (colours = new Map()));
+let colors = new Map();
+dark.addEventListener("change", () => (colors = new Map()));
 
-/** Returns a color from the style sheet. For example, `colour("ok")` reads the custom property `--ok`. */
-export function colour(name) {
-  if (!colours.has(name)) {
-    colours.set(name, getComputedStyle(document.documentElement).getPropertyValue("--" + name).trim());
+/** Returns a color from the style sheet. For example, `color("ok")` reads the custom property `--ok`. */
+export function color(name) {
+  if (!colors.has(name)) {
+    colors.set(name, getComputedStyle(document.documentElement).getPropertyValue("--" + name).trim());
   }
-  return colours.get(name);
+  return colors.get(name);
 }
 
 /**
- * Creates a canvas that repaints itself. `height(width)` returns its height in pixels, and `draw(pen, width, height)`
+ * Creates a canvas that repaints itself. `height(width)` returns its height in pixels, and `draw(ctx, width, height)`
  * paints it. The optional `cells` makes regions of the canvas selectable:
  * - `at(x, y)` returns the cell at a point, or null.
  * - `move(cell, dx, dy)` returns the cell that an arrow key selects.
  * - `box(cell)` returns the cell's `[x, y, width, height]`.
- * - `tell(cell)` returns the text to show below the canvas. `hint` is shown while no cell is selected.
+ * - `describe(cell)` returns the text to show below the canvas. `hint` is shown while no cell is selected.
  * - `open(cell)` handles a click or the Enter key.
  */
 export function canvas(context, { label, height, draw, cells }) {
   const surface = h("canvas", { role: "img", "aria-label": label });
   const readout = cells && h("p.readout", { "aria-live": "polite" });
   const node = h("div.canvas", surface, readout);
-  let chosen = null;
+  let selected = null;
   let width = 0;
 
   function paint() {
     width = Math.floor(node.clientWidth);
     if (width === 0) return;
-    const tall = Math.ceil(height(width));
-    const sharp = devicePixelRatio || 1;
-    if (surface.width !== Math.round(width * sharp) || surface.height !== Math.round(tall * sharp)) {
-      surface.width = Math.round(width * sharp);
-      surface.height = Math.round(tall * sharp);
-      surface.style.height = tall + "px";
+    const pixelHeight = Math.ceil(height(width));
+    const pixelRatio = devicePixelRatio || 1;
+    if (surface.width !== Math.round(width * pixelRatio) || surface.height !== Math.round(pixelHeight * pixelRatio)) {
+      surface.width = Math.round(width * pixelRatio);
+      surface.height = Math.round(pixelHeight * pixelRatio);
+      surface.style.height = pixelHeight + "px";
     }
-    const pen = surface.getContext("2d");
-    pen.setTransform(sharp, 0, 0, sharp, 0, 0);
-    pen.clearRect(0, 0, width, tall);
-    draw(pen, width, tall);
-    if (chosen !== null) frame(pen, cells.box(chosen));
-    if (cells) text(readout, chosen === null ? cells.hint : cells.tell(chosen));
+    const ctx = surface.getContext("2d");
+    ctx.setTransform(pixelRatio, 0, 0, pixelRatio, 0, 0);
+    ctx.clearRect(0, 0, width, pixelHeight);
+    draw(ctx, width, pixelHeight);
+    if (selected !== null) frame(ctx, cells.box(selected));
+    if (cells) text(readout, selected === null ? cells.hint : cells.describe(selected));
   }
 
-  function frame(pen, box) {
+  function frame(ctx, box) {
     if (!box) return;
-    pen.strokeStyle = colour("text");
-    pen.lineWidth = 1.5;
-    pen.strokeRect(box[0] - 1, box[1] - 1, box[2] + 2, box[3] + 2);
+    ctx.strokeStyle = color("text");
+    ctx.lineWidth = 1.5;
+    ctx.strokeRect(box[0] - 1, box[1] - 1, box[2] + 2, box[3] + 2);
   }
 
-  function choose(cell) {
-    if (cell === chosen) return;
-    chosen = cell;
+  function select(cell) {
+    if (cell === selected) return;
+    selected = cell;
     paint();
   }
 
-  if (cells) listen(surface, cells, choose, () => chosen);
+  if (cells) listen(surface, cells, select, () => selected);
   const observer = new ResizeObserver(() => paint());
   observer.observe(node);
   dark.addEventListener("change", paint);
@@ -75,23 +75,23 @@ export function canvas(context, { label, height, draw, cells }) {
 
 const arrows = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
 
-function listen(surface, cells, choose, chosen) {
+function listen(surface, cells, select, selected) {
   surface.tabIndex = 0;
   surface.setAttribute("role", "application");
-  surface.addEventListener("pointermove", event => choose(cells.at(event.offsetX, event.offsetY)));
-  surface.addEventListener("pointerleave", () => choose(null));
-  surface.addEventListener("blur", () => choose(null));
+  surface.addEventListener("pointermove", event => select(cells.at(event.offsetX, event.offsetY)));
+  surface.addEventListener("pointerleave", () => select(null));
+  surface.addEventListener("blur", () => select(null));
   surface.addEventListener("click", event => {
     const cell = cells.at(event.offsetX, event.offsetY);
     if (cell !== null) cells.open?.(cell);
   });
   surface.addEventListener("focus", () => {
-    if (surface.matches(":focus-visible")) choose(cells.move(null, 0, 0));
+    if (surface.matches(":focus-visible")) select(cells.move(null, 0, 0));
   });
   surface.addEventListener("keydown", event => {
     const step = arrows[event.key];
-    if (step) choose(cells.move(chosen(), ...step));
-    else if (event.key === "Enter" && chosen() !== null) cells.open?.(chosen());
+    if (step) select(cells.move(selected(), ...step));
+    else if (event.key === "Enter" && selected() !== null) cells.open?.(selected());
     else return;
     event.preventDefault();
   });
@@ -117,9 +117,9 @@ export function roundScale(highest, format) {
 export const rateScale = highest => roundScale(highest, value => compact.format(value) + "/s");
 
 /** Draws one horizontal line for each label of `roundScale`. */
-export function gridLines(pen, width, top, bottom) {
-  pen.fillStyle = colour("line");
-  for (const y of [top, (top + bottom) / 2, bottom]) pen.fillRect(0, Math.round(y), width, 1);
+export function gridLines(ctx, width, top, bottom) {
+  ctx.fillStyle = color("line");
+  for (const y of [top, (top + bottom) / 2, bottom]) ctx.fillRect(0, Math.round(y), width, 1);
 }
 
 /** A line chart of the last five minutes. `values()` returns a sample for every five seconds, with null for gaps. */
@@ -129,11 +129,11 @@ export function timeChart(context, label, values, scale) {
   const chart = canvas(context, {
     label,
     height: () => 96,
-    draw(pen, width, height) {
+    draw(ctx, width, height) {
       const all = values();
       const { top, labels } = scale(Math.max(0, ...all));
       side.update(labels);
-      gridLines(pen, width, 0, height - 1);
+      gridLines(ctx, width, 0, height - 1);
       const step = width / 59;
       const runs = [[]];
       all.forEach((value, index) => {
@@ -143,24 +143,24 @@ export function timeChart(context, label, values, scale) {
       for (const points of runs) {
         // A single point would be invisible, so extend it to a short line.
         if (points.length === 1) points.unshift([points[0][0] - step, points[0][1]]);
-        if (points.length) filledLine(pen, points, height);
+        if (points.length) filledLine(ctx, points, height);
       }
     },
   });
   return { node: h("div.plot", side.node, chart.node, bottom.node), paint: chart.paint };
 }
 
-function filledLine(pen, points, floor) {
-  pen.beginPath();
-  for (const point of points) pen.lineTo(...point);
-  pen.strokeStyle = colour("accent");
-  pen.lineWidth = 1.5;
-  pen.lineJoin = "round";
-  pen.stroke();
-  pen.lineTo(points.at(-1)[0], floor);
-  pen.lineTo(points[0][0], floor);
-  pen.globalAlpha = 0.1;
-  pen.fillStyle = colour("accent");
-  pen.fill();
-  pen.globalAlpha = 1;
+function filledLine(ctx, points, floor) {
+  ctx.beginPath();
+  for (const point of points) ctx.lineTo(...point);
+  ctx.strokeStyle = color("accent");
+  ctx.lineWidth = 1.5;
+  ctx.lineJoin = "round";
+  ctx.stroke();
+  ctx.lineTo(points.at(-1)[0], floor);
+  ctx.lineTo(points[0][0], floor);
+  ctx.globalAlpha = 0.1;
+  ctx.fillStyle = color("accent");
+  ctx.fill();
+  ctx.globalAlpha = 1;
 }

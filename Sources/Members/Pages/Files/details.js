@@ -4,7 +4,7 @@ import { h, list, show, table, text } from "./dom.js";
 import { count, milliseconds, rate, share, span } from "./format.js";
 import { t } from "./texts.js";
 
-export function figures() {
+export function statistics() {
   const names = ["rate", "left", "p50", "p90", "p99", "max", "retried"];
   const values = {};
   const node = h("dl.figures", names.map(name => h("div", h("dt", t("figure_" + name)), (values[name] = h("dd")))));
@@ -37,13 +37,14 @@ export function growth() {
  */
 export function httpStatuses(choose) {
   const node = h("dl.figures.statuses", { hidden: true });
-  function begin([code]) {
+  function makeItem([code]) {
     const amount = choose ? h("button.quiet", { type: "button", onclick: () => choose(code) }) : h("span");
     return h("div" + (code >= 400 ? ".bad" : ""), h("dt", `HTTP ${code}`), h("dd", amount));
   }
   function update({ http_statuses: counts = {} }) {
     const entries = Object.entries(counts);
-    list(node, entries, ([code]) => code, begin, (item, [, amount]) => text(item.lastChild.firstChild, count(amount)));
+    list(node, entries, ([code]) => code, makeItem,
+      (item, [, amount]) => text(item.lastChild.firstChild, count(amount)));
     show(node, entries.length > 0);
   }
   return { node, update };
@@ -54,15 +55,15 @@ export function oldest(id) {
   const { node, body, make } = table(t("running_longest"), {
     task: t("task"), host: t("host"), node: t("node"), time: t("running_for"),
   }, { numbers: ["time"], wide: ["host"] });
-  function begin(entry) {
-    const made = make();
+  function makeRow(entry) {
+    const row = make();
     const title = t("task_n", { n: count(entry.index) });
-    made.parts.task.append(id ? h("a", { href: path("batches", id, "tasks", entry.index) }, title) : title);
-    if (entry.id) made.parts.task.append(" ", h("small", entry.id));
-    return made;
+    row.parts.task.append(id ? h("a", { href: path("batches", id, "tasks", entry.index) }, title) : title);
+    if (entry.id) row.parts.task.append(" ", h("small", entry.id));
+    return row;
   }
   function update(entries = []) {
-    list(body, entries.slice(0, 10), entry => entry.index, begin, ({ parts }, entry) => {
+    list(body, entries.slice(0, 10), entry => entry.index, makeRow, ({ parts }, entry) => {
       text(parts.host, entry.host ?? "");
       text(parts.node, entry.node);
       text(parts.time, span(entry.running_s));
@@ -73,7 +74,7 @@ export function oldest(id) {
 }
 
 /** A table of per-node statistics, outliers first. */
-export function strangers() {
+export function outlierNodes() {
   const { node, body, make } = table(t("deviating_nodes"), {
     node: t("node"), tasks: t("tasks"), mean: t("mean"), errors: t("failed"),
   }, { numbers: ["tasks", "mean", "errors"] });

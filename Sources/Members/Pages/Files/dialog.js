@@ -1,5 +1,5 @@
 // Modal forms, confirmation dialogs, action buttons, and the notices that report an action's outcome.
-import { ask, path } from "./api.js";
+import { fetchJSON, path } from "./api.js";
 import { h, show, text } from "./dom.js";
 import { tasks } from "./format.js";
 import { t } from "./texts.js";
@@ -12,24 +12,24 @@ export function notice(message, isError = false) {
   setTimeout(() => node.remove(), isError ? 12000 : 5000);
 }
 
-/** An error banner for the top of a view whose request failed. `says(error)` shows it, and `says(null)` hides it. */
-export function trouble() {
+/** A banner for a view whose request failed. `setError(error)` shows it, and `setError(null)` hides it. */
+export function errorBanner() {
   const words = h("span");
   const node = h("p.trouble", { role: "alert", hidden: true }, words, " ", h("a", { href: path() }, t("to_overview")));
-  return { node, says: error => text(words, error?.message) && show(node, Boolean(error)) };
+  return { node, setError: error => text(words, error?.message) && show(node, Boolean(error)) };
 }
 
 /** Opens a modal form. If `send` throws, the dialog stays open and shows the error below the form. */
-export function form({ title, body, action, isGrave = false, send }) {
+export function form({ title, body, action, isDestructive = false, send }) {
   const problem = h("p.problem", { role: "alert" });
-  const go = h("button" + (isGrave ? ".grave" : ".first"), { type: "submit" }, action);
+  const submitButton = h("button" + (isDestructive ? ".grave" : ".first"), { type: "submit" }, action);
   const close = h("button", { type: "button", onclick: () => dialog.close() }, t("back"));
-  const content = h("form", h("h2", { id: "title" }, title), body, problem, h("div.actions", close, go));
+  const content = h("form", h("h2", { id: "title" }, title), body, problem, h("div.actions", close, submitButton));
   const dialog = h("dialog", { "aria-labelledby": "title" }, content);
   content.addEventListener("submit", async event => {
     event.preventDefault();
-    if (go.disabled) return;
-    go.disabled = true;
+    if (submitButton.disabled) return;
+    submitButton.disabled = true;
     text(problem, "");
     try {
       await send();
@@ -37,7 +37,7 @@ export function form({ title, body, action, isGrave = false, send }) {
     } catch (error) {
       text(problem, error.message);
     } finally {
-      go.disabled = false;
+      submitButton.disabled = false;
     }
   });
   dialog.addEventListener("close", () => dialog.remove());
@@ -52,7 +52,7 @@ export function form({ title, body, action, isGrave = false, send }) {
 export function confirmRerun(counts, send) {
   const title = t("rerun_sure", { tasks: tasks(counts.tasks) });
   const body = h("p", t("rerun_help", { tasks: tasks(counts.may_have_executed) }));
-  form({ title, body, action: t("rerun_anyway"), isGrave: true, send });
+  form({ title, body, action: t("rerun_anyway"), isDestructive: true, send });
 }
 
 /** A button that ignores clicks while `act` is running. If `act` returns a string, that is shown as a notice. */
@@ -62,8 +62,8 @@ export function button(name, act, classes = "") {
     if (node.getAttribute("aria-busy")) return;
     node.setAttribute("aria-busy", "true");
     try {
-      const said = await act();
-      if (typeof said === "string") notice(said);
+      const message = await act();
+      if (typeof message === "string") notice(message);
     } catch (error) {
       notice(error.message, true);
     } finally {
@@ -73,9 +73,9 @@ export function button(name, act, classes = "") {
   return node;
 }
 
-export function copyButton(name, what) {
+export function copyButton(name, getText) {
   return button(name, async () => {
-    await copy(what());
+    await copy(getText());
     return t("copied");
   }, ".quiet");
 }
@@ -98,17 +98,17 @@ async function copy(content) {
  */
 export function changeLimit({ key, allowed, batch, done }) {
   const rate = h("input", { type: "number", min: "0.00001", max: "1000000", step: "any", name: "rate" });
-  const places = h("input", { type: "number", min: "1", step: "1", name: "concurrency" });
+  const concurrency = h("input", { type: "number", min: "1", step: "1", name: "concurrency" });
   const auto = h("input", { type: "checkbox", name: "auto" });
   auto.checked = Boolean(allowed?.auto);
   rate.value = allowed?.rate_per_s ?? "";
-  places.value = allowed?.concurrency ?? "";
+  concurrency.value = allowed?.concurrency ?? "";
   form({
     title: t("limit_of", { key }),
     body: [
       h("div.fields",
         h("label", t("rate_field"), rate),
-        h("label", t("concurrency_field"), places)),
+        h("label", t("concurrency_field"), concurrency)),
       h("label.toggle", auto, t("auto_field")),
       h("p.soft", t("limit_help")),
     ],
@@ -116,9 +116,9 @@ export function changeLimit({ key, allowed, batch, done }) {
     send: async () => {
       const next = auto.checked ? { auto: true, outage_timeout_s: allowed?.outage_timeout_s } : {};
       if (rate.value) next.rate_per_s = Number(rate.value);
-      if (places.value) next.concurrency = Number(places.value);
+      if (concurrency.value) next.concurrency = Number(concurrency.value);
       const limits = { [key]: Object.keys(next).length ? next : null };
-      await ask(path("batches", batch), { method: "PATCH", body: { limits } });
+      await fetchJSON(path("batches", batch), { method: "PATCH", body: { limits } });
       notice(t("limit_changed", { key }));
       done?.();
     },

@@ -49,23 +49,23 @@ export function show(node, isShown) {
  */
 export function list(parent, items, keyOf, make, fill, first = 0) {
   const known = parent.known ?? (parent.known = new Map());
-  const kept = new Set();
-  items.forEach((item, place) => {
-    let key = keyOf(item, place);
+  const usedKeys = new Set();
+  items.forEach((item, index) => {
+    let key = keyOf(item, index);
     // Items with duplicate keys still get separate children.
-    while (kept.has(key)) key += "·";
-    kept.add(key);
+    while (usedKeys.has(key)) key += "·";
+    usedKeys.add(key);
     let node = known.get(key);
     if (!node) {
       node = make(item);
       known.set(key, node);
     }
-    const there = parent.children[first + place] ?? null;
-    if (there !== node) parent.insertBefore(node, there);
-    fill?.(node, item, place);
+    const current = parent.children[first + index] ?? null;
+    if (current !== node) parent.insertBefore(node, current);
+    fill?.(node, item, index);
   });
   for (const [key, node] of known) {
-    if (kept.has(key)) continue;
+    if (usedKeys.has(key)) continue;
     node.remove();
     known.delete(key);
   }

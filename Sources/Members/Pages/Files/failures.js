@@ -1,5 +1,5 @@
 // Lists failures in groups of similar errors, each with an example task and a rerun button. Also lists warnings.
-import { ask, curl, path } from "./api.js";
+import { fetchJSON, curl, path } from "./api.js";
 import { button, copyButton } from "./dialog.js";
 import { attribute, h, list, show, text } from "./dom.js";
 import { count, time } from "./format.js";
@@ -23,29 +23,29 @@ export function failures(id, retry, tasks = {}) {
     const index = group.examples?.[0];
     const example = h("p.example");
     const address = index === undefined ? null : path("batches", group.batch ?? id, "tasks", index);
-    const made = h("li",
+    const item = h("li",
       h("strong.figure"),
       h("div.what", h("p.code"), h("p.message"), example, h("p.soft.small")),
       h("div.actions"));
-    const actions = made.lastChild;
-    const again = retry && !group.isRetried && button("", rerun, ".quiet");
+    const actions = item.lastChild;
+    const rerunButton = retry && !group.isRetried && button("", rerun, ".quiet");
     // Groups have no status, so use the example's. By default the coordinator reruns only the status `error`.
     async function rerun() {
-      const { state } = !id ? { state: "unknown" } : address ? await ask(address) : {};
+      const { state } = !id ? { state: "unknown" } : address ? await fetchJSON(address) : {};
       const status = ["unknown", "cancelled"].includes(state) && `error,${state}`;
-      return retry({ ...conditionOf(group), ...(status && { status }) }, made.alike);
+      return retry({ ...conditionOf(group), ...(status && { status }) }, item.alike);
     }
-    if (again) actions.append(again);
+    if (rerunButton) actions.append(rerunButton);
     if (address) open(example, actions, address, index);
-    made.again = again;
-    return made;
+    item.again = rerunButton;
+    return item;
   }
 
   async function open(line, actions, address, index) {
     const link = h("a", { href: address }, t("task_n", { n: count(index) }));
     line.append(retry ? link : link.textContent);
     try {
-      const { task } = retry ? await ask(address) : tasks[index];
+      const { task } = retry ? await fetchJSON(address) : tasks[index];
       line.append(" ", h("code", brief(task)));
       actions.append(copyButton(t("copy_curl"), () => curl(task)));
     } catch (error) {
@@ -55,9 +55,9 @@ export function failures(id, retry, tasks = {}) {
   }
 
   function fill(item, group) {
-    const [amount, what] = item.children;
-    const [code, message] = what.children;
-    const seen = what.lastChild;
+    const [amount, details] = item.children;
+    const [code, message] = details.children;
+    const seen = details.lastChild;
     item.alike = group.alike;
     text(amount, count(group.count));
     const hosts = group.hosts
@@ -79,24 +79,24 @@ export function failures(id, retry, tasks = {}) {
     show(item.again, group.hasButton);
   }
 
-  function update(answer, mayRetry = false) {
+  function update(response, mayRetry = false) {
     // A rerun covers every group with the same code and host, whatever its message, so only the largest of those groups
     // gets the button.
     const isAlike = (group, other) => group.code === other.code && (!group.host || group.host === other.host);
-    const shown = answer.groups.slice(0, shownGroups).map((group, place, all) => ({
+    const shown = response.groups.slice(0, shownGroups).map((group, index, all) => ({
       ...group,
-      alike: answer.groups.filter(other => isAlike(group, other)).reduce((sum, other) => sum + other.count, 0),
-      hasButton: mayRetry && all.findIndex(other => other.code === group.code && other.host === group.host) === place,
+      alike: response.groups.filter(other => isAlike(group, other)).reduce((sum, other) => sum + other.count, 0),
+      hasButton: mayRetry && all.findIndex(other => other.code === group.code && other.host === group.host) === index,
     }));
-    const failing = (answer.failing ?? []).slice(0, shownGroups).map(group => ({ ...group, isRetried: true }));
+    const failing = (response.failing ?? []).slice(0, shownGroups).map(group => ({ ...group, isRetried: true }));
     const key = group => [group.isRetried, group.code, group.host, group.http_status, group.message].join("\n");
     list(groups, [...failing, ...shown], key, make, fill);
-    const rest = answer.failed - shown.reduce((sum, group) => sum + group.count, 0);
-    const others = count(answer.groups.length - shown.length);
-    const command = id ? "ignareo errors ID" : `ignareo queue ${answer.name} errors`;
-    text(more, rest > 0 ? t("more_failures", { n: count(rest), groups: others, command }) : "");
-    show(more, rest > 0);
-    return answer.failed + failing.length;
+    const remaining = response.failed - shown.reduce((sum, group) => sum + group.count, 0);
+    const others = count(response.groups.length - shown.length);
+    const command = id ? "ignareo errors ID" : `ignareo queue ${response.name} errors`;
+    text(more, remaining > 0 ? t("more_failures", { n: count(remaining), groups: others, command }) : "");
+    show(more, remaining > 0);
+    return response.failed + failing.length;
   }
   return { node, update };
 }

@@ -1,6 +1,6 @@
 // A batch's activity charts: a bar chart of task outcomes, and below it a latency heat map with one row per host. Each
 // column covers a few seconds. Marks flag events, such as a node's death or a pause.
-import { axis, canvas, colour, gridLines, rateScale } from "./canvas.js";
+import { axis, canvas, color, gridLines, rateScale } from "./canvas.js";
 import { h, list, show, text } from "./dom.js";
 import { clockTime, count, milliseconds, share, time } from "./format.js";
 import { nameFitter } from "./names.js";
@@ -10,7 +10,7 @@ import { t } from "./texts.js";
 const rowHeight = 20;
 /** The pixels above the bars that are reserved for the dots on top of the event marks. */
 const headroom = 18;
-const ends = outcomes.slice(0, 4);
+const finalOutcomes = outcomes.slice(0, 4);
 
 /** Some tasks have neither a host nor a rate limit key. */
 const nameOf = host => host?.host ?? t("no_host_named");
@@ -18,10 +18,10 @@ const nameOf = host => host?.host ?? t("no_host_named");
 /** Maps a latency in milliseconds to a logarithmic scale from 0 (1 ms or less) to 1 (100 s or more). */
 const depth = value => Math.min(1, Math.max(0, Math.log10(Math.max(value, 1)) / 5));
 
-function mixed(value) {
-  const place = depth(value) * 4;
-  const step = Math.min(3, Math.floor(place));
-  return `color-mix(in oklab, ${colour("heat-" + (step + 1))} ${(place - step) * 100}%, ${colour("heat-" + step)})`;
+function heatColor(value) {
+  const position = depth(value) * 4;
+  const step = Math.min(3, Math.floor(position));
+  return `color-mix(in oklab, ${color("heat-" + (step + 1))} ${(position - step) * 100}%, ${color("heat-" + step)})`;
 }
 
 export function activity(context) {
@@ -33,28 +33,28 @@ export function activity(context) {
   const timeOf = column =>
     new Date(Date.parse(data.until) - (data.columns - column) * data.column_s * 1000).toISOString();
 
-  const above = canvas(context, {
+  const outcomeChart = canvas(context, {
     label: t("outcomes_chart"),
     height: () => 92,
-    draw: (pen, width, height) => drawOutcomes(pen, width, height, data, top, column => x(column, width), columns()),
+    draw: (ctx, width, height) => drawOutcomes(ctx, width, height, data, top, column => x(column, width), columns()),
     cells: {
       hint: "",
-      at: px => columnAt(px, above),
+      at: px => columnAt(px, outcomeChart),
       move: (column, dx) => clamp(column === null ? data.columns - 1 : column + dx),
-      box: column => [x(column, above.node.clientWidth), 18, above.node.clientWidth / columns(), 73],
-      tell: column => outcomeWords(column),
+      box: column => [x(column, outcomeChart.node.clientWidth), 18, outcomeChart.node.clientWidth / columns(), 73],
+      describe: column => outcomeWords(column),
     },
   });
   // A heat map cell is encoded as row * 1000 + column.
-  const below = canvas(context, {
+  const heatMap = canvas(context, {
     label: t("heat_chart"),
     height: () => Math.max(1, data.hosts.length) * rowHeight,
-    draw: (pen, width) => drawHosts(pen, width, data, column => x(column, width), columns()),
+    draw: (ctx, width) => drawHosts(ctx, width, data, column => x(column, width), columns()),
     cells: {
       hint: "",
       at(px, py) {
         const line = Math.floor(py / rowHeight);
-        const column = columnAt(px, below);
+        const column = columnAt(px, heatMap);
         return column !== null && data.hosts[line] ? line * 1000 + column : null;
       },
       move(cell, dx, dy) {
@@ -63,10 +63,10 @@ export function activity(context) {
         return Math.min(data.hosts.length - 1, Math.max(0, line + dy)) * 1000 + clamp(column + dx);
       },
       box(cell) {
-        const wide = below.node.clientWidth;
+        const wide = heatMap.node.clientWidth;
         return [x(cell % 1000, wide), Math.floor(cell / 1000) * rowHeight + 1, wide / columns(), rowHeight - 3];
       },
-      tell: cell => hostWords(data.hosts[Math.floor(cell / 1000)], cell % 1000),
+      describe: cell => hostWords(data.hosts[Math.floor(cell / 1000)], cell % 1000),
     },
   });
   const clamp = column => Math.min(data.columns - 1, Math.max(first, column));
@@ -77,9 +77,11 @@ export function activity(context) {
 
   function outcomeWords(column) {
     const found = data.outcomes.find(entry => entry[0] === column);
-    const words = found ? ends.map((name, place) => [found[place + 1], t(name)]).filter(([value]) => value) : [];
-    const told = words.map(([value, name]) => `${count(value)} ${name}`).join(", ");
-    return `${time(timeOf(column))} · ${told || t("nothing_ended")}`;
+    const words = found
+      ? finalOutcomes.map((name, index) => [found[index + 1], t(name)]).filter(([value]) => value)
+      : [];
+    const summary = words.map(([value, name]) => `${count(value)} ${name}`).join(", ");
+    return `${time(timeOf(column))} · ${summary || t("nothing_ended")}`;
   }
   function hostWords(host, column) {
     const cell = host?.cells.find(entry => entry[0] === column);
@@ -98,8 +100,8 @@ export function activity(context) {
     h("span", `${t("p90_latency")} 1 ms`, h("i"), "100 s"),
     h("span", h("span.line"), t("share_failed")), h("span", h("span.none"), t("nothing_sent")));
   const node = h("div.activity",
-    h("div.side", h("span", t("finished_tasks")), rates.node), above.node, times.node, marks,
-    h("div.names", names), below.node,
+    h("div.side", h("span", t("finished_tasks")), rates.node), outcomeChart.node, times.node, marks,
+    h("div.names", names), heatMap.node,
     hostTimes.node, scale, others);
   const fitHosts = nameFitter(context, names, "li");
 
@@ -109,7 +111,7 @@ export function activity(context) {
     // Skip leading empty columns, so that a short batch also fills the chart's width.
     first = Math.max(0, Math.min(data.columns - 12, Math.min(...all) - 1));
     const make = host => h("li", { title: nameOf(host) }, nameOf(host));
-    list(names, data.hosts, (host, place) => `${nameOf(host)} ${place}`, make);
+    list(names, data.hosts, (host, index) => `${nameOf(host)} ${index}`, make);
     fitHosts();
     text(others, data.other_hosts ? t("other_hosts", { n: count(data.other_hosts) }) : "");
     list(marks, data.marks.slice(-4), mark => mark.at + mark.kind + (mark.node ?? ""), mark => h("li",
@@ -122,57 +124,57 @@ export function activity(context) {
     const range = rateScale(Math.max(0, ...sums) / data.column_s);
     top = range.top * data.column_s;
     rates.update(range.labels);
-    above.paint();
-    below.paint();
+    outcomeChart.paint();
+    heatMap.paint();
     return all.length > 0;
   }
   return { node, update };
 }
 
 /** `top` is the number of tasks in a bar of full height. */
-function drawOutcomes(pen, width, height, data, top, x, columns) {
-  const room = height - 1 - headroom;
+function drawOutcomes(ctx, width, height, data, top, x, columns) {
+  const plotHeight = height - 1 - headroom;
   const gap = width / columns > 4 ? 1 : 0;
-  gridLines(pen, width, headroom, height - 1);
+  gridLines(ctx, width, headroom, height - 1);
   for (const [column, ...values] of data.outcomes) {
     let y = height - 1;
-    values.forEach((value, place) => {
+    values.forEach((value, index) => {
       if (!value) return;
       // The minimum height keeps a single failure among thousands of tasks visible.
-      const tall = Math.max(place ? 2 : 1, (value / top) * room);
-      pen.fillStyle = colour("fill-" + ends[place]);
-      pen.fillRect(x(column), y - tall, width / columns - gap, tall);
+      const tall = Math.max(index ? 2 : 1, (value / top) * plotHeight);
+      ctx.fillStyle = color("fill-" + finalOutcomes[index]);
+      ctx.fillRect(x(column), y - tall, width / columns - gap, tall);
       y -= tall;
     });
   }
-  const begin = Date.parse(data.until) - data.columns * data.column_s * 1000;
+  const start = Date.parse(data.until) - data.columns * data.column_s * 1000;
   for (const mark of data.marks) {
-    const place = x((Date.parse(mark.at) - begin) / 1000 / data.column_s);
-    if (place < 0 || place > width) continue;
-    pen.fillStyle = colour(mark.kind === "node_died" ? "error" : "text");
-    pen.fillRect(Math.round(place), 6, 1, height - 6);
-    pen.beginPath();
-    pen.arc(Math.round(place) + 0.5, 6, 3.5, 0, 7);
-    pen.fill();
+    const position = x((Date.parse(mark.at) - start) / 1000 / data.column_s);
+    if (position < 0 || position > width) continue;
+    ctx.fillStyle = color(mark.kind === "node_died" ? "error" : "text");
+    ctx.fillRect(Math.round(position), 6, 1, height - 6);
+    ctx.beginPath();
+    ctx.arc(Math.round(position) + 0.5, 6, 3.5, 0, 7);
+    ctx.fill();
   }
 }
 
-function drawHosts(pen, width, data, x, columns) {
+function drawHosts(ctx, width, data, x, columns) {
   const wide = width / columns;
   const gap = wide > 4 ? 1 : 0;
   data.hosts.forEach((host, line) => {
     const y = line * rowHeight + 1;
-    pen.fillStyle = colour("panel");
-    pen.fillRect(0, y, width, rowHeight - 3);
+    ctx.fillStyle = color("panel");
+    ctx.fillRect(0, y, width, rowHeight - 3);
     for (const [column, , p90] of host.cells) {
-      pen.fillStyle = mixed(p90);
-      pen.fillRect(x(column), y, wide - gap, rowHeight - 3);
+      ctx.fillStyle = heatColor(p90);
+      ctx.fillRect(x(column), y, wide - gap, rowHeight - 3);
     }
-    pen.fillStyle = colour("error");
+    ctx.fillStyle = color("error");
     for (const [column, , , amount, failures] of host.cells) {
       if (!failures) continue;
       const tall = Math.max(2, (failures / amount) * (rowHeight - 3));
-      pen.fillRect(x(column), y + rowHeight - 3 - tall, wide - gap, 2);
+      ctx.fillRect(x(column), y + rowHeight - 3 - tall, wide - gap, 2);
     }
   });
 }

@@ -3,13 +3,13 @@
 import { networkFailed, request } from "./api.js";
 
 /** A line is truncated after about this many characters, because a result can be as large as 64 MiB. */
-const longestLine = 1 << 20;
+const maxLineLength = 1 << 20;
 
 /**
- * Calls `take(lines, size)` with the complete lines of each chunk and the number of characters read so far. Cancels the
- * request as soon as `take` returns false. Returns whether the response was read to its end.
+ * Calls `onLines(lines, size)` with the complete lines of each chunk and the number of characters read so far. Cancels
+ * the request as soon as `onLines` returns false. Returns whether the response was read to its end.
  */
-export async function readLines(address, signal, take) {
+export async function readLines(address, signal, onLines) {
   const response = await request(address, { signal, cache: "no-store" });
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let partial = "";
@@ -20,9 +20,9 @@ export async function readLines(address, signal, take) {
     if (done) return true;
     size += value.length;
     const lines = value.split("\n");
-    lines[0] = partial.length < longestLine ? partial + lines[0] : partial;
+    lines[0] = partial.length < maxLineLength ? partial + lines[0] : partial;
     partial = lines.pop();
-    if (lines.length && !take(lines, size)) {
+    if (lines.length && !onLines(lines, size)) {
       reader.cancel().catch(() => {});
       return false;
     }

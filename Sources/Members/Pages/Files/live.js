@@ -1,13 +1,13 @@
 // Maintains `live`, the cluster's current state, from the coordinator's server-sent events (`GET /events`). All views
 // share this one stream. Each event's JSON payload is called a frame.
-import { ask, path, route } from "./api.js";
+import { fetchJSON, path, route } from "./api.js";
 
 const watchers = new Set();
 
 /** `state` is the connection's state: "begin", "live" or "broken". The cluster data comes from the coordinator. */
 export const live = {
   state: "begin",
-  heardAt: 0,
+  lastFrameAt: 0,
   at: null,
   cluster: null,
   tasks: null,
@@ -27,60 +27,60 @@ export const live = {
 };
 
 /** The stream counts as broken after this many milliseconds without a frame. */
-const silence = 3000;
+const silenceTimeout = 3000;
 /**
  * Milliseconds to wait before leaving a standby coordinator, because a load balancer needs several health checks to
  * stop routing requests to it.
  */
-const standbyPatience = 10000;
-const ratesKept = 60;
+const standbyTimeout = 10000;
+const maxRates = 60;
 let source = null;
 let retry = 0;
-let pause = 1000;
+let backoff = 1000;
 let nextTry = 0;
 let standby = null;
 let sums = { seconds: 0, results: 0 };
 
-/** Calls `body` on changes, at most four times a second while the tab is visible. Returns an unsubscribe function. */
-export function watch(body) {
-  watchers.add(body);
-  if (live.state !== "begin") body(live);
-  return () => watchers.delete(body);
+/** Calls `callback` on changes, at most 4 times a second while the tab is visible. Returns an unsubscribe function. */
+export function watch(callback) {
+  watchers.add(callback);
+  if (live.state !== "begin") callback(live);
+  return () => watchers.delete(callback);
 }
 
-let painted = 0;
+let notifiedAt = 0;
 let isWaiting = false;
 function changed() {
   if (isWaiting) return;
   isWaiting = true;
-  const rest = Math.max(0, 250 - (performance.now() - painted));
+  const delay = Math.max(0, 250 - (performance.now() - notifiedAt));
   setTimeout(() => {
     isWaiting = false;
-    painted = performance.now();
-    for (const body of watchers) body(live);
-  }, rest);
+    notifiedAt = performance.now();
+    for (const callback of watchers) callback(live);
+  }, delay);
 }
 
 export function start() {
-  document.addEventListener("visibilitychange", begin);
-  begin();
+  document.addEventListener("visibilitychange", syncVisibility);
+  syncVisibility();
   setInterval(() => {
-    if (document.hidden || performance.now() - live.heardAt < silence) return;
+    if (document.hidden || performance.now() - live.lastFrameAt < silenceTimeout) return;
     live.state = "broken";
     changed();
     // The connection may have dropped silently, for example when a laptop switches networks.
     if (source && performance.now() > nextTry) {
-      nextTry = performance.now() + pause;
-      pause = Math.min(pause * 2, 8000);
+      nextTry = performance.now() + backoff;
+      backoff = Math.min(backoff * 2, 8000);
       open();
     }
   }, 1000);
 }
 
 /** Closes the stream while the tab is hidden. When the tab is visible, reopens it and restarts the timeout. */
-function begin() {
+function syncVisibility() {
   if (document.hidden) return close();
-  live.heardAt = performance.now();
+  live.lastFrameAt = performance.now();
   open();
 }
 
@@ -100,20 +100,20 @@ function open() {
     } catch {
       return; // Ignore a malformed frame instead of breaking the page.
     }
-    live.heardAt = performance.now();
+    live.lastFrameAt = performance.now();
     live.state = "live";
-    pause = 1000;
+    backoff = 1000;
     standby = null;
-    take(frame);
+    applyFrame(frame);
     changed();
   };
   source.onerror = () => {
     // Reconnect manually: `EventSource` gives up after one error response, such as from a starting coordinator.
     close();
     // `EventSource` does not expose the error. A regular request detects an expired login or a standby.
-    ask(path("status")).then(followActive).catch(() => {});
-    retry = setTimeout(open, pause);
-    pause = Math.min(pause * 2, 3000);
+    fetchJSON(path("status")).then(followActive).catch(() => {});
+    retry = setTimeout(open, backoff);
+    backoff = Math.min(backoff * 2, 3000);
   };
 }
 
@@ -124,12 +124,12 @@ function open() {
 function followActive(status) {
   const active = status.standby && /^https?:\/\//.test(status.active) ? status.active : null;
   if (standby?.active !== active) standby = { active, since: performance.now() };
-  if (!active || performance.now() - standby.since < standbyPatience) return;
+  if (!active || performance.now() - standby.since < standbyTimeout) return;
   location.assign(active + route(location.pathname) + location.search);
 }
 
 /** Applies a frame to `live`. A `full` frame replaces the state; other frames contain only changes. */
-export function take(frame) {
+export function applyFrame(frame) {
   if (frame.full) {
     live.batches = { count: 0, rows: new Map(), order: [] };
     [live.nodes, live.usage, live.names, live.waiting, live.problems] = [[], [], [], {}, []];
@@ -142,23 +142,23 @@ export function take(frame) {
   live.problemsOmitted = frame.problems_omitted ?? live.problemsOmitted;
   live.segments = frame.segments ?? live.segments;
   if (frame.rate_per_s !== undefined) live.rate = frame.rate_per_s;
-  if (!frame.full) takeRate();
-  if (frame.names) takeNames(frame.names);
+  if (!frame.full) sampleRate();
+  if (frame.names) applyNames(frame.names);
   for (const node of frame.nodes ?? []) live.nodes[node[0]] = node;
   for (const [slot, severity, rate, cpu, memory] of frame.usage ?? []) {
     live.usage[slot] = { severity, rate, cores: cpu && cpu / 100, memory: memory && memory * 1e6 };
   }
-  if (frame.batches) takeBatches(frame.batches);
+  if (frame.batches) applyBatches(frame.batches);
 }
 
-function takeNames(names) {
+function applyNames(names) {
   if (Array.isArray(names)) live.names = names;
-  else for (const [place, name] of Object.entries(names)) live.names[place] = name;
+  else for (const [slot, name] of Object.entries(names)) live.names[slot] = name;
   // A null name means that the node was removed and its slot is free.
-  live.names.forEach((name, place) => name === null && (live.nodes[place] = live.usage[place] = null));
+  live.names.forEach((name, slot) => name === null && (live.nodes[slot] = live.usage[slot] = null));
 }
 
-function takeBatches({ count, rows = [], gone = [] }) {
+function applyBatches({ count, rows = [], gone = [] }) {
   const batches = live.batches;
   if (count !== undefined) batches.count = count;
   for (const id of gone) batches.rows.delete(id);
@@ -171,11 +171,11 @@ function takeBatches({ count, rows = [], gone = [] }) {
 }
 
 /** Averages the per-second rates into one sample every five seconds, matching the history in the first frame. */
-function takeRate() {
+function sampleRate() {
   sums.seconds += 1;
   sums.results += live.rate;
   if (sums.seconds < 5) return;
-  live.rates = [...live.rates, sums.results / sums.seconds].slice(-ratesKept);
+  live.rates = [...live.rates, sums.results / sums.seconds].slice(-maxRates);
   sums = { seconds: 0, results: 0 };
 }
 

@@ -1,9 +1,9 @@
 // The nodes page and the page of a single node: each cluster member's state and load, and the evidence for any problem,
 // such as which members suspect it of having failed.
 import { may } from "./access.js";
-import { ask, path, poll } from "./api.js";
+import { fetchJSON, path, poll } from "./api.js";
 import { nodeCells } from "./cells.js";
-import { form, notice, trouble } from "./dialog.js";
+import { form, notice, errorBanner } from "./dialog.js";
 import { attribute, h, list, show, table, text } from "./dom.js";
 import { expiry } from "./expiry.js";
 import { bytes, cores, count, milliseconds, rate, since, span } from "./format.js";
@@ -12,7 +12,7 @@ import { outdatedText } from "./problems.js";
 import { resourceCharts } from "./resources.js";
 import { t } from "./texts.js";
 
-const onePage = 50;
+const pageSize = 50;
 const states = ["alive", "suspect", "dead", "left"];
 const orders = ["trouble", "name", "cpu", "memory"];
 const columns = () => ({
@@ -29,18 +29,18 @@ export function condition(member) {
 
 export function nodes(context, name) {
   const cells = nodeCells(context);
-  const verdict = h("h1");
+  const headline = h("h1");
   const outdated = h("p.soft.outdated");
-  const problem = trouble();
+  const banner = errorBanner();
   const search = h("input", { type: "search", "aria-label": t("find_node"), placeholder: t("find_node") });
   // The page accepts the same query parameters as the API, such as /nodes?state=dead.
-  const given = new URLSearchParams(location.search);
+  const params = new URLSearchParams(location.search);
   const state = h("select", { "aria-label": t("state") }, h("option", { value: "" }, t("any_state")),
     states.map(word => h("option", { value: word }, t(word))));
-  state.value = given.get("state") ?? "";
+  state.value = params.get("state") ?? "";
   const order = h("select", { "aria-label": t("order") },
     orders.map(word => h("option", { value: word }, t("order_" + word))));
-  order.value = orders.includes(given.get("order")) ? given.get("order") : orders[0];
+  order.value = orders.includes(params.get("order")) ? params.get("order") : orders[0];
   const charts = resourceCharts(context);
   const wide = ["running", "queued", "rate", "disk", "failed", "lag", "rtt"];
   const numbers = [...wide, "cpu", "memory"];
@@ -51,11 +51,11 @@ export function nodes(context, name) {
   const range = h("span.soft");
   // The cursor at which each visited page starts. The last entry is the current page.
   let pages = [""];
-  let following = null;
-  search.value = name ?? given.get("find") ?? "";
+  let nextCursor = null;
+  search.value = name ?? params.get("find") ?? "";
 
   const back = h("button.quiet", { type: "button", onclick: () => pages.pop() && refresh() }, t("previous"));
-  const next = h("button.quiet", { type: "button", onclick: () => pages.push(following) && refresh() }, t("next"));
+  const next = h("button.quiet", { type: "button", onclick: () => pages.push(nextCursor) && refresh() }, t("next"));
   search.addEventListener("input", choose);
   state.addEventListener("change", choose);
   order.addEventListener("change", choose);
@@ -63,32 +63,32 @@ export function nodes(context, name) {
   function choose() {
     const chosen = { find: search.value.trim(), state: state.value, order: order.selectedIndex > 0 && order.value };
     for (const [key, value] of Object.entries(chosen)) {
-      if (value) given.set(key, value);
-      else given.delete(key);
+      if (value) params.set(key, value);
+      else params.delete(key);
     }
-    if (!name) history.replaceState(null, "", path("nodes") + (String(given) && `?${given}`));
+    if (!name) history.replaceState(null, "", path("nodes") + (String(params) && `?${params}`));
     pages = [""];
     refresh();
   }
 
-  function begin(member) {
-    const made = make();
-    const { parts } = made;
+  function makeRow(member) {
+    const row = make();
+    const { parts } = row;
     parts.name.append(h("a", { href: path("nodes", member.name) }, member.name), h("small"));
     parts.state.append(h("span.state"));
     parts.running.append(h("span"), h("span.wide.soft"));
     parts.actions.append(
       h("button.quiet", { type: "button", onclick: () => drain(member.name) }, t("drain")));
-    made.evidence = h("div.evidence");
-    made.under = h("tr.more", h("td", { colspan: Object.keys(parts).length }, made.evidence));
-    const group = h("tbody", made);
-    group.row = made;
+    row.evidence = h("div.evidence");
+    row.under = h("tr.more", h("td", { colspan: Object.keys(parts).length }, row.evidence));
+    const group = h("tbody", row);
+    group.row = row;
     return group;
   }
 
   function fillRow(group, member) {
-    const made = group.row;
-    const { parts } = made;
+    const row = group.row;
+    const { parts } = row;
     const word = condition(member);
     const tags = Object.entries(member.tags ?? {}).map(pair => pair.join("="));
     if (member.role !== "node") tags.unshift(t(member.standby ? "role_standby" : "role_" + member.role));
@@ -109,44 +109,44 @@ export function nodes(context, name) {
     text(parts.rtt, milliseconds(member.rtt_ms));
     const canDrain = may("operate") && member.role === "node" && member.state === "alive" && !member.draining;
     show(parts.actions.firstChild, canDrain);
-    const told = evidence(member, name === member.name);
-    list(made.evidence, told, ([kind], place) => kind + place, ([kind]) => h("p." + kind), (line, [, words, link]) => {
+    const lines = evidence(member, name === member.name);
+    list(row.evidence, lines, ([kind], index) => kind + index, ([kind]) => h("p." + kind), (line, [, words, link]) => {
       if (!link) return text(line, words);
       if (!line.firstChild) line.append(h("a", { target: "_blank", rel: "noreferrer" }, words));
       attribute(line.firstChild, "href", link);
     });
-    if (told.length && !made.under.isConnected) group.append(made.under);
-    else if (!told.length) made.under.remove();
+    if (lines.length && !row.under.isConnected) group.append(row.under);
+    else if (!lines.length) row.under.remove();
   }
 
   /** Fetches the one member that the URL's path names, or else a page of the members that match the filters. */
-  async function look(signal) {
+  async function load(signal) {
     if (name && search.value === name && !state.value) {
-      const member = await ask(path("nodes", name), { signal });
-      text(verdict, t("node_is", { node: name, state: t(condition(member)) }));
+      const member = await fetchJSON(path("nodes", name), { signal });
+      text(headline, t("node_is", { node: name, state: t(condition(member)) }));
       charts.update(member);
       return { nodes: [member], count: 1 };
     }
     show(charts.node, false);
-    const query = new URLSearchParams([...given, ["limit", onePage]]);
+    const query = new URLSearchParams([...params, ["limit", pageSize]]);
     query.set("order", order.value);
     if (pages.at(-1)) query.set("after", pages.at(-1));
-    const answer = await ask(`${path("nodes")}?${query}`, { signal });
-    text(verdict, judged(answer));
-    return answer;
+    const response = await fetchJSON(`${path("nodes")}?${query}`, { signal });
+    text(headline, healthSummary(response));
+    return response;
   }
 
   const refresh = poll(context, 2, async signal => {
-    const answer = await look(signal);
-    following = answer.next;
+    const response = await load(signal);
+    nextCursor = response.next;
     show(page, true);
-    problem.says(null);
-    list(groups, answer.nodes, member => member.name, begin, fillRow, 2);
-    const first = (pages.length - 1) * onePage;
-    const [from, to] = [answer.nodes.length && first + 1, first + answer.nodes.length];
-    text(range, t("range", { from: count(from), to: count(to), n: count(answer.count) }));
+    banner.setError(null);
+    list(groups, response.nodes, member => member.name, makeRow, fillRow, 2);
+    const first = (pages.length - 1) * pageSize;
+    const [from, to] = [response.nodes.length && first + 1, first + response.nodes.length];
+    text(range, t("range", { from: count(from), to: count(to), n: count(response.count) }));
     back.disabled = pages.length === 1;
-    next.disabled = !following;
+    next.disabled = !nextCursor;
   });
   function drain(name) {
     form({
@@ -154,13 +154,13 @@ export function nodes(context, name) {
       body: h("p", t("drain_help")),
       action: t("drain"),
       async send() {
-        await ask(path("nodes", name, "drain"), { method: "POST" });
+        await fetchJSON(path("nodes", name, "drain"), { method: "POST" });
         notice(t("drains", { node: name }));
         refresh();
       },
     });
   }
-  context.failed = problem.says;
+  context.failed = banner.setError;
   context.watch(() => {
     cells.update();
     show(text(outdated, outdatedText()), !name && outdated.textContent !== "");
@@ -170,30 +170,30 @@ export function nodes(context, name) {
   const tiles = h("section", cells.node);
   const members = h("section.members", h("div.heading", search, state, order, range, h("div.pager", back, next)), node);
   const page = h("div",
-    h("section.verdict", verdict, outdated),
+    h("section.verdict", headline, outdated),
     name ? [members, charts.node, tiles] : [tiles, members]);
   show(page, false);
-  return h("div", problem.node, page);
+  return h("div", banner.node, page);
 }
 
 /** The headline, which counts all nodes. The event stream supplies the unhealthy nodes that are not on this page. */
-function judged({ cluster: { alive, suspect, dead }, nodes }) {
+function healthSummary({ cluster: { alive, suspect, dead }, nodes }) {
   const hasExpired = ({ certificate_expires_at: at }) => at && expiry({ kind: "member", expires_at: at }).hasExpired;
   const faulty = nodes.filter(member => member.role === "node" && ["alive", "ejected"].includes(condition(member)))
     .filter(member => member.problem || hasExpired(member)).map(member => member.name);
   const unlisted = live.nodes.filter(node => node?.[1] === 0 && live.usage[node[0]]?.severity)
     .map(([slot]) => live.names[slot]).filter(name => !nodes.some(member => member.name === name));
   const slow = live.nodes.length ? nodeCounts()[1] : 0;
-  const ill = slow + suspect + dead + faulty.length + unlisted.length;
-  const said = ill === 1 ? "one_ill" : ill ? "n_ill" : alive ? "all_nodes_well" : "no_nodes";
-  return t(said, { n: count(ill || alive), all: count(alive + suspect + dead) });
+  const unhealthy = slow + suspect + dead + faulty.length + unlisted.length;
+  const textKey = unhealthy === 1 ? "one_ill" : unhealthy ? "n_ill" : alive ? "all_nodes_well" : "no_nodes";
+  return t(textKey, { n: count(unhealthy || alive), all: count(alive + suspect + dead) });
 }
 
 /**
  * The details about a member's health, as `[kind, text, link]` lines. `kind` is a CSS class: "against" for a sign of
  * failure, "for" for a sign of life. General information is included only on the member's own page.
  */
-function evidence(member, isAsked) {
+function evidence(member, isOwnPage) {
   const lines = [];
   const word = condition(member);
   if (word === "dead") {
@@ -214,13 +214,13 @@ function evidence(member, isAsked) {
   if (member.problem) lines.push(["advice", member.problem]);
   for (const [kind, at] of [["member", member.certificate_expires_at], ["ca", member.ca_expires_at]]) {
     const { level, detail } = at ? expiry({ member: member.name, kind, expires_at: at }) : {};
-    if (level || (at && isAsked)) lines.push([level ? "against" : "advice", detail]);
+    if (level || (at && isOwnPage)) lines.push([level ? "against" : "advice", detail]);
   }
-  if (!isAsked) return lines;
+  if (!isOwnPage) return lines;
   const missing = member.missing_features?.join("; ");
   if (missing) lines.push(["against", t("missing_features", { features: missing })]);
-  const facts = [member.http && `HTTP ${member.http}`, member.gossip && `gossip ${member.gossip}`, member.version];
-  lines.push(["advice", facts.filter(Boolean).join(" · ")]);
+  const details = [member.http && `HTTP ${member.http}`, member.gossip && `gossip ${member.gossip}`, member.version];
+  lines.push(["advice", details.filter(Boolean).join(" · ")]);
   if (member.task_types) lines.push(["advice", `${t("task_types")}: ${member.task_types.join(", ")}`]);
   if (member.role === "node" && member.state === "alive" && member.http) {
     lines.push(["link", t("its_tasks"), `${location.protocol}//${member.http}/tasks?state=running&limit=100`]);

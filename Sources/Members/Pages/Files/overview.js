@@ -4,7 +4,7 @@ import { path } from "./api.js";
 import { batchTable } from "./batchtable.js";
 import { rateScale, timeChart } from "./canvas.js";
 import { nodeCells } from "./cells.js";
-import { copyButton, trouble } from "./dialog.js";
+import { copyButton, errorBanner } from "./dialog.js";
 import { h, show, text } from "./dom.js";
 import { count, rate } from "./format.js";
 import { live } from "./live.js";
@@ -15,7 +15,7 @@ import { submit } from "./submit.js";
 import { t } from "./texts.js";
 
 export function overview(context) {
-  const verdict = problems(context);
+  const headline = problems(context);
   const totals = sum();
   const line = timeChart(context, t("rate_chart"), () => live.rates, rateScale);
   const now = h("strong.figure");
@@ -32,20 +32,20 @@ export function overview(context) {
     h("section", { "aria-label": t("tasks") }, totals.node),
     h("section.throughput", h("div.heading", h("h2", t("throughput")), now, idle), line.node),
     h("section", h("div.heading", h("h2", t("batches")), shown, toQueues, more("batches")), batches.node, storage));
-  const problem = trouble();
+  const banner = errorBanner();
   const page = h("div",
-    verdict.node, first, work,
+    headline.node, first, work,
     h("section", h("div.heading", h("h2", t("nodes")), more("nodes")), cells.node));
   show(page, false);
 
   context.watch(() => {
-    problem.says(live.tasks ? null : new Error(t("unreachable")));
+    banner.setError(live.tasks ? null : new Error(t("unreachable")));
     show(page, live.tasks !== null);
     if (!live.tasks) return;
     const isEmpty = live.batches.count === 0 && !live.tasks.total;
     show(first, isEmpty && may("submit"));
     show(work, !isEmpty);
-    verdict.update(isEmpty);
+    headline.update(isEmpty);
     if (!isEmpty) {
       totals.update(live.tasks, live.waiting);
       text(now, rate(live.rate));
@@ -60,7 +60,7 @@ export function overview(context) {
     }
     cells.update();
   });
-  return h("div", problem.node, page);
+  return h("div", banner.node, page);
 }
 
 /** The empty state, which explains how to submit the first batch. */

@@ -3,7 +3,7 @@ import { h, text } from "./dom.js";
 import { t } from "./texts.js";
 
 export const pageSize = 50;
-const typingPause = 250;
+const debounceDelay = 250;
 
 /**
  * `filters` maps query parameter names to form fields. `load({ cursor, signal, report })` renders one page and returns
@@ -14,13 +14,13 @@ export function paging(context, filters, load) {
   const query = new URLSearchParams(location.search);
   /** The cursor at which each visited page starts. The last entry is the current page. */
   let cursors = history.state?.cursors ?? [null];
-  let following = null;
+  let nextCursor = null;
   let pending = null;
   let note = null;
   let typing = 0;
   const status = h("span.soft.note", { role: "status" });
-  const back = h("button.quiet", { type: "button", onclick: () => turn(cursors.slice(0, -1)) }, t("previous"));
-  const next = h("button.quiet", { type: "button", onclick: () => turn([...cursors, following]) }, t("next"));
+  const back = h("button.quiet", { type: "button", onclick: () => goToPage(cursors.slice(0, -1)) }, t("previous"));
+  const next = h("button.quiet", { type: "button", onclick: () => goToPage([...cursors, nextCursor]) }, t("next"));
   back.disabled = next.disabled = true;
 
   async function reload() {
@@ -30,16 +30,16 @@ export function paging(context, filters, load) {
     try {
       const page = await load({ cursor: cursors.at(-1), signal, report: words => text(status, words) });
       if (signal.aborted) return;
-      following = page.next;
+      nextCursor = page.next;
       note = page.note;
       updateNote();
       status.classList.remove("bad");
     } catch (error) {
       if (signal.aborted) return;
-      following = note = null;
+      nextCursor = note = null;
       text(status, error.message).classList.add("bad");
     }
-    next.disabled = following === null;
+    next.disabled = nextCursor === null;
     pending = null;
   }
 
@@ -47,9 +47,9 @@ export function paging(context, filters, load) {
     if (note) text(status, cursors.length > 1 ? `${t("page_n", { n: cursors.length })} · ${note()}` : note());
   }
 
-  function turn(to) {
+  function goToPage(to) {
     cursors = to;
-    following = note = null;
+    nextCursor = note = null;
     next.disabled = true;
     const chosen = new URLSearchParams(Object.entries(filters).map(([name, field]) => [name, field.value.trim()])
       .filter(([, value]) => value));
@@ -63,7 +63,7 @@ export function paging(context, filters, load) {
     const isMenu = field.tagName === "SELECT";
     field.addEventListener(isMenu ? "change" : "input", () => {
       clearTimeout(typing);
-      typing = setTimeout(() => turn([null]), isMenu ? 0 : typingPause);
+      typing = setTimeout(() => goToPage([null]), isMenu ? 0 : debounceDelay);
     });
   }
   context.atEnd(() => {
@@ -75,7 +75,7 @@ export function paging(context, filters, load) {
     reload,
     updateNote,
     isLoading: () => pending !== null,
-    isLastPage: () => following === null,
+    isLastPage: () => nextCursor === null,
   };
 }
 

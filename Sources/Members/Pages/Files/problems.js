@@ -1,5 +1,5 @@
 // Displays the coordinator's list of problems: the overview's headline, and the list below it.
-import { ask, path, poll } from "./api.js";
+import { fetchJSON, path, poll } from "./api.js";
 import { shortID } from "./batchtable.js";
 import { attribute, h, list, show, text } from "./dom.js";
 import { expiry } from "./expiry.js";
@@ -15,22 +15,22 @@ export function problems(context) {
   const headline = h("span");
   const items = problemList();
   /** The full list, or null until the user requests it. The event stream carries only the worst problems. */
-  let whole = null;
+  let fullList = null;
   const more = h("button.quiet.more", { type: "button", onclick: showAll });
 
   function showAll() {
-    whole = live.problems;
+    fullList = live.problems;
     poll(context, 3, async signal => {
-      ({ problems: whole } = await ask(path("problems"), { signal }));
+      ({ problems: fullList } = await fetchJSON(path("problems"), { signal }));
     });
   }
 
   function update(isEmpty) {
     const worst = live.problems.find(({ severity }) => severity !== "info");
     sign.className = "sign " + (worst ? levels[worst.severity] : "good");
-    text(headline, worst ? headlineOf(worst) : calmHeadline(isEmpty));
-    items.update([...(whole && live.problemsOmitted ? whole : live.problems), ...outdated()]);
-    show(text(more, t("more_problems", { n: count(live.problemsOmitted) })), live.problemsOmitted > 0 && !whole);
+    text(headline, worst ? headlineOf(worst) : healthyHeadline(isEmpty));
+    items.update([...(fullList && live.problemsOmitted ? fullList : live.problems), ...outdated()]);
+    show(text(more, t("more_problems", { n: count(live.problemsOmitted) })), live.problemsOmitted > 0 && !fullList);
   }
   return { node: h("section.verdict", h("h1", sign, headline), items.node, more), update };
 }
@@ -60,16 +60,16 @@ function write(paragraph, words) {
   paragraph.replaceChildren(...words.split("`").map((part, index) => (index % 2 ? h("code", part) : part)));
 }
 
-function calmHeadline(isEmpty) {
+function healthyHeadline(isEmpty) {
   if (isEmpty) return t(live.nodes.some(node => node?.[1] === 0) ? "ready" : "ready_no_nodes");
   const isLimited = live.problems.some(({ kind }) => kind === "limit");
   return t(isLimited ? "well_limited" : live.tasks.running + live.tasks.queued ? "well" : "well_done");
 }
 
 /** The problem's key in `chineseProblems`. */
-function topic({ kind, state, cause, in_doubt: doubt }) {
+function topic({ kind, state, cause, in_doubt: isInDoubt }) {
   if (kind === "node") return state;
-  return kind === "queue_full" ? `full_${cause}` : doubt ? "in_doubt" : kind;
+  return kind === "queue_full" ? `full_${cause}` : isInDoubt ? "in_doubt" : kind;
 }
 
 function headlineOf(problem) {

@@ -1,13 +1,13 @@
 // The page of one queue: its problems and statistics, its dead letters (failed tasks that are kept for a retry), and
 // its segments (the batches that store its tasks).
 import { mayChange } from "./access.js";
-import { ask, path, poll } from "./api.js";
-import { button, confirmRerun, notice, trouble } from "./dialog.js";
+import { fetchJSON, path, poll } from "./api.js";
+import { button, confirmRerun, notice, errorBanner } from "./dialog.js";
 import { attribute, h, list, show, table, text } from "./dom.js";
 import { failures } from "./failures.js";
 import { bytes, count, tasks, time } from "./format.js";
 import { problemList } from "./problems.js";
-import { pauseButton, queueFigures, queueState } from "./queues.js";
+import { pauseButton, queueStatistics, queueState } from "./queues.js";
 import { sum } from "./sum.js";
 import { t } from "./texts.js";
 
@@ -18,10 +18,10 @@ const scanPauseFactor = 10;
 export function queue(context, name) {
   const state = h("span.state", { role: "status" });
   const about = h("p.soft.about");
-  const problem = trouble();
-  const troubles = problemList({ hasLinks: false });
+  const problem = errorBanner();
+  const problemItems = problemList({ hasLinks: false });
   const totals = sum();
-  const facts = h("dl.figures");
+  const stats = h("dl.figures");
   const pause = pauseButton(() => refresh());
   const dead = deadLetters(context, name, () => refresh());
   const segments = segmentTable();
@@ -31,30 +31,30 @@ export function queue(context, name) {
     queueState(state, queue, listed);
     const notes = [t("since", { time: time(queue.created_at) }), queue.owner, queue.hold && t("queue_held")];
     text(about, notes.filter(Boolean).join(" · "));
-    troubles.update(problems);
+    problemItems.update(problems);
     totals.update(queue);
-    const { oldest, unacknowledged, refusals, dead: letters } = queueFigures(queue);
+    const { oldest, unacknowledged, refusals, dead: deadCount } = queueStatistics(queue);
     const dropped = count(queue.dead_letters_dropped ?? 0);
-    const figures = { oldest, unacknowledged, refusals, dead: letters, dropped };
-    list(facts, Object.entries(figures), ([key]) => key, ([key]) => h("div", h("dt", t("column_" + key)), h("dd")),
+    const values = { oldest, unacknowledged, refusals, dead: deadCount, dropped };
+    list(stats, Object.entries(values), ([key]) => key, ([key]) => h("div", h("dt", t("column_" + key)), h("dd")),
       (item, [, value]) => text(item.lastChild, value));
     pause.update(queue);
     dead.update(queue);
     segments.update(queue.segments);
   }
 
-  context.failed = error => problem.says(error.status === 404 ? new Error(t("no_queue", { name })) : error);
+  context.failed = error => problem.setError(error.status === 404 ? new Error(t("no_queue", { name })) : error);
   context.title(name);
   const refresh = poll(context, 2, async signal => {
     const [queue, listed] =
-      await Promise.all([ask(path("queues", name), { signal }), ask(path("problems"), { signal })]);
+      await Promise.all([fetchJSON(path("queues", name), { signal }), fetchJSON(path("problems"), { signal })]);
     fill(queue, listed);
-    problem.says(null);
+    problem.setError(null);
     show(page, true);
   });
   const page = h("div", { hidden: true },
     h("section.head", h("div.title", h("h1", name), state), h("div.actions", pause.node, dead.buttons)),
-    about, troubles.node, h("section", totals.node, facts), dead.node, segments.node);
+    about, problemItems.node, h("section", totals.node, stats), dead.node, segments.node);
   return h("div", problem.node, page);
 }
 
@@ -64,8 +64,8 @@ function deadLetters(context, name, done) {
   const node = h("section", { hidden: true }, h("h2", t("column_dead")), groups.node);
   const [failed, unknown] = ["error", "unknown"].map(status => button("", () => retry({ status })));
   failed.hidden = unknown.hidden = true;
-  const left = new AbortController();
-  context.atEnd(() => left.abort());
+  const controller = new AbortController();
+  context.atEnd(() => controller.abort());
   /** The counts at the last scan, and the earliest time for the next. */
   let scanned = null;
   let nextScan = 0;
@@ -78,10 +78,11 @@ function deadLetters(context, name, done) {
     try {
       const none = { failed: 0, unknown: 0, groups: [] };
       const address = path("queues", name, "errors");
-      fill(queue.dead_letters ? await ask(address, { signal: left.signal, scans: true }) : none, mayChange(queue));
+      fill(queue.dead_letters ? await fetchJSON(address, { signal: controller.signal, scans: true }) : none,
+        mayChange(queue));
       scanned = counts;
     } catch (error) {
-      if (!left.signal.aborted) notice(error.message, true);
+      if (!controller.signal.aborted) notice(error.message, true);
     }
     nextScan = performance.now() + scanPauseFactor * (performance.now() - start);
   }
@@ -95,10 +96,10 @@ function deadLetters(context, name, done) {
 
   async function retry(condition) {
     const query = new URLSearchParams(condition);
-    const counts = await ask(`${path("queues", name, "retryable")}?${query}`, { scans: true });
+    const counts = await fetchJSON(`${path("queues", name, "retryable")}?${query}`, { scans: true });
     if (counts.tasks === 0) return t("nothing_to_retry");
     async function send() {
-      const result = await ask(`${path("queues", name, "retry")}?${query}`, { method: "POST", scans: true });
+      const result = await fetchJSON(`${path("queues", name, "retry")}?${query}`, { method: "POST", scans: true });
       const values = { tasks: tasks(result.retried), n: count(result.left), reason: result.reason };
       notice(t(result.left ? "retried_left" : "runs_again", values), result.left > 0);
       done();
@@ -115,7 +116,7 @@ function segmentTable() {
   const columns = { name: t("name"), total: t("tasks"), size: t("size") };
   const { node, body, make } = table(t("segments"), columns, { numbers: ["total", "size"] });
   const shown = h("span.soft");
-  function begin() {
+  function makeRow() {
     const row = make();
     row.parts.name.append(h("a"), " ", h("small"));
     return row;
@@ -129,7 +130,7 @@ function segmentTable() {
   }
   function update(segments) {
     const newest = segments.slice(-shownSegments).reverse();
-    list(body, newest, segment => segment.batch, begin, fill);
+    list(body, newest, segment => segment.batch, makeRow, fill);
     text(shown, t("n_of_m", { n: count(newest.length), m: count(segments.length) }));
   }
   return { node: h("section", h("div.heading", h("h2", t("segments")), shown), node), update };

@@ -1,6 +1,6 @@
 // The page that lists all queues by name, with statistics that reveal a stuck consumer or a backlog.
 import { mayChange } from "./access.js";
-import { ask, path } from "./api.js";
+import { fetchJSON, path } from "./api.js";
 import { button, form } from "./dialog.js";
 import { attribute, h, list, show, table, text } from "./dom.js";
 import { bytes, count, span } from "./format.js";
@@ -8,11 +8,11 @@ import { pageSize, paging } from "./paging.js";
 import { problemList } from "./problems.js";
 import { t } from "./texts.js";
 
-const refreshPause = 2000;
+const refreshInterval = 2000;
 const shownProblems = 5;
 
 /** A queue's formatted statistics, by column name. */
-export const queueFigures = queue => ({
+export const queueStatistics = queue => ({
   queued: count(queue.queued),
   running: count(queue.running),
   oldest: queue.oldest_task_s ? span(queue.oldest_task_s) : "–",
@@ -40,14 +40,14 @@ export function queueState(node, queue, listed) {
 export function pauseButton(done, classes) {
   let queue = null;
   async function send(paused) {
-    await ask(path("queues", queue.name), { method: "PATCH", body: { paused } });
+    await fetchJSON(path("queues", queue.name), { method: "PATCH", body: { paused } });
     done();
     return t(paused ? "is_paused" : "goes_on");
   }
   // `in_doubt` means that another coordinator may have run the queue's tasks. Resuming then ends those tasks as
   // `unknown`, so it needs confirmation.
   const confirm = () => form({
-    title: t("resume_sure", queue), body: h("p", queue.stop_reason), action: t("resume"), isGrave: true,
+    title: t("resume_sure", queue), body: h("p", queue.stop_reason), action: t("resume"), isDestructive: true,
     send: () => send(false),
   });
   const node = button("", () => (queue.in_doubt ? confirm() : send(!queue.paused)), classes);
@@ -59,16 +59,16 @@ export function pauseButton(done, classes) {
 }
 
 export function queues(context) {
-  const numbers = Object.keys(queueFigures({}));
+  const numbers = Object.keys(queueStatistics({}));
   const columns = { name: t("name"), ...Object.fromEntries(numbers.map(name => [name, t("column_" + name)])) };
   const wide = ["running", "unacknowledged", "refusals", "actions"];
   const { node, body, make } = table(t("queues"), { ...columns, actions: "" }, { numbers, wide });
-  const troubles = problemList();
+  const problemItems = problemList();
   const others = h("p.soft.about", { hidden: true });
   const none = h("section.empty", { hidden: true }, h("h2", t("no_queues")), h("p", t("no_queues_how")),
     h("div.command", h("pre", "ignareo queue orders create --hold")));
 
-  function begin() {
+  function makeRow() {
     const row = make();
     row.pause = pauseButton(() => pages.reload(), ".quiet");
     row.parts.name.append(h("a"), " ", h("small"));
@@ -80,7 +80,7 @@ export function queues(context) {
     const [link, state] = parts.name.children;
     attribute(text(link, queue.name), "href", path("queues", queue.name));
     queueState(state, queue, listed);
-    for (const [name, value] of Object.entries(queueFigures(queue))) text(parts[name], value);
+    for (const [name, value] of Object.entries(queueStatistics(queue))) text(parts[name], value);
     parts.dead.classList.toggle("bad", queue.dead_letters > 0);
     pause.update(queue);
   }
@@ -88,12 +88,12 @@ export function queues(context) {
   const pages = paging(context, {}, async ({ cursor, signal }) => {
     const query = new URLSearchParams({ limit: pageSize, ...(cursor && { after: cursor }) });
     const [page, found] =
-      await Promise.all([ask(`${path("queues")}?${query}`, { signal }), ask(path("problems"), { signal })]);
-    list(body, page.queues, queue => queue.name, begin, (row, queue) => fill(row, queue, found));
+      await Promise.all([fetchJSON(`${path("queues")}?${query}`, { signal }), fetchJSON(path("problems"), { signal })]);
+    list(body, page.queues, queue => queue.name, makeRow, (row, queue) => fill(row, queue, found));
     const problems = found.problems.filter(problem => problem.queue);
-    troubles.update(problems.slice(0, shownProblems));
-    const rest = problems.length - shownProblems;
-    show(text(others, t("other_problems", { n: count(rest) })), rest > 0);
+    problemItems.update(problems.slice(0, shownProblems));
+    const remaining = problems.length - shownProblems;
+    show(text(others, t("other_problems", { n: count(remaining) })), remaining > 0);
     const isEmpty = page.queues.length === 0 && !cursor;
     show(none, isEmpty);
     show(listed, !isEmpty);
@@ -103,9 +103,9 @@ export function queues(context) {
 
   const timer = setInterval(() => {
     if (!document.hidden && !pages.isLoading()) pages.reload();
-  }, refreshPause);
+  }, refreshInterval);
   context.atEnd(() => clearInterval(timer));
   context.title(t("queues"));
   pages.reload();
-  return h("div", h("section.head", h("h1", t("queues"))), troubles.node, others, none, listed);
+  return h("div", h("section.head", h("h1", t("queues"))), problemItems.node, others, none, listed);
 }

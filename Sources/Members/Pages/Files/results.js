@@ -13,7 +13,7 @@ const statuses = outcomes.slice(0, 4);
 /** A page stops loading after this many characters, so that large values or a rare search term cannot stall it. */
 const pageBudget = 32 << 20;
 const searchBudget = 256 << 20;
-const refreshPause = 3000;
+const refreshInterval = 3000;
 
 export function results(context, id) {
   const address = path("batches", id, "results");
@@ -105,7 +105,7 @@ export function results(context, id) {
     pages.updateNote();
     const current = total(filters.status.value);
     // The update that reports the batch's end is the last one, so it must not be skipped.
-    const isDue = batch.state !== "running" || (!pages.isLoading() && performance.now() - loaded.at > refreshPause);
+    const isDue = batch.state !== "running" || (!pages.isLoading() && performance.now() - loaded.at > refreshInterval);
     const isSearch = filters.find.value || filters.http.value;
     const isStale = current !== loaded.count && isDue && !isSearch && pages.isLastPage();
     if (total() === 0 || (loaded.count !== null && !isStale)) return;

@@ -1,5 +1,5 @@
 // The form that submits a batch, from typed text or from a file.
-import { ask, path } from "./api.js";
+import { fetchJSON, path } from "./api.js";
 import { form } from "./dialog.js";
 import { h, show, text } from "./dom.js";
 import { submission } from "./input.js";
@@ -53,7 +53,7 @@ export function submit(go, first = "") {
         query.set("limit", JSON.stringify({ rate_per_s: Number(rate.value) }));
       }
       const content = await submission(file.files[0] ?? new Blob([field.value]));
-      const batch = await ask(`${path("batches")}?${query}`, { method: "POST", ...content });
+      const batch = await fetchJSON(`${path("batches")}?${query}`, { method: "POST", ...content });
       go(path("batches", batch.id));
     },
   }).classList.add("broad");

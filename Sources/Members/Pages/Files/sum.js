@@ -43,9 +43,9 @@ export function sum() {
       text(terms[name].value, count(counts[name]));
       terms[name].node.classList.toggle("none", !counts[name]);
     }
-    const isRight = outcomes.reduce((sum, name) => sum + counts[name], 0) === counts.total;
-    text(check, isRight ? "✓" : "≠");
-    check.title = isRight ? t("adds_up") : t("adds_up_not");
+    const addsUp = outcomes.reduce((sum, name) => sum + counts[name], 0) === counts.total;
+    text(check, addsUp ? "✓" : "≠");
+    check.title = addsUp ? t("adds_up") : t("adds_up_not");
     segments(bar, counts, waiting);
     const held = reasons.filter(name => waiting?.[name] > 0);
     list(waits, held, name => name, name => h("li", h("i." + name, { "aria-hidden": "true" }), h("span")),
@@ -59,8 +59,8 @@ export function sum() {
 export function segments(bar, counts, waiting = {}) {
   const parts = outcomes.slice(0, 5).map(name => [name, counts[name]]);
   const held = reasons.map(name => [name, waiting?.[name] ?? 0]);
-  const rest = counts.queued - held.reduce((sum, [, value]) => sum + value, 0);
-  const shown = [...parts, ...held, ["queued", rest]].filter(([, value]) => value > 0);
+  const remaining = counts.queued - held.reduce((sum, [, value]) => sum + value, 0);
+  const shown = [...parts, ...held, ["queued", remaining]].filter(([, value]) => value > 0);
   list(bar, shown, ([name]) => name, ([name]) => h("span." + name),
     (part, [, value]) => (part.style.flexGrow = value / Math.max(1, counts.total)));
   const words = outcomes.filter(name => counts[name]).map(name => `${count(counts[name])} ${t(name)}`);

@@ -1,5 +1,5 @@
 // Explains why a batch's tasks are queued: one row per reason, with the task count, the expected end and the remedy.
-import { ask, path } from "./api.js";
+import { fetchJSON, path } from "./api.js";
 import { button, changeLimit } from "./dialog.js";
 import { h, list, show, text } from "./dom.js";
 import { count, limit, span, time } from "./format.js";
@@ -9,38 +9,38 @@ import { t } from "./texts.js";
 /** `mayChange(batch)` returns whether the user may change a limit. A saved (offline) report passes only `id`. */
 export function waits(id, refresh = null, mayChange = () => false) {
   const rows = h("ul.reasons");
-  let line = null; // The rate or concurrency limit that delays the batch's last queued task, if known.
-  let isAsking = false;
+  let keyLimit = null; // The rate or concurrency limit that delays the batch's last queued task, if known.
+  let isLoading = false;
 
   function make(reason) {
     const made = h("li", h("strong.figure"), h("p"), h("div.actions"));
     if (reason === "limit" && refresh) {
       made.lastChild.append(button(t("change_limit"), () => {
-        if (!line) throw new Error(t("limit_unknown"));
-        changeLimit({ key: line.key, allowed: line, batch: id, done: refresh });
+        if (!keyLimit) throw new Error(t("limit_unknown"));
+        changeLimit({ key: keyLimit.key, allowed: keyLimit, batch: id, done: refresh });
       }));
     }
     return made;
   }
 
-  async function place(batch) {
-    if (isAsking || !refresh || batch.last_in_line === undefined) return;
-    isAsking = true;
+  async function loadLimit(batch) {
+    if (isLoading || !refresh || batch.last_in_line === undefined) return;
+    isLoading = true;
     try {
-      const answer = await ask(path("batches", id, "tasks", batch.last_in_line));
-      line = answer.limit ?? null;
+      const response = await fetchJSON(path("batches", id, "tasks", batch.last_in_line));
+      keyLimit = response.limit ?? null;
     } catch {
-      line = null; // The task may have finished in the meantime.
+      keyLimit = null; // The task may have finished in the meantime.
     } finally {
-      isAsking = false;
+      isLoading = false;
     }
   }
 
   function sentence(reason, batch) {
     if (reason === "capacity" && batch.storage_full) return t("why_storage");
-    if (reason === "limit" && line) {
-      const end = line.eta_s ? t("about", { time: span(line.eta_s) }) : "";
-      return t("why_limit_last", { key: line.key, limit: limit(line), end });
+    if (reason === "limit" && keyLimit) {
+      const end = keyLimit.eta_s ? t("about", { time: span(keyLimit.eta_s) }) : "";
+      return t("why_limit_last", { key: keyLimit.key, limit: limit(keyLimit), end });
     }
     if (batch.unreachable_nodes && ["task_type", "where"].includes(reason)) {
       const [{ node, cause }] = batch.unreachable_nodes;
@@ -53,7 +53,7 @@ export function waits(id, refresh = null, mayChange = () => false) {
   }
 
   function update(batch) {
-    place(batch);
+    loadLimit(batch);
     const held = reasons.filter(reason => batch.waiting?.[reason] > 0)
       .sort((a, b) => batch.waiting[b] - batch.waiting[a]);
     list(rows, held, reason => reason, make, (item, reason) => {

@@ -9,4 +9,4 @@ struct PageFile {
 };
 
 /// Returns the file at this index. Past the last file, `name` is NULL. The pointers have static storage duration.
-struct PageFile page_file(size_t place);
+struct PageFile page_file(size_t index);
