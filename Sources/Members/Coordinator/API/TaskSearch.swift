@@ -4,20 +4,24 @@ import JSON
 import Loop
 import Net
 
-/// `GET /batches/{id}/tasks?id=mine-7`: the first task from `after` on that its submitter called so.
+/// Serves `GET /batches/{id}/tasks?id=mine-7`: finds the first task, from index `after` on, with that client-chosen ID.
 ///
-/// Names stand in the journal alone. They are read in slices between which the loop serves others, and one call looks
-/// at so many tasks: where there are more, it says from where the next one is to go on.
-/// Guarded by: the loop's thread; each turn hands it to the next.
+/// Task IDs are stored only in the journal. The search reads them in chunks and yields to the event loop between
+/// chunks. One request scans at most `tasksPerCall` tasks. If more remain, the response gives the index to continue
+/// from.
+///
+/// Guarded by: the loop's thread, on which every step runs.
 final class TaskSearch: @unchecked Sendable {
   private static let tasksPerTurn = 1_000
   private static let tasksPerCall = 200_000
 
   private let batch: BatchRecord
   private let exchange: HTTPExchange
+  /// The task ID to search for.
   private let name: String
-  /// As most submitters' JSON has it: others are decoded.
+  /// `name` as a JSON string in the usual encoding, for a fast byte comparison. IDs with escapes are also decoded.
   private let encoded: [UInt8]
+  /// The index of the next task to scan.
   private var next: Int
   private let end: Int
 
@@ -48,7 +52,7 @@ final class TaskSearch: @unchecked Sendable {
     }
   }
 
-  /// Large tasks are read a few at a time.
+  /// How many tasks to read at a time: fewer if the batch's tasks are large on average.
   private var atOnce: Int {
     let log = batch.journal.engine.end(of: batch.journal.tasks)
     return max(1, min(Self.tasksPerTurn, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, log)))

@@ -3,18 +3,20 @@ import HTTP
 import Loop
 import Net
 
-/// `GET /backup`: streams an archive of the journal, no faster than the client reads it.
+/// Serves `GET /backup`: streams a tar archive of the journal, no faster than the client reads it.
 ///
 /// Guarded by: the loop's thread.
 final class BackupEndpoint {
-  /// Each has a thread and a few megabytes.
+  /// Each running backup uses a thread and a few megabytes of memory.
   private static let mostAtOnce = 4
 
   /// Nil for a journal in memory.
   private let folder: JournalFolder?
   private let registry: BatchBook
+  /// The pools (named collections of input items for tasks), which the journal stores along with the batches.
   private let pools: PoolBook
   private let log: Log
+  /// The requests whose backups are running.
   private var exchanges: [ObjectIdentifier: HTTPExchange] = [:]
 
   init(folder: JournalFolder?, registry: BatchBook, pools: PoolBook, log: Log) {
@@ -40,7 +42,8 @@ final class BackupEndpoint {
     send(BackupSource(snapshot, in: folder, at: WallClock.now), to: exchange, on: thread)
   }
 
-  /// When writes fail, additions that were not acknowledged are truncated, and their bytes may be in a snapshot.
+  /// Aborts all running backups if journal writes are failing. The journal then truncates unacknowledged writes, and a
+  /// backup's snapshot may include those bytes.
   func journalChanged() {
     guard let trouble = registry.journal.engine.trouble else { return }
     for exchange in Array(exchanges.values) { fail(exchange, trouble.text) }

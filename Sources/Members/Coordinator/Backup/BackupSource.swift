@@ -3,9 +3,12 @@ import Clockwork
 import Glibc
 import Loop
 
-/// Makes the archive of a snapshot from the journal's files, piece by piece. Blocks.
+/// Produces the backup archive for a journal snapshot, in chunks, by reading the journal's files. Its methods block.
 ///
-/// Guarded by: the backup's side thread, which alone uses it once it is made.
+/// Each batch and each pool (a named collection of input items for tasks) has a directory of log files. A member is a
+/// file in the tar archive.
+///
+/// Guarded by: the backup's background thread, which is its only user after initialization.
 final class BackupSource: @unchecked Sendable {
   private static let pieceBytes = 1 << 20
   private static let metadataBytes = 1 << 20
@@ -29,9 +32,10 @@ final class BackupSource: @unchecked Sendable {
   private let snapshot: JournalSnapshot
   private var writer: BackupWriter
   private var entries: ArraySlice<JournalSnapshot.Entry>
-  /// Batches that only the disk has; nil until the directory is listed.
+  /// Batches still to copy that are on disk but not in `entries`, such as those evicted from memory. Nil until the
+  /// directory has been listed.
   private var shelved: [UUIDv7]?
-  /// Of the batch or pool that is being copied; the first is the writer's current member.
+  /// The remaining logs of the batch or pool that is being copied. The first one is the writer's current member.
   private var logs: [OpenLog] = []
   /// Batches whose tasks are in the archive.
   private var copied: Set<UUIDv7> = []
@@ -41,7 +45,7 @@ final class BackupSource: @unchecked Sendable {
     writer = BackupWriter(time: Int(time.milliseconds / 1_000))
   }
 
-  /// Nil once all logs are copied.
+  /// Returns the next chunk of the archive, or nil once all logs are copied.
   func next() throws(FileError) -> [UInt8]? {
     if shelved == nil { try begin() }
     while writer.pendingBytes < Self.pieceBytes {
@@ -58,18 +62,18 @@ final class BackupSource: @unchecked Sendable {
     return writer.pendingBytes == 0 ? nil : writer.takeOutput()
   }
 
-  /// Batches of the snapshot that the disk lacked. Only the loop knows whether retention has deleted them.
+  /// Batches of the snapshot that were not found on disk. Only the event loop knows whether retention has deleted them.
   var missingBatches: [UUIDv7] {
     (snapshot.entries.filter { $0.lengths[.tasks] != nil }.map(\.id) + snapshot.shelved).filter { !copied.contains($0) }
   }
 
-  /// The end of the archive, which names what it lacks.
+  /// Returns the final bytes of the archive, which include a list of the paths that had to be omitted.
   ///
-  /// - Parameter lost: those of `missingBatches` that the coordinator still lists.
+  /// - Parameter lost: the batches in `missingBatches` that the coordinator still lists.
   func finish(lost: [UUIDv7]) -> (bytes: [UInt8], omitted: [String]) {
     let unserved = (snapshot.unreadablePaths + snapshot.withheldPools.map { folder.path(ofPool: $0) }).filter { path in
       let id = path.split(separator: "/").last.flatMap { UUIDv7(String($0)) }
-      // An operator who deletes the directory has given it up.
+      // A directory that an operator has deleted was discarded on purpose, so it does not count as omitted.
       return path != folder.path && id.map(copied.contains) != true && Directory.exists(path)
     }
     let omitted = Set(unserved + lost.map { folder.path(of: $0) }).map(memberName).sorted()
@@ -113,7 +117,8 @@ final class BackupSource: @unchecked Sendable {
       guard let length = entry.lengths[kind] else { continue }
       let path = folder.path(of: LogID(entry.id, kind))
       guard var log = try OpenLog(path) else {
-        // Only an ended batch is dropped, and what it leaves for its idempotency key belongs in the backup.
+        // Retention has deleted the batch, which is only allowed once it has ended. Back up the log that remains to
+        // record its idempotency key.
         let rest = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
         if entry.isRequired || rest.isEmpty && exists(entry.id) { throw FileError("open \(path)", code: ENOENT) }
         return rest
@@ -124,15 +129,16 @@ final class BackupSource: @unchecked Sendable {
     return logs
   }
 
-  /// Nothing for a batch that has not ended: it was submitted after the snapshot, or never accepted.
+  /// Returns no logs for a batch that has not ended, because it was submitted after the snapshot or was never accepted.
   private func openEndedLogs(of id: UUIDv7) throws(FileError) -> [OpenLog] {
     func open(_ kind: LogID.Kind) throws(FileError) -> OpenLog? {
       try OpenLog(folder.path(of: LogID(id, kind)))
     }
-    // Before the others, because they are complete only once this one exists.
+    // Check the `ended` log first, because the other logs are complete only once it exists.
     guard try open(.ended)?.length ?? 0 > 0 else { return [] }
     let logs = [try open(.tasks), try open(.results)]
-    // Again after them: a removal renames the directory, or marks this log before it deletes the others.
+    // Open it again after the others to detect a concurrent deletion, which either renames the directory or marks the
+    // `ended` log before deleting the others.
     guard let ended = try open(.ended) else { return [] }
     return logs.compactMap(\.self) + [ended]
   }

@@ -1,22 +1,27 @@
 import Batch
 import Clockwork
 
-/// The durable length of every log in memory at one instant of the loop. A crash at that instant could have left
-/// exactly these bytes, so a coordinator recovers from them. Logs that are not in memory are immutable until dropped.
+/// The durable length of every log of the batches and pools that are in memory, captured at one instant for a backup. A
+/// pool is a named collection of input items from which batches build tasks.
+///
+/// A crash at that instant could have left exactly these bytes, so a coordinator can recover from them. The logs of
+/// other batches need no length, because they do not change until they are deleted.
 struct JournalSnapshot: Sendable {
   struct Entry: Sendable {
     let id: UUIDv7
     let lengths: [LogID.Kind: Int]
-    /// A pool, or a running batch that uses one. They record each other's progress, so none may be left out.
+    /// True for a pool, and for a running batch that uses one. They record each other's progress, so the backup must
+    /// not omit any of them.
     let isRequired: Bool
   }
 
-  /// The required ones first, which leaves retention the least time to drop them.
+  /// Required entries come first, so that retention has the least time to delete them before they are copied.
   let entries: [Entry]
-  /// Ended batches that only the disk has.
+  /// Ended batches that were evicted from memory and are only on disk.
   let shelved: [UUIDv7: ShelvedBatch].Keys
-  /// Directories that recovery could not read, and the pools that it withheld for that reason.
+  /// Directories that recovery could not read.
   let unreadablePaths: [String]
+  /// Pools that are not served because a batch that may use them is unreadable.
   let withheldPools: [UUIDv7]
 
   init(_ book: BatchBook, _ pools: PoolBook) {
@@ -33,7 +38,8 @@ struct JournalSnapshot: Sendable {
     let batches = book.all.map { batch in
       entry(batch.id, [.tasks, .results, .ended], isRequired: batch.outcome == nil && !batch.manifest.pools.isEmpty)
     }
-    // Before their segments: a log is deleted last, and a segment without it would bring retried tasks back.
+    // Copy a queue's dead letter logs (its failed tasks) before its batches. Such a log is deleted after its batch, and
+    // restoring the batch without the log would bring back failures that were already retried.
     let deadLetters = book.queues?.deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) } ?? []
     entries =
       pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// What ended batches keep of their last quarter of an hour, all of them together: the oldest lose it first.
+/// A memory budget for the activity charts (the last 15 minutes) of all ended batches together. When the budget is
+/// exceeded, the oldest batches lose their charts first.
 struct ActivityRoom {
   private let most: Int
   private var bytes: [UUIDv7: Int] = [:]
@@ -8,13 +9,15 @@ struct ActivityRoom {
 
   init(_ most: Int) { self.most = most }
 
-  /// - Returns: those that are to forget theirs.
+  /// Records that a batch's charts use `count` bytes.
+  ///
+  /// - Returns: the batches that must discard their charts.
   mutating func add(_ id: UUIDv7, _ count: Int) -> [UUIDv7] {
     remove(id)
     bytes[id] = count
     total += count
     guard total > most else { return [] }
-    // Some more than need be, so that they are not put in order for each batch that ends. Ids are born in order.
+    // Free a quarter of the budget, to avoid sorting every time a batch ends. IDs sort by creation time.
     var gone: [UUIDv7] = []
     for id in bytes.keys.sorted() where total > most / 4 * 3 {
       remove(id)

@@ -1,17 +1,20 @@
 import Batch
 import Clockwork
 
-/// The idempotency keys of the calls that bring an open batch more tasks: the latest of them.
+/// The idempotency keys of the most recent requests that added tasks to an open batch (one that accepts more tasks
+/// after its submission) or to a queue (a chain of such batches).
 struct AdditionKeys {
   enum Use {
-    /// The call is under way.
+    /// A request with this key is in progress.
     case reading
-    /// - Parameter segment: for a queue, the batch that took the tasks.
+    /// The request was accepted.
+    ///
+    /// - Parameter segment: for a queue, the batch that received the tasks.
     case taken(BatchManifest.Addition, segment: UUIDv7?)
   }
 
   private var uses: [ScopedKey: Use] = [:]
-  /// Those that were taken, the oldest first.
+  /// The keys of accepted requests, oldest first.
   private var order: [ScopedKey] = []
 
   init(_ additions: [BatchManifest.Addition]) {
@@ -20,20 +23,22 @@ struct AdditionKeys {
 
   var isEmpty: Bool { uses.isEmpty }
 
+  /// Looks up a client's key. A stored key without an owner matches every client.
   subscript(key: ScopedKey) -> Use? { uses[key] ?? uses[key.unowned] }
 
   mutating func reserve(_ key: ScopedKey) { uses[key] = .reading }
 
-  /// Forgets a call of which nothing was kept.
+  /// Releases the key of a request that stored nothing.
   mutating func release(_ key: ScopedKey) {
     if case .reading? = uses[key] { uses[key] = nil }
   }
 
+  /// Records an accepted request, and forgets the oldest keys if there are too many.
   mutating func bind(_ addition: BatchManifest.Addition, to segment: UUIDv7? = nil) {
     uses[addition.scopedKey] = .taken(addition, segment: segment)
     order.append(addition.scopedKey)
     guard order.count > CoordinatorLimits.additionKeys else { return }
-    // Many at once: taking the first of an array moves all the others.
+    // Remove a tenth at once, because removing from the front of an array is O(n).
     for key in order.prefix(CoordinatorLimits.additionKeys / 10) { uses[key] = nil }
     order.removeFirst(CoordinatorLimits.additionKeys / 10)
   }

@@ -1,6 +1,7 @@
 import Batch
 
-/// The attempts of a batch that were not the last of their task: bounded, the rest is only counted.
+/// Records of a batch's attempts that were not the last attempt of their task. Attempts beyond a fixed limit are not
+/// recorded.
 struct AttemptNotes {
   private var byIndex: [Int: [AttemptNote]] = [:]
   private var count = 0
@@ -11,6 +12,6 @@ struct AttemptNotes {
     byIndex[index, default: []].append(attempt)
   }
 
-  /// In the order in which they were made.
+  /// The recorded attempts of the task with this index, oldest first.
   subscript(index: Int) -> [AttemptNote] { byIndex[index] ?? [] }
 }

@@ -2,71 +2,80 @@ import Batch
 import Clockwork
 import Loop
 
-/// The key of a submission, and what came under it.
+/// The idempotency key of a submission, and a digest of the request that used it.
 struct IdempotencyKey: Sendable {
   let scoped: ScopedKey
   let digest: BatchManifest.Digest
 
-  /// Nil for a batch that came without one.
+  /// Returns nil if the batch was submitted without a key.
   init?(_ manifest: BatchManifest) {
     guard let text = manifest.idempotencyKey, let digest = manifest.digest else { return nil }
     (scoped, self.digest) = (ScopedKey(text, owner: manifest.owner), digest)
   }
 }
 
-/// All batches that the coordinator knows, and the idempotency keys under which they came.
+/// All batches that the coordinator knows, and their idempotency keys. Also applies retention (`--keep`), which deletes
+/// ended batches by age and total size.
 ///
-/// Those that run are in memory, and those of the ended ones that were used last. Of the others it has a few bytes
-/// each, and reads the rest when somebody asks.
+/// Running batches and the most recently used ended batches are in memory. Other ended batches are evicted: only a few
+/// bytes of each stay in memory, and the batch is loaded from disk on demand.
+///
+/// A segment is a batch that belongs to a queue. A pool is a named collection of input items for tasks. Times are
+/// milliseconds on the `worked` clock.
+///
 /// Guarded by: the loop's thread.
 final class BatchBook {
-  /// What a key was used for.
+  /// The state of an idempotency key.
   enum KeyUse {
     /// The submission is still being read.
     case reading
+    /// The submission was accepted. The values are the digest of its request and the ID of its batch.
     case taken(BatchManifest.Digest, UUIDv7)
-    /// Its batch is no longer kept.
+    /// The key's batch has been deleted.
     case gone
   }
 
   let journal: Journal
   let keep: Retention
   let log: Log
-  /// Ended batches that stay in memory.
+  /// The maximum number of ended batches that stay in memory.
   var endedInMemory = CoordinatorLimits.endedInMemory
-  /// By which batches grow old.
+  /// The clock by which ended batches age. It advances only while a coordinator is running.
   var worked: WorkedTime
   private var batches: [UUIDv7: BatchRecord] = [:]
-  /// Of them those that have not ended.
+  /// The subset of `batches` that has not ended.
   private var unended: [UUIDv7: BatchRecord] = [:]
   private var shelf: [UUIDv7: ShelvedBatch] = [:]
-  /// Ended ones in memory, those that were used the longest time ago first.
+  /// The ended batches in memory, in eviction order.
   private var recent = FIFO<UUIDv7>()
-  /// Who waits for one that is being read.
+  /// The completion handlers that wait for each batch that is being loaded from disk.
   private var loading: [UUIDv7: [(BatchRecord?) -> Void]] = [:]
-  /// Ascending: ids are born in order. Some may be gone.
+  /// All batch IDs in ascending order, which is creation order. May include deleted batches.
   private var order: [UUIDv7] = []
+  /// The number of deleted batches that are still in `order`.
   private var goneOfOrder = 0
   private var retention: RetentionQueue
   /// Batches that stay out of `retention` when they have ended.
   private var pinned: Set<UUIDv7> = []
   private var keys: [ScopedKey: KeyUse] = [:]
   private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
+  /// Idempotency keys of accepted requests that were lost in a database failover.
   var lostKeys = LostKeys()
   var retries = RetryBook()
   weak var queues: QueueRegistry?
+  /// Limits the memory that the activity charts of ended batches use.
   private(set) var activity = ActivityRoom(CoordinatorLimits.activityBytes)
-  /// Keys whose batches are gone, and until when they are remembered: in that order, more or less.
+  /// The keys of deleted batches with their expiry times, roughly in order of expiry.
   private var goneKeys = FIFO<(until: Int64, key: ScopedKey, batch: UUIDv7)>()
-  /// The directories of batches and pools that the start could not read.
+  /// The directories of batches and pools that could not be read at startup.
   var unreadablePaths: [String] = []
-  /// Pools that are not served, because a batch that may take from them is unreadable.
+  /// Pools that are not served, because a batch that may use their items is unreadable.
   var withheldPools: [UUIDv7] = []
-  /// Drops something else that nobody needs any more; false when there is nothing.
+  /// Deletes one used-up pool to free space. Returns false if there is none.
   var dropUsedUp: () -> Bool = { false }
-  /// Whether `dropUsedUp` would drop something.
+  /// Whether `dropUsedUp` would delete a pool.
   var hasUsedUp: () -> Bool = { false }
-  /// Told of each batch that is no longer kept.
+  /// Called when a batch that is in memory is deleted.
   var onRemoved: (BatchRecord) -> Void = { _ in }
 
   init(journal: Journal, keep: Retention, worked: WorkedTime, log: Log) {
@@ -74,20 +83,20 @@ final class BatchBook {
     retention = RetentionQueue(limit: keep.bytes, headroom: keep.capacity - keep.bytes)
   }
 
-  /// One that is in memory, as all are that run.
+  /// Returns the batch if it is in memory. Running batches always are.
   subscript(id: UUIDv7) -> BatchRecord? { batches[id] }
 
-  /// Those in memory, in no order.
+  /// The batches in memory, in no particular order.
   var all: some Sequence<BatchRecord> { batches.values }
 
-  /// Those that have not ended, in no order.
+  /// The batches that have not ended, in no particular order.
   var running: some Collection<BatchRecord> { unended.values }
 
-  /// However they stand, in memory or not.
+  /// The number of batches in any state, including evicted ones.
   var count: Int { batches.count + shelf.count }
 
-  /// For a short list: the newest of those that run, then of the others. Those that only the disk has are read now and
-  /// are there the next time.
+  /// Returns up to `most` batches: the newest running ones, followed by the newest ended ones. Evicted batches are
+  /// omitted, but start loading so that a later call includes them.
   func shortList(of most: Int, segments: Bool = true) -> [BatchRecord] {
     let running = running.filter { segments || !isSegment($0.id) }.sorted { $0.id > $1.id }.prefix(most)
     let newest = list(before: nil, state: nil, segments: segments, upTo: most + running.count, looks: order.count).ids
@@ -96,7 +105,7 @@ final class BatchBook {
     return running + others.compactMap { batches[$0] }
   }
 
-  /// How many batches run that came with that token.
+  /// The number of running batches that this client submitted.
   func running(of owner: String) -> Int {
     running.reduce(0) { $0 + ($1.manifest.owner == owner ? 1 : 0) }
   }
@@ -115,7 +124,7 @@ final class BatchBook {
     }
   }
 
-  /// One that had ended before this process began.
+  /// Adds a batch that ended before this process started, without loading it into memory.
   func add(_ batch: ShelvedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil, _ segment: SegmentRecord? = nil) {
     if let retry { retries.note(id, retry) }
     shelf[id] = batch
@@ -133,7 +142,7 @@ final class BatchBook {
   }
 
   private func place(_ id: UUIDv7) {
-    // Of two submissions that are under way together, the later one may be there first.
+    // Of two concurrent submissions, the one with the later ID may be added first.
     var place = order.count
     while place > 0, order[place - 1] > id { place -= 1 }
     order.insert(id, at: place)
@@ -148,7 +157,8 @@ final class BatchBook {
   func isShelved(_ id: UUIDv7) -> Bool { shelf[id] != nil }
   var shelvedIDs: [UUIDv7: ShelvedBatch].Keys { shelf.keys }
 
-  /// Newest first: up to so many ids, of this state where one is given, and those that were looked at beside.
+  /// Returns up to `count` batch IDs, newest first, optionally filtered by state. Examines at most `looks` IDs. `last`
+  /// is the last ID examined, from which the next page continues, or nil at the end of the list.
   func list(before id: UUIDv7?, state: String?, segments: Bool = true, upTo count: Int, looks: Int) -> (
     ids: [UUIDv7], last: UUIDv7?
   ) {
@@ -173,13 +183,13 @@ final class BatchBook {
     batches[id].map { BatchDocument.state(of: $0) } ?? shelf[id].map { $0.isCancelled ? "cancelled" : "done" }
   }
 
-  /// Finds a batch, on the disk if need be; nil for one that is not there, or cannot be read now.
+  /// Finds a batch, loading it from disk if it was evicted. Passes nil if it does not exist or cannot be read now.
   func find(_ id: UUIDv7, _ then: @escaping (BatchRecord?) -> Void) {
     guard batches[id] == nil, let shelved = shelf[id] else { return then(batches[id]) }
     loading[id, default: []].append(then)
     guard loading[id]?.count == 1 else { return }
     journal.readEnded(id) { [self] kept in
-      // It may have been dropped meanwhile.
+      // The batch may have been deleted during the read.
       if let kept, shelf.removeValue(forKey: id) != nil {
         journal.unshelve(shelved)
         let batch = BatchRecord(kept, journal: journal.restore(kept), now: worked.instant)
@@ -218,7 +228,7 @@ final class BatchBook {
     }
   }
 
-  /// False while somebody uses it still, or something of it is on its way to the disk.
+  /// Evicts a batch from memory. Returns false if it is still referenced or has pending writes.
   private func shelve(_ id: UUIDv7) -> Bool {
     guard var batch = batches.removeValue(forKey: id) else { return true }
     guard let outcome = batch.outcome, isKnownUniquelyReferenced(&batch), let bytes = journal.shelve(id) else {
@@ -232,10 +242,10 @@ final class BatchBook {
     return true
   }
 
-  // MARK: What is no longer kept
+  // MARK: Deletion and retention
 
-  /// Deletes an ended batch, or one that nobody was promised; its key is remembered for a day. Calls `then` once no
-  /// later coordinator can find it.
+  /// Deletes an ended batch, or one whose submission was never acknowledged. The idempotency key of an ended batch is
+  /// remembered until a day after its end. Calls `then` once the deletion is durable.
   func remove(_ id: UUIDv7, _ then: @escaping () -> Void = {}) {
     let endedAt = endTime(of: id)
     unended[id] = nil
@@ -264,12 +274,13 @@ final class BatchBook {
     journal.drop(id, leavesEnd: true, erased)
   }
 
-  /// A batch that is gone already, of which an earlier coordinator has left the key.
+  /// Remembers the idempotency key of a deleted batch until the given time.
   func remember(_ key: ScopedKey, of id: UUIDv7, until: Int64) {
     keys[key] = .gone
     goneKeys.append((until, key, id))
   }
 
+  /// Counts one deleted batch, and compacts `order` once more than half of its entries are stale.
   private func forgetPlace() {
     goneOfOrder += 1
     guard goneOfOrder > CoordinatorLimits.shelvedAtOnce, goneOfOrder * 2 > order.count else { return }
@@ -302,7 +313,8 @@ final class BatchBook {
     decide(bytes: journal.byteCount + bytes) == .full && !hasUsedUp()
   }
 
-  /// Dead letters displace finished batches, but never stop the work.
+  /// Decides what retention does at this journal size. Dead letters (the failed tasks of queues) count toward the limit
+  /// when deleting ended batches, but never cause the journal to be reported as full.
   private func decide(bytes: Int) -> RetentionQueue.Decision {
     let decision = retention.decide(bytes: bytes, at: worked.now, usage)
     guard decision == .full else { return decision }
@@ -325,7 +337,7 @@ final class BatchBook {
 
   /// Deletes a bounded number of expired batches and idempotency keys.
   ///
-  /// - Returns: whether there may be more, so that it should be soon.
+  /// - Returns: whether more may have expired, in which case the caller should call again soon.
   @discardableResult func dropOld() -> Bool {
     let now = worked.now
     let oldest = now - keep.age.inNanoseconds / 1_000_000
@@ -336,11 +348,11 @@ final class BatchBook {
     while let first = goneKeys.first, first.until <= now, dropped < CoordinatorLimits.droppedAtOnce {
       dropped += 1
       _ = goneKeys.popFirst()
-      // A later batch may have the key by now; what is left of this one goes all the same.
+      // A newer batch may have reused the key. The old batch's remaining record is deleted either way.
       if case .gone? = keys[first.key] { keys[first.key] = nil }
       journal.engine.drop(first.batch, leavesEnd: false) {}
     }
-    // As long as the lost batch would have kept its key.
+    // A lost key is remembered for as long as it would have been if its batch had not been lost.
     let lostBefore = min(oldest, now - CoordinatorLimits.keysKept)
     while dropped < CoordinatorLimits.droppedAtOnce, let record = lostKeys.removeFirst(lostBefore: lostBefore) {
       dropped += 1
@@ -355,7 +367,7 @@ final class BatchBook {
   func reserve(key: ScopedKey) { keys[key] = .reading }
   func release(key: ScopedKey) { keys[key] = nil }
 
-  /// The key and what came under it, as the batch's manifest says.
+  /// Records the idempotency key in the batch's manifest, if there is one.
   func bindKey(of batch: BatchManifest) {
     if let key = IdempotencyKey(batch) { bind(key, to: batch.id) }
   }

@@ -3,12 +3,14 @@ import Clockwork
 import Loop
 import Messages
 
-/// Cancels, pauses and changes running batches. Each operation takes effect at once, and is written to the journal,
-/// whose machine passes it on to the scheduler.
+/// Cancels, pauses and changes running batches. Each operation takes effect at once and is sent to the journal's state
+/// machine, which records it and forwards it to the scheduler.
 ///
 /// Guarded by: the loop's thread.
 final class BatchController {
   private let registry: BatchBook
+  /// Has a channel to each node that enforces rate limits, over which changed priorities and limits (overrides) are
+  /// sent.
   private let leases: LeaseBroker
   private let loop: EventLoop
   private let log: Log
@@ -23,7 +25,7 @@ final class BatchController {
     self.log = log
   }
 
-  /// The batch is paused, and not by its submitter.
+  /// Records that the coordinator itself, not a client, has paused the batch.
   func recordStop(of batch: BatchRecord, _ reason: String) {
     let reason = Redactor().text(reason)
     log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason])
@@ -36,17 +38,17 @@ final class BatchController {
   }
 
   /// - Parameters:
-  ///   - batch: one that runs.
-  ///   - then: called once a coordinator that is started again will know of it.
+  ///   - batch: a running batch.
+  ///   - then: called once the cancellation is durable.
   func cancel(_ batch: BatchRecord, _ then: @escaping () -> Void) {
     writer.feed(.cancel(batch.id, writer.request { _ in then() }))
   }
 
-  /// Gives a batch that runs new terms.
+  /// Changes the settings of a running batch.
   ///
   /// - Parameters:
-  ///   - isPaused: whether anything new of it is sent; nil leaves that as it is.
-  ///   - then: called once a coordinator that is started again will know of it.
+  ///   - isPaused: true pauses the batch, false resumes it, and nil does neither.
+  ///   - then: called once the change is durable.
   func change(_ batch: BatchRecord, isPaused: Bool?, _ change: BatchChange, _ then: @escaping () -> Void) {
     if !change.isEmpty {
       batch.change.merge(change)
@@ -64,7 +66,7 @@ final class BatchController {
     batch.tellFollowers()
   }
 
-  /// What nodes must know of the changes to a batch; nil if there are none.
+  /// The batch's changed priority and rate limits, which nodes must apply. Nil if neither was changed.
   func override(of id: UUIDv7) -> BatchOverride? {
     guard let change = registry[id]?.change, change.priority != nil || !change.limits.isEmpty else { return nil }
     return BatchOverride(batch: id.text, revision: changeCount, priority: change.priority, limits: change.limits)

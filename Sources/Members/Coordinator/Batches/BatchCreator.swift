@@ -4,7 +4,8 @@ import Loop
 import Messages
 import Net
 
-/// Gives new batches their IDs, and registers them once they are durable.
+/// Assigns IDs to new batches, and registers the batches once they are durable. Until then, a batch is a draft, whose
+/// tasks are written to the journal as they arrive.
 ///
 /// Guarded by: the loop's thread.
 final class BatchCreator {
@@ -14,8 +15,9 @@ final class BatchCreator {
   private let loop: EventLoop
   private let log: Log
   private var random = SystemRandomNumberGenerator()
-  /// Submissions that wait for the disk.
+  /// Committed drafts that are not durable yet.
   private var drafts: [UUIDv7: (draft: BatchDraft, since: Instant)] = [:]
+  /// The most recently issued ID and its timestamp.
   private var latest: (time: Timestamp, id: UUIDv7)?
 
   init(registry: BatchBook, callbacks: Callbacks, loop: EventLoop, log: Log) {
@@ -33,7 +35,8 @@ final class BatchCreator {
     return BatchDraft(id: id, journal: journal.begin(id))
   }
 
-  /// - Parameter completion: gets the batch once it is durable, or a problem once nothing of it is left in the journal.
+  /// - Parameter completion: receives the batch once it is durable, or an error once all its records have been removed
+  ///   from the journal.
   func commit(
     _ draft: BatchDraft, as manifest: BatchManifest, _ completion: @escaping (Result<BatchRecord, Problem>) -> Void
   ) {
@@ -50,7 +53,8 @@ final class BatchCreator {
     journal.writer.feed(.submit(JournalMachine.Submission(manifest, tasks, table, change: draft.change), request))
   }
 
-  /// Later batches have greater ids, also within a millisecond: RFC 9562, section 6.2, method 3 (the time runs ahead).
+  /// Returns an ID that is greater than all earlier ones, even within one millisecond, by letting the timestamp run
+  /// ahead of the clock if necessary (see RFC 9562, section 6.2).
   private func nextID() -> UUIDv7 {
     var time = max(WallClock.now, latest?.time ?? Timestamp(milliseconds: 0))
     var id = UUIDv7(at: time, using: &random)
@@ -62,7 +66,7 @@ final class BatchCreator {
     return id
   }
 
-  /// The batch is durable, and the scheduler is about to get it.
+  /// Called when the batch has become durable, just before the scheduler receives it.
   private func register(_ manifest: BatchManifest) {
     guard let (draft, instant) = drafts[manifest.id] else { return }
     let batch = BatchRecord(manifest, journal: draft.journal, instant: instant)

@@ -2,9 +2,10 @@ import Batch
 import Clockwork
 import Messages
 
-/// What has become of a batch's tasks, counted as their results come: of all of them, and of late by host and by node.
+/// Statistics of a batch's tasks, updated as their results arrive: durations, totals per node, and the recent activity
+/// by host and by outcome that the dashboard charts.
 struct BatchFigures {
-  /// What a node has done for the batch.
+  /// The number of tasks that one node has run for the batch, their failures and their total duration.
   struct Work {
     var count = 0
     var failures = 0
@@ -12,24 +13,26 @@ struct BatchFigures {
   }
 
   private(set) var durations = Histogram()
-  /// Results by the node that gave them.
+  /// The number of results from each node.
   private(set) var nodeCounts: [String: Int] = [:]
-  /// Since this coordinator runs the batch.
+  /// The work of each node since this coordinator process started running the batch.
   private(set) var work: [String: Work] = [:]
   private(set) var hosts = HostTimes()
-  /// How tasks ended, by the same columns.
+  /// The task outcomes in each time interval (column) of `hosts`.
   private(set) var outcomes = RecentSlots(HostTimes.columns, of: TaskCounts(), each: HostTimes.columnLength)
 
   init() {}
 
-  /// What an earlier coordinator counted.
+  /// Restores the statistics that an earlier coordinator recorded.
   init(durations: Histogram, nodeCounts: [String: Int]) { (self.durations, self.nodeCounts) = (durations, nodeCounts) }
 
-  /// - Parameter counts: of these ends.
+  /// Records tasks that have ended.
+  ///
+  /// - Parameter counts: the totals of `ends` by status.
   mutating func note(_ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant) {
     hosts.turn(to: HostTimes.column(at: now))
     outcomes.update(at: now) { $0.add(counts) }
-    // Most of what comes together is of one node.
+    // Consecutive results usually come from the same node, so sum each run before updating the dictionaries.
     var run: (node: String, results: Int, work: Work)?
     for end in ends {
       guard let node = end.node else { continue }
@@ -56,10 +59,10 @@ struct BatchFigures {
     work[node, default: Work()].microseconds += more.microseconds
   }
 
-  /// A failure among what was noted.
+  /// Counts a failure at the task's host. The task must already have been passed to `note`.
   mutating func noteFailure(of end: TaskEnd) { hosts.noteFailure(at: end.target.chartRow) }
 
-  /// An attempt that is made again. One that was lost says nothing of its host.
+  /// Records a failed attempt that will be retried. A lost attempt is ignored, because it says nothing about its host.
   mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
     guard source.code != "lost" else { return }
     hosts.turn(to: HostTimes.column(at: failed.endedAt))
@@ -68,10 +71,10 @@ struct BatchFigures {
     hosts.noteFailure(at: failed.target.chartRow)
   }
 
-  /// No more comes.
+  /// Called when the batch has ended, to free the memory that is only needed for recording.
   mutating func end() { hosts.end() }
 
-  /// What an ended batch takes for its pictures of the last quarter of an hour.
+  /// The memory that an ended batch uses for its activity charts of the last 15 minutes.
   var activityBytes: Int { hosts.byteCount + outcomes.byteCount }
 
   mutating func forgetActivity() {
@@ -81,6 +84,7 @@ struct BatchFigures {
 }
 
 extension TaskTarget {
-  /// The host, or else the custom key; zero for neither.
+  /// Identifies the task's row in `HostTimes`: the hash of its host, or else of its custom rate limit key, or else
+  /// zero.
   fileprivate var chartRow: UInt64 { (host ?? key)?.hash ?? 0 }
 }

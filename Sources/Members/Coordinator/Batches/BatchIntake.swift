@@ -3,7 +3,8 @@ import Clockwork
 import Loop
 import Net
 
-/// Passes more tasks for an open batch, and its closing, to the journal machine, and keeps their idempotency keys.
+/// Accepts more tasks for an open batch (one that can grow after its submission) until it is closed. It forwards these
+/// requests to the journal's state machine and tracks their idempotency keys.
 ///
 /// Guarded by: the loop's thread.
 final class BatchIntake: @unchecked Sendable {
@@ -11,14 +12,16 @@ final class BatchIntake: @unchecked Sendable {
   private unowned let batch: BatchRecord
   private let writer: JournalWriter
   private let loop: EventLoop
-  /// Told when nothing more is taken.
+  /// Called when the batch stops accepting tasks.
   var onStopped: () -> Void = {}
-  /// Keys of calls, and what came under them. A segment has none, because its queue keeps them.
+  /// The idempotency keys of requests that added tasks. Empty if the batch belongs to a queue, because the queue tracks
+  /// them.
   private(set) var keys: AdditionKeys
-  /// Of the tasks that became durable last. The machine acknowledges their request before it publishes others.
+  /// The indexes of the tasks that became durable most recently. It is valid in a request's completion handler, because
+  /// the state machine completes each request before it publishes further tasks.
   private(set) var latestReceipt: TaskReceipt?
 
-  /// - Parameter additions: those that an earlier coordinator accepted.
+  /// - Parameter additions: the requests to add tasks that an earlier coordinator accepted.
   init(_ batch: BatchRecord, _ writer: JournalWriter, on loop: EventLoop, additions: [BatchManifest.Addition] = []) {
     id = batch.id
     self.batch = batch
@@ -37,13 +40,14 @@ final class BatchIntake: @unchecked Sendable {
     if let addition, batch.manifest.queue == nil { keys.bind(addition) }
   }
 
-  /// - Parameter answer: told once the tasks are durable, or why none of them was kept.
+  /// Adds a group of tasks atomically. Calls `answer` with nil once they are durable, or with an error if none was
+  /// stored.
   func add(_ offer: consuming TaskOffer, _ answer: @escaping (Problem?) -> Void) {
-    // By the calendar of the batch's creation: the clock may have been set since.
+    // Derive the timestamp from the batch's creation time, because the system clock may have been changed since.
     writer.feed(.addTasks(id, offer, at: batch.timestamp(of: loop.now), request(answer)))
   }
 
-  /// Closes it for good; `answer` is told once that is durable.
+  /// Closes the batch permanently, and calls `answer` once that is durable.
   func close(_ answer: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(answer))) }
 
   private func request(_ answer: @escaping (Problem?) -> Void) -> JournalMachine.Request {
@@ -61,7 +65,7 @@ final class BatchIntake: @unchecked Sendable {
 }
 
 extension Problem {
-  /// Why a batch takes no more tasks, and what to do with them.
+  /// The error for a batch that accepts no more tasks, with the reason and advice for the client.
   static func closedBatch(_ batch: BatchRecord) -> Problem {
     let why =
       if !batch.manifest.isOpen {

@@ -4,7 +4,11 @@ import JSON
 import Loop
 import Messages
 
-/// A batch as the API knows it: who it is, how far it is, and who follows it.
+/// The coordinator's in-memory state of one batch: its manifest (identity and settings), its progress and statistics,
+/// and its followers (observers).
+///
+/// An open batch accepts more tasks after its submission. A pool is a named collection of items that batches use as
+/// task input or fill with results. A result is published (made visible to readers) only once it is durable.
 ///
 /// Guarded by: the loop's thread.
 final class BatchRecord {
@@ -12,69 +16,76 @@ final class BatchRecord {
   let journal: BatchJournal
   let createdInstant: Instant
 
-  /// Tasks that are promised: those that are durable.
+  /// The number of durable tasks.
   private(set) var total: Int
-  /// Takes an open batch's further tasks, also once it is closed; nil for one that never was open or has ended.
+  /// Accepts more tasks for an open batch, and stays set after it is closed. Nil if the batch was never open or has
+  /// ended.
   var intake: BatchIntake?
-  /// Makes its tasks of items from pools; nil for one whose tasks are submitted, or that has ended.
+  /// Builds the batch's tasks from pool items. Nil if clients submit the tasks, or if the batch has ended.
   var feeder: PoolFeeder?
-  /// Terms that its submitter has changed since it began.
+  /// The settings that were changed after the batch's submission.
   var change = BatchChange()
-  /// Puts its results into a pool; nil for one that feeds none, or has ended.
+  /// Writes the batch's results to a pool. Nil if the batch has no output pool or has ended.
   var delivery: ResultDelivery?
-  /// Results that readers may see: those that are durable.
+  /// The number of published results.
   private(set) var resultCount: Int
-  /// By status, of the durable results that this process wrote.
+  /// A summary, by status, of the durable results that this process wrote.
   var summary = ResultSummary(by: [])
-  /// The same of each group that is encoded and not durable yet, oldest first.
+  /// The summary of each group of results that is encoded but not durable yet, oldest first.
   private var unseenSummaries = FIFO<ResultSummary>()
-  /// The arrival of the youngest task in the latest group of results, from the batch's creation.
+  /// When the newest task in the latest group of results was added, relative to the batch's creation.
   var latestArrival = Duration.zero
-  /// Nil while it runs.
+  /// Nil while the batch is running.
   private(set) var outcome: Outcome?
   private(set) var attempts = AttemptNotes()
   private var failing = FailingAttempts()
+  /// The times until which the batch's hosts or rate limit keys must wait, for example after a `Retry-After` header.
   private var pauses = KeptPauses()
   private(set) var figures = BatchFigures()
-  /// Nil of a batch that had ended under a coordinator that did not keep them, until its results are read.
+  /// The batch's failures, grouped by cause. If the batch ended under a coordinator that did not store the groups, this
+  /// is nil until its results have been read.
   var errors: ErrorGroups? = ErrorGroups()
   /// The warning counts of all encoded results, including results that earlier coordinators wrote.
   private(set) var warnings = WarningCounts()
   private(set) var responses = ResponseCounts()
-  /// What happened to it that may explain a curve.
+  /// Events, such as a pause or a changed limit, that annotate the batch's charts on the dashboard.
   var marks = Marks()
   private(set) var rate: RateMeter
-  /// Attempts made after a task's first one, by coordinators before this one.
+  /// The number of retry attempts that earlier coordinators made.
   private(set) var retriedBefore = 0
-  /// What of its logs was lost, for people; nil for nothing.
+  /// A human-readable description of the data lost from the batch's logs. Nil if nothing was lost.
   private(set) var damage: String?
-  /// What a node said when it took nothing of this batch; nil once one has taken something.
+  /// Why the latest shard could not be delivered or was rejected by its node. Reset when a shard finishes.
   var refusal: String?
-  /// Why the coordinator has paused it.
+  /// Why this coordinator paused the batch.
   var stopReason: String?
-  /// Why an earlier coordinator has. It is no `stop_reason`, at which a job that is run again would give up.
+  /// Why an earlier coordinator paused the batch. It is not reported as `stop_reason`, because a client job that is run
+  /// again would give up on seeing that field.
   var restoredStopReason: String?
   /// Nil without a callback URL.
   var callback: CallbackState?
+  /// How clients have read the results, which retention considers before deleting the batch.
   var reads = RetentionQueue.Reads()
   private var followers: [ObjectIdentifier: any BatchFollower] = [:]
 
-  /// Ends whose results are not durable: until they are, those tasks run for all to see.
+  /// Tasks that have ended but whose results are not durable yet. Clients still see them as running.
   private(set) var unseen = TaskCounts()
 
-  /// How far it is while the scheduler does not know it: before it gets it, and once it has given its last word.
+  /// The progress to report while the scheduler does not have the batch: before it receives the batch, and after its
+  /// final report.
   var last = BatchProgress()
 
   struct Outcome {
     let progress: BatchProgress
     let finishedAt: Timestamp
-    /// How long coordinators had worked by then, in milliseconds: by which it grows old.
+    /// When the batch ended, in milliseconds of total coordinator uptime (`WorkedTime`). Retention measures age from
+    /// this.
     let workedAt: Int64
-    /// As `BatchOutcome` has it.
+    /// The counts of child tasks that the batch's results added or skipped.
     let growth: BatchGrowth?
   }
 
-  /// A new one.
+  /// Creates the record of a new batch.
   init(_ manifest: BatchManifest, journal: BatchJournal, instant: Instant) {
     (self.manifest, self.journal, createdInstant) = (manifest, journal, instant)
     (total, damage) = (journal.taskCount, journal.missing)
@@ -84,7 +95,8 @@ final class BatchRecord {
     last.counts = TaskCounts(queued: journal.taskCount)
   }
 
-  /// One that an earlier coordinator began. The clock was another one then: the moment of its birth is reckoned.
+  /// Restores a running batch that an earlier coordinator started. That process had a different monotonic clock, so the
+  /// creation instant is computed from the batch's wall-clock age.
   convenience init(
     _ manifest: BatchManifest, journal: BatchJournal, recovered: borrowing BatchRecovery, now: Instant, time: Timestamp
   ) {
@@ -100,7 +112,7 @@ final class BatchRecord {
     }
   }
 
-  /// One that had ended.
+  /// Restores an ended batch.
   convenience init(_ batch: KeptBatch, journal: BatchJournal, now: Instant) {
     let kept = batch.outcome
     self.init(batch.manifest, journal: journal, instant: now)
@@ -114,33 +126,37 @@ final class BatchRecord {
   }
 
   var id: UUIDv7 { manifest.id }
-  /// How long its tasks took, in microseconds.
+  /// How long the tasks took, in microseconds.
   var durations: Histogram { figures.durations }
   var name: String? { manifest.name }
-  /// Whether more tasks may come.
+  /// Whether the batch accepts more tasks.
   var isOpen: Bool { intake?.state == .open }
-  /// Whether it is open and every task that it has got has its result before its readers.
+  /// Whether the batch is open and the results of all its tasks so far are published.
   var isIdle: Bool { isOpen && outcome == nil && resultCount >= total }
-  /// Nil once an operator has decided.
+  /// Set if another coordinator may already have run some of the tasks, which pauses the batch. Nil once an operator
+  /// has decided how to proceed.
   var pendingDoubt: BatchDoubt? { change.doubt.flatMap { $0.decision == .pending ? $0 : nil } }
   var isPaused: Bool { last.isPaused || pendingDoubt != nil }
-  /// Why the coordinator has paused it, also for a doubt.
+  /// Why the coordinator paused the batch, including because of `pendingDoubt`.
   var shownStopReason: String? { pendingDoubt?.stopReason(of: manifest) ?? stopReason }
+  /// The counts of child tasks that the batch's results added or skipped.
   var growth: BatchGrowth { outcome?.growth ?? journal.writer?.machine.growth(of: id) ?? BatchGrowth() }
-  /// Whether a retry has a `GrowthHistory` to inherit.
+  /// Whether a retry of this batch has state to inherit, such as deduplication keys or uploaded code (`GrowthHistory`).
   var hasHistory: Bool { outcome?.growth != nil || journal.writer?.machine.hasHistory(id) == true }
   var createdAt: Timestamp { manifest.createdAt }
   /// Whether any of its tasks has an `id` or a `meta`.
   var hasIDs: Bool { manifest.hasIDs }
 
-  /// A moment of the loop's clock in this batch's life, by the calendar.
+  /// Converts an instant of the loop's monotonic clock to wall-clock time, based on the batch's creation time.
   func timestamp(of instant: Instant) -> Timestamp {
     Timestamp(milliseconds: createdAt.milliseconds + (instant - createdInstant).inNanoseconds / 1_000_000)
   }
 
+  /// Updates the statistics with tasks that have ended.
+  ///
   /// - Parameters:
-  ///   - counts: of these ends.
-  ///   - onFailure: told of each that failed, and where.
+  ///   - counts: the totals of `ends` by status.
+  ///   - onFailure: called for each failed task, with the code and host of its error.
   func note(
     _ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant, onFailure: (TaskEnd, ErrorSource) -> Void
   ) {
@@ -151,19 +167,22 @@ final class BatchRecord {
       guard let (error, time) = TaskResult.failure(of: end, created: createdAt),
         let source = errors?.add(error, of: end.index, on: end.node, at: time)
       else { continue }
-      // One that never ran says nothing of its host.
+      // A task that never ran says nothing about its host.
       if end.node != nil, end.attempts > 0 { figures.noteFailure(of: end) }
       onFailure(end, source)
     }
   }
 
-  /// - Returns: what failed where.
+  /// Records a failed attempt that will be retried.
+  ///
+  /// - Returns: the code and host of the error.
   func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?) -> ErrorSource {
     let note = AttemptNote(failed, toldBy: shard, timestamp(of:))
     let source = failing.add(note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
     figures.note(failed, source)
     attempts.add(note, of: failed.index)
-    // A coordinator that is killed before the next commit makes the attempt again, and reports one fewer.
+    // No commit is needed. If the coordinator is killed before the next one, it only repeats the attempt and reports
+    // one attempt fewer.
     journal.append(JournalRecord(failed, note), commits: false)
     return source
   }
@@ -179,12 +198,13 @@ final class BatchRecord {
     journal.append(JournalRecord(pause, until: until), commits: false)
   }
 
-  /// Durable at once: a task that takes its nodes down may bring the coordinator trouble next.
+  /// Records that a node was lost while it ran tasks of this batch. Commits at once, because a task that crashes its
+  /// nodes may affect the coordinator next.
   func note(_ loss: NodeLossReport) {
     journal.append(JournalRecord(loss, at: timestamp(of: loss.at)), commits: true)
   }
 
-  /// The same of a coordinator before this one.
+  /// Converts a node loss that an earlier coordinator recorded back into a report.
   func noted(_ loss: JournalRecord.LossRecord) -> NodeLossReport {
     let sinceBirth = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
     return NodeLossReport(
@@ -192,7 +212,7 @@ final class BatchRecord {
       indexes: loss.indexes, survived: loss.survived)
   }
 
-  /// How it ended, as the journal keeps it.
+  /// The batch's final state in the form that the journal stores.
   func kept(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
     var outcome = BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: figures.nodeCounts,
@@ -201,7 +221,7 @@ final class BatchRecord {
     return outcome
   }
 
-  /// Tasks have ended, and nobody may see it yet.
+  /// Records tasks that have ended but whose results are not durable yet.
   func hide(_ counts: TaskCounts) { unseen.add(counts) }
 
   /// A group of results is encoded, and will be published after the earlier ones.
@@ -210,7 +230,11 @@ final class BatchRecord {
     warnings.add(summary.warnings)
   }
 
-  /// More results have become durable, the last of them `count`; these were hidden.
+  /// Publishes a group of results that has become durable.
+  ///
+  /// - Parameters:
+  ///   - count: the new total number of results.
+  ///   - hidden: the group's counts, which were passed to `hide` earlier.
   func publish(_ count: Int, _ hidden: TaskCounts, at now: Instant) {
     unseen.subtract(hidden)
     if let group = unseenSummaries.popFirst() { summary.add(group) }
@@ -219,32 +243,32 @@ final class BatchRecord {
     tellFollowers()
   }
 
-  /// More tasks are promised.
+  /// Records that more tasks have become durable.
   func grow(by count: Int) {
     total += count
     last.counts.grow(by: count)
   }
 
-  /// Records of tasks that were there when they were promised, and are damaged now.
+  /// Records that the journal records of some accepted tasks are corrupt.
   func noteLost(_ count: Int, first: Int) {
     let text = "\(count) tasks are lost, the first of them \(first)"
-    // Told of the first ones: the others' results tell each of its own.
+    // Only the first loss is described here. The result of each lost task reports its own loss.
     if damage?.contains("tasks are lost") != true { damage = damage.map { "\($0); \(text)" } ?? text }
   }
 
-  /// Records of results that were there when the batch ended, and are damaged now.
+  /// Records that some result records have become corrupt since the batch ended.
   func noteLostResults(_ count: Int) {
     let text = "\(count) results are lost: their records are damaged"
     if damage?.contains(text) != true { damage = damage.map { "\($0); \(text)" } ?? text }
   }
 
-  /// It has ended, and its pictures of what went on are no longer kept.
+  /// Discards the activity charts of an ended batch to free memory.
   func forgetActivity() { figures.forgetActivity() }
 
   func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64, growth: BatchGrowth? = nil) {
     feeder?.end()
     (intake, feeder, pauses) = (nil, nil, KeptPauses())
-    // A retry inherits the changes, but not this one.
+    // A retry inherits `change`, but must not inherit the doubt.
     change.doubt = nil
     figures.end()
     errors?.seal()
@@ -253,7 +277,7 @@ final class BatchRecord {
     tellFollowers()
   }
 
-  /// For a closed service: each of these holds the batch, directly or through the registry.
+  /// Breaks reference cycles at shutdown. Each of these objects retains the batch, directly or through the registry.
   func detach() { (intake, feeder, delivery, followers) = (nil, nil, nil, [:]) }
 
   // MARK: Followers
@@ -267,13 +291,13 @@ final class BatchRecord {
   }
 }
 
-/// Somebody who wants to know when a batch has more results or has ended.
+/// An observer that is notified when a batch changes, for example when it has more results or has ended.
 protocol BatchFollower: AnyObject {
   func batchMoved(_ batch: BatchRecord)
 }
 
 extension BatchRecord {
-  /// Results a second, of late.
+  /// The recent number of results per second.
   func rate(at now: Instant) -> Double {
     var meter = rate
     return meter.rate(at: now)

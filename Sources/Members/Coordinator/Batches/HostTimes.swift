@@ -1,18 +1,19 @@
 import Clockwork
 
-/// A batch's last quarter of an hour by host and ten seconds: how long attempts took there, and how many failed.
+/// The attempt durations and failures of a batch over the last 15 minutes, for the dashboard. It is a table with one
+/// row per host and one column per 10 seconds.
 ///
-/// Each attempt is counted in the column that is being filled. Of those that are over two quantiles a host remain, so
-/// that thousands of batches can have this.
+/// The current column has a full histogram for each host. A finished column retains only counts and two quantiles, so
+/// that thousands of batches can each have a table.
 struct HostTimes {
   static let columns = 90
   static let columnLength: Duration = .seconds(10)
-  /// Hosts with figures of their own; what turns to others is only counted.
+  /// The maximum number of hosts with their own row. Attempts at other hosts are only counted.
   private static let most = 32
-  /// Of them those that are shown.
+  /// The maximum number of rows that the dashboard shows.
   static let shown = 20
 
-  /// Ten seconds of a host, in 16 bytes: a batch may have thousands of them.
+  /// The statistics of one host in one column, packed into 16 bytes because a batch may have thousands of cells.
   struct Cell {
     fileprivate let columnNumber: UInt32
     fileprivate let attempts: UInt32
@@ -30,10 +31,12 @@ struct HostTimes {
   struct Row {
     /// The hash of the host's key.
     let host: UInt64
-    /// A task that turned to it: it says what the host is called.
+    /// The index of one task for this host, from which the host's name can be looked up.
     let example: Int
+    /// The number of attempts in finished columns.
     fileprivate(set) var count = 0
     fileprivate(set) var cells: [Cell] = []
+    /// The number of failures in the current column.
     fileprivate var failures = 0
   }
 
@@ -41,18 +44,19 @@ struct HostTimes {
   static func end(ofColumn column: Int) -> Instant { Instant.zero + columnLength * (column + 1) }
 
   private(set) var rows: [Row] = []
-  /// Apart from the rows, so that it is searched quickly.
+  /// The `host` of each row, in a separate array for fast searching.
   private var hosts: [UInt64] = []
-  /// By eight bits of a host, the row of the first one that has them: where there is none, no such host has a row.
+  /// A lookup table from eight bits of a host's hash to the first row with those bits. `.max` means that there is none.
   private var guesses = Self.noGuesses
-  /// Of the column that is being filled, each row's buckets one behind the other.
+  /// The histograms of the current column: the `RoughTimes` buckets of each row, concatenated.
   private var filling: [UInt32] = []
   private(set) var column = 0
   /// Attempts at hosts without a row.
   private(set) var others = 0
+  /// Attempts at hosts without a row in the current column.
   private var othersNow = 0
 
-  /// To be called before attempts of this column are recorded.
+  /// Makes `column` the current column. Call it before recording the attempts of that column.
   mutating func turn(to column: Int) {
     guard column > self.column else { return }
     let old = self.column
@@ -67,7 +71,7 @@ struct HostTimes {
 
   private static func bits(of host: UInt64) -> Int { Int(host >> 8 & 255) }
 
-  /// This is done for every result of the cluster.
+  /// This is a hot path, because it runs for every result in the cluster.
   private func row(of host: UInt64) -> Int? {
     let guess = Int(guesses[Self.bits(of: host)])
     guard guess < hosts.count else { return nil }
@@ -75,8 +79,8 @@ struct HostTimes {
   }
 
   /// - Parameters:
-  ///   - bucket: of `RoughTimes`.
-  ///   - index: the task's.
+  ///   - bucket: the `RoughTimes` bucket of the attempt's duration.
+  ///   - index: the task's index.
   mutating func record(inBucket bucket: Int, at host: UInt64, by index: Int) {
     guard let row = row(of: host) ?? begin(host, index) else {
       othersNow += 1
@@ -99,7 +103,7 @@ struct HostTimes {
     return rows.count - 1
   }
 
-  /// No more comes: what is shown remains.
+  /// Called when the batch has ended. Frees everything but the rows that are shown.
   mutating func end() {
     let shown = busiest.prefix(Self.shown)
     others = others(besides: shown)
@@ -107,12 +111,12 @@ struct HostTimes {
     (hosts, filling, guesses) = ([], [], Self.noGuesses)
   }
 
-  /// Of an ended batch: what its rows take.
+  /// The memory that the rows of an ended batch use.
   var byteCount: Int {
     rows.reduce(0) { $0 + MemoryLayout<Row>.stride + $1.cells.capacity * MemoryLayout<Cell>.stride }
   }
 
-  /// Of an ended batch: its attempts are counted still, and their hosts not told.
+  /// Discards the rows of an ended batch. Their attempts are still counted in `others`.
   mutating func forget() {
     others = others(besides: [])
     rows = []
@@ -122,7 +126,7 @@ struct HostTimes {
     if guesses[Self.bits(of: host)] == .max { guesses[Self.bits(of: host)] = UInt8(row) }
   }
 
-  // MARK: Columns that are over
+  // MARK: Finished columns
 
   private func buckets(of row: Int) -> Range<Int> {
     row * RoughTimes.bucketCount..<(row + 1) * RoughTimes.bucketCount
@@ -138,7 +142,7 @@ struct HostTimes {
     rows[row].cells.removeAll { $0.column <= column - Self.columns }
   }
 
-  /// Nil where nothing ended.
+  /// Summarizes the row's current histogram. Returns nil if it has no attempts.
   private func cell(of row: Int, _ column: Int) -> Cell? {
     guard !filling.isEmpty else { return nil }
     var times = RoughTimes()
@@ -149,7 +153,7 @@ struct HostTimes {
       failed: UInt32(clamping: rows[row].failures), medianBucket: UInt8(median), p90Bucket: UInt8(p90))
   }
 
-  /// Others had no row: the lesser half of the rows is theirs from now on.
+  /// Drops the less busy half of the rows, so that hosts that had no row can get one.
   private mutating func makeRoom() {
     let kept = rows.sorted { $0.count > $1.count }.prefix(Self.most / 2)
     others += rows.reduce(0) { $0 + $1.count } - kept.reduce(0) { $0 + $1.count }
@@ -160,9 +164,9 @@ struct HostTimes {
     filling = Array(repeating: 0, count: rows.count * RoughTimes.bucketCount)
   }
 
-  // MARK: What is shown
+  // MARK: Display
 
-  /// The busiest first, each with its column that is being filled.
+  /// The rows, busiest first, each including its cell for the current column.
   var busiest: [Row] {
     rows.indices.map { index in
       var row = rows[index]
@@ -173,7 +177,7 @@ struct HostTimes {
     }.sorted { $0.count > $1.count }
   }
 
-  /// Attempts at all hosts but these.
+  /// The number of attempts at all hosts except those in `shown`.
   func others(besides shown: ArraySlice<Row>) -> Int {
     others + busiest.reduce(0) { $0 + $1.count } - shown.reduce(0) { $0 + $1.count }
   }

@@ -5,20 +5,21 @@ import Net
 /// The idempotency keys of acknowledged requests that the database has lost. Their tasks may have run, so a repeated
 /// request is refused.
 struct LostKeys {
-  /// Marks the stored record of such a key, which is otherwise that of a deleted batch.
+  /// The marker that distinguishes the stored record of a lost key from that of a deleted batch, which has the same
+  /// format.
   static let damage = "lost in a database failover"
 
   private var recordCounts: [ScopedKey: Int] = [:]
-  /// Roughly in the order of their loss.
+  /// The stored records of the keys, roughly in the order in which they were lost.
   private var records = FIFO<(id: UUIDv7, key: ScopedKey, lostAt: Int64)>()
 
-  /// - Parameter lostAt: in worked time.
+  /// - Parameter lostAt: in milliseconds of total coordinator uptime (`WorkedTime`).
   mutating func insert(_ key: ScopedKey, record id: UUIDv7, lostAt: Int64) {
     recordCounts[key, default: 0] += 1
     records.append((id, key, lostAt))
   }
 
-  /// Forgets one key, and returns the ID of its record.
+  /// Forgets the oldest key if it was lost before `time`, and returns the ID of its record.
   mutating func removeFirst(lostBefore time: Int64) -> UUIDv7? {
     guard let first = records.first, first.lostAt < time else { return nil }
     _ = records.popFirst()
@@ -36,7 +37,8 @@ struct LostKeys {
   }
 }
 
-/// Lost keys share one namespace. No client's key contains a line break.
+/// All lost keys share one namespace, so a key that was used to add to a batch, queue or pool gets a prefix. The prefix
+/// cannot cause a collision, because no client's key contains a line break.
 extension ScopedKey {
   func within(batch: UUIDv7) -> ScopedKey { ScopedKey("batch \(batch.text)\n\(text)", owner: owner) }
   func within(queue: String) -> ScopedKey { ScopedKey("queue \(queue)\n\(text)", owner: owner) }

@@ -1,6 +1,6 @@
 import Clockwork
 
-/// How many results a second come, over the last five to ten seconds.
+/// Measures results per second over the last five to ten seconds.
 struct RateMeter {
   private static let window: Duration = .seconds(5)
 
@@ -15,7 +15,7 @@ struct RateMeter {
     inWindow += number
   }
 
-  /// Results a second; zero when none came for long.
+  /// Results per second, or zero if there were none recently.
   mutating func rate(at now: Instant) -> Double {
     turn(at: now)
     let length = (now - windowStart) + (previous?.length ?? .zero)

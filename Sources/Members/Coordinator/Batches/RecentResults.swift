@@ -1,12 +1,12 @@
 import Batch
 import Clockwork
 
-/// The newest durable results of batches that are being followed. A reader that keeps up gets them as they were
-/// written: without a read of the log, a checksum or a copy.
+/// A cache of the newest durable results of batches that clients are reading live. A reader that keeps up gets results
+/// from here, without a log read, a checksum or a copy. A `seq` is a result's sequence number in its batch.
 struct RecentResults {
   private struct Group {
     let batch: UUIDv7
-    /// Consecutive, and at least one.
+    /// Consecutive results. Never empty.
     let lines: [ResultLine]
     let bytes: Int
   }
@@ -27,7 +27,8 @@ struct RecentResults {
     while byteCount > limit || groups.count > Self.mostGroups { byteCount -= groups.removeFirst().bytes }
   }
 
-  /// The next results, up to the one with which they reach `bytes`. Nil if the very next one is not here.
+  /// Returns the results after `seq`, ending with the one that brings their size to `bytes`. Returns nil if the first
+  /// of them is not cached.
   func lines(of batch: UUIDv7, after seq: Int, upTo bytes: Int) -> [ResultLine]? {
     guard let lines = groups.last(where: { $0.batch == batch && $0.lines[0].seq - 1 <= seq })?.lines else { return nil }
     var left = bytes
@@ -38,7 +39,7 @@ struct RecentResults {
     return next.isEmpty ? nil : Array(next)
   }
 
-  /// Frees the groups that end by that `seq`.
+  /// Frees the batch's groups that have no result after `seq`.
   mutating func forget(_ batch: UUIDv7, through seq: Int = .max) {
     groups.removeAll { $0.batch == batch && $0.lines[$0.lines.count - 1].seq <= seq }
     byteCount = groups.reduce(0) { $0 + $1.bytes }

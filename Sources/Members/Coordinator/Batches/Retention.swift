@@ -1,11 +1,13 @@
 import Flags
 
-/// How long ended batches are kept: until they are too old, or hold too much together. Running ones always are.
+/// The retention policy (`--keep`). Ended batches are deleted when they are too old, or when the total size is too
+/// large. Running batches are never deleted.
 package struct Retention: Sendable, Equatable {
   package var age: Duration
-  /// Of all batches, the running ones included; only ended ones make way.
+  /// The limit on the total size of all batches. Running batches count toward it, but only ended ones are deleted.
   package var bytes: Int
-  /// What the journal can hold. A batch that waits to be read may exceed `bytes`, but not this.
+  /// The journal's hard size limit. A batch whose results have not been read yet may exceed `bytes`, but not this
+  /// limit.
   private(set) var capacity = Int.max
 
   package init(age: Duration, bytes: Int) { (self.age, self.bytes) = (age, bytes) }
@@ -17,7 +19,8 @@ package struct Retention: Sendable, Equatable {
 
   static let forever = Retention(age: .seconds(36_500 * 86_400), bytes: 1 << 60)
 
-  /// Batches that are too old are looked for so often: where they are kept for seconds, not a minute later.
+  /// How often to check for expired batches. It is at most `age`, so that a retention of a few seconds is enforced
+  /// promptly.
   var interval: Duration { min(CoordinatorLimits.retentionInterval, age) }
 
   private static let ages: [String: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
@@ -25,14 +28,14 @@ package struct Retention: Sendable, Equatable {
     "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "MB": 1_000_000, "GB": 1_000_000_000,
   ]
 
-  /// `7d`, `20GiB`, or both with a comma between.
+  /// Parses an age such as `7d`, a size such as `20GiB`, or both separated by a comma.
   init(_ text: String) throws(UsageError) {
     self = .standard
     for word in text.split(separator: ",", omittingEmptySubsequences: false) {
       let digits = word.prefix { $0.isASCII && $0.isNumber }
       let unit = String(word[digits.endIndex...])
       guard let number = Int(digits), number > 0, number <= 1 << 20 else { throw Self.wrong(text) }
-      // The last one of a kind counts: the first release took two of them.
+      // If there are several ages or several sizes, the last one wins, for compatibility with the first release.
       if let seconds = Self.ages[unit] {
         age = .seconds(number * seconds)
       } else if let size = Self.sizes[unit] {

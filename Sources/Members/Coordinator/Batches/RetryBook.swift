@@ -2,10 +2,12 @@ import Batch
 import Clockwork
 import JSON
 
-/// What a batch retries.
+/// Describes which tasks of earlier batches (the sources) a batch retries.
 struct RetryRecord: Sendable {
-  /// Nil for a submission with `?retries=true`.
+  /// The filter (statuses, codes and hosts) that selected the tasks. Nil if the client submitted the tasks itself, with
+  /// `?retries=true`.
   let selection: BatchManifest.Retry?
+  /// The mappings from task indexes in the sources to task indexes in the retry.
   var links: [RetryLink]
   let owner: String?
 
@@ -18,13 +20,14 @@ extension RetryRecord {
   }
 }
 
-/// Which of the kept batches have retried tasks of which others.
+/// An index of which batches have retried tasks of which other batches.
 struct RetryBook {
-  /// A record with only the links to one source.
+  /// A retry batch's ID and its record, reduced to the links to one source.
   typealias Entry = (id: UUIDv7, record: RetryRecord)
 
-  /// By source, in the order of their ids.
+  /// The retries of each source batch, in ID order.
   private var entries: [UUIDv7: [Entry]] = [:]
+  /// The source batches of each retry.
   private var sources: [UUIDv7: Set<UUIDv7>] = [:]
 
   /// Replaces an earlier record of the same batch.
@@ -47,13 +50,14 @@ struct RetryBook {
     }
   }
 
-  /// Any client can name any batch in a submission, so those count only for their own token's name. The retry route
-  /// has checked its caller's permission.
+  /// Returns the retries of a batch. Any client can name any source in a submission, so a retry without a `selection`
+  /// counts only for the client that submitted it. Other retries count for everyone, because the retry endpoint has
+  /// checked the caller's permission.
   func retries(of source: UUIDv7, for owner: String?) -> [Entry] {
     (entries[source] ?? []).filter { $0.record.selection != nil || $0.record.owner == owner }
   }
 
-  /// Another batch that already retries one of the same tasks.
+  /// Returns another batch that already retries one of the same tasks.
   func rival(of id: UUIDv7, _ links: [RetryLink], for owner: String?) -> UUIDv7? {
     for link in links {
       let rival = retries(of: link.source, for: owner).first {
@@ -64,7 +68,7 @@ struct RetryBook {
     return nil
   }
 
-  /// The latest batches that ran tasks of this one again.
+  /// The most recent batches that retried tasks of this batch.
   func latest(of batch: BatchManifest) -> [UUIDv7] {
     retries(of: batch.id, for: batch.owner).suffix(CoordinatorLimits.retriesTold).map(\.id)
   }
@@ -72,26 +76,26 @@ struct RetryBook {
   func ranAgain(of batch: BatchManifest) -> RanAgain { RanAgain(retries(of: batch.id, for: batch.owner).map(\.record)) }
 }
 
-/// Which failures of a batch have been retried: whole kinds of them, or single tasks.
+/// The failures of a batch that have been retried, either as a whole kind (status, code and host) or as single tasks.
 struct RanAgain: Sendable {
   private struct Kind: Hashable {
     let status: String
-    /// Nil for any.
+    /// Nil matches any code. The same applies to `host`.
     let code: String?
     let host: String?
   }
 
-  /// By kind, how many of the batch's results there were then.
+  /// For each retried kind, the batch's result count at the time of the retry. Later results were not retried.
   private var results: [Kind: Int] = [:]
   private let links: [RetryLink]
-  /// For a segment, the indexes that its queue has retried.
+  /// If the batch belongs to a queue, the indexes of the tasks that the queue itself has retried.
   var byQueue: Set<Int> = []
 
   init(_ records: [RetryRecord]) {
     self.init(records.filter { $0.selection?.results ?? 0 == 0 }.flatMap(\.links), records.compactMap(\.selection))
   }
 
-  /// Only the tasks that these batches have really taken, as far as that is recorded. A kind may cover more.
+  /// Includes only the tasks that the retries actually copied, wherever links record them. A kind may match more tasks.
   init(takenBy records: [RetryRecord]) {
     self.init(records.flatMap(\.links), records.filter(\.links.isEmpty).compactMap(\.selection))
   }
@@ -114,15 +118,16 @@ struct RanAgain: Sendable {
 
   func contains(index: Int) -> Bool { byQueue.contains(index) || links.contains { $0.target(of: index) != nil } }
 
+  /// Whether a dead letter (a failed task of a queue) has been retried.
   func contains(_ letter: DeadLetter) -> Bool {
     let source = letter.result["error"].map(ErrorSource.init)
     return contains(index: letter.index)
       || contains(letter.status.name, code: source?.code, host: source?.host, seq: letter.seq)
   }
 
-  /// - Parameter seq: the result's number.
+  /// - Parameter seq: the result's sequence number in the batch.
   func contains(_ status: String, code: String?, host: String?, seq: Int) -> Bool {
-    // A failure without a code or a host is among those of any.
+    // Check the wildcard (nil) too. A failure without a code or a host matches only the wildcard.
     Set([nil, code]).contains { code in
       Set([nil, host]).contains { seq <= results[Kind(status: status, code: code, host: $0)] ?? 0 }
     }

@@ -4,13 +4,14 @@ import Net
 /// An idempotency key together with the client that sent it, so that clients can choose their keys independently.
 struct ScopedKey: Hashable, Sendable {
   let text: String
-  /// The name of the token or certificate. Nil at an unauthenticated coordinator, and where a released version did not
-  /// store it.
+  /// The name of the client's token or certificate. Nil if the coordinator does not require authentication, or if the
+  /// key was stored by an older release that did not record owners.
   let owner: String?
 
   init(_ text: String, owner: String?) { (self.text, self.owner) = (text, owner) }
 
-  /// A stored key without an owner matches every client. Any of them may have sent it, and a retry must not run twice.
+  /// The same key without an owner. A stored key without an owner matches every client, because any of them may have
+  /// sent it and a repeated request must not run twice.
   var unowned: ScopedKey { ScopedKey(text, owner: nil) }
 }
 

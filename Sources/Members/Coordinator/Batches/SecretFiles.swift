@@ -2,14 +2,14 @@ import Clockwork
 import Loop
 import Messages
 
-/// One file for each batch's secrets, which only the owner can read.
+/// Stores each batch's secrets in a separate file that only the file's owner can read.
 ///
 /// Guarded by: the loop's thread.
 final class SecretFiles: SecretVault {
   private let directory: String
   private let loop: EventLoop
   private let log: Log
-  /// Orders the writes and deletions of one file.
+  /// A single thread for all disk I/O, so that the writes and deletions of a file happen in order.
   private lazy var disk = try? BackgroundThread("secrets")
 
   init(directory: String, on loop: EventLoop, log: Log) {

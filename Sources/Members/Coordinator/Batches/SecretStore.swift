@@ -7,7 +7,7 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 final class SecretStore {
-  /// Nil if secrets stay in memory.
+  /// The durable storage for the secrets. Nil if they are only held in memory.
   let vault: (any SecretVault)?
   private var secrets: [UUIDv7: Secrets] = [:]
 
@@ -15,7 +15,7 @@ final class SecretStore {
 
   subscript(batch: UUIDv7) -> Secrets? { secrets[batch] }
 
-  /// The names of the batch's secrets whose values are neither stored nor given.
+  /// The names of the batch's secrets whose values are neither stored nor in `given`.
   func missingNames(for batch: BatchRecord, given: Secrets? = nil) -> [String] {
     let known = (secrets[batch.id]?.names ?? []) + (given?.names ?? [])
     return batch.manifest.secretNames.filter { !known.contains($0) }
@@ -23,7 +23,7 @@ final class SecretStore {
 
   /// Replaces a batch's secrets.
   ///
-  /// - Parameter completion: gets why they could not be made durable, in which case nothing has changed.
+  /// - Parameter completion: receives nil on success. On failure it receives the reason, and the secrets are unchanged.
   func store(_ new: Secrets, for batch: UUIDv7, completion: @escaping (VaultFailure?) -> Void) {
     guard !new.isEmpty else { return completion(nil) }
     let old = secrets.updateValue(new, forKey: batch)
@@ -41,7 +41,7 @@ final class SecretStore {
   /// Reads the secrets of these batches, and erases all others. May block, so call it only while starting.
   func restore(_ running: Set<UUIDv7>) {
     for (batch, json) in vault?.load(running) ?? [:] {
-      // Unreadable ones get an entry too, so that they are erased with their batch.
+      // Unreadable secrets get an empty entry, so that they are still erased with their batch.
       secrets[batch] = (try? JSONValue.parse(json)).flatMap { try? Secrets(json: $0) } ?? Secrets()
     }
   }

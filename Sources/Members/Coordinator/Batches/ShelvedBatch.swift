@@ -1,11 +1,12 @@
 import Batch
 
-/// An ended batch of which only the disk knows more: there may be millions.
+/// The in-memory stub of an ended batch that was evicted from memory and remains on disk. It is small because there may
+/// be millions.
 struct ShelvedBatch: Sendable {
-  /// By the time that coordinators have worked (`WorkedTime`).
+  /// When the batch ended, in milliseconds of total coordinator uptime (`WorkedTime`).
   let endedAt: Int64
   let isCancelled: Bool
-  /// What its logs take on the disk.
+  /// The size of the batch's logs on disk.
   let byteCount: Int
 
   init(endedAt: Int64, isCancelled: Bool, _ bytes: [LogID.Kind: Int]) {

@@ -2,7 +2,8 @@ import Batch
 import JSON
 import Net
 
-/// The journal's size compared with `--keep`, as metrics, the dashboard and a stalled batch report it.
+/// The journal's size compared with the retention limit `--keep`, as shown in the metrics, on the dashboard and in the
+/// status of a stalled batch.
 struct StorageUsage {
   private let limit: Int
   /// Bytes that retention may not delete.

@@ -1,14 +1,17 @@
 import Clockwork
 import Loop
 
-/// How long coordinators have worked with a journal, all of them together, in milliseconds: what ended batches are as
-/// old by. A calendar may jump, and a folder may lie still for a year; neither is a reason to delete anything.
+/// The total uptime, in milliseconds, of all coordinators that have used a journal. Retention measures the age of ended
+/// batches by this clock, so that nothing is deleted just because the wall clock jumped or the journal was unused for a
+/// year.
 ///
 /// Guarded by: the loop's thread.
 final class WorkedTime {
-  /// A batch that is further ahead was copied from another journal, and must not age the others.
+  /// A batch whose end time is further ahead than this (10 minutes) was copied from another journal. It must not
+  /// advance the clock, which would age the other batches.
   private static let longestLag: Int64 = 600_000
 
+  /// The clock's value at the instant `since`.
   private var before: Int64
   private let loop: EventLoop
   private let since: Instant
@@ -18,8 +21,8 @@ final class WorkedTime {
   var instant: Instant { loop.now }
   var now: Int64 { before + (loop.now - since).inNanoseconds / 1_000_000 }
 
-  /// The time is stored only once a minute, so after a crash a batch may have finished later than the stored time.
-  /// Batches that finish from now on must not appear older than that one.
+  /// Moves the clock past the end time of a restored batch, so that batches that end later do not appear older. The
+  /// clock is saved only once a minute, so after a crash it may lag that end time.
   func advance(past time: Int64) {
     let now = now
     if (now..<now + Self.longestLag).contains(time) { before += time - now + 1 }

@@ -1,28 +1,32 @@
-/// How callbacks are made.
+/// The concurrency limits, timeout, retry backoff and signing key for callbacks (the webhooks sent when a batch ends).
 struct CallbackRules: Sendable {
-  /// Calls under way, in all and to one server: a server that does not answer holds up its own alone.
+  /// The maximum number of concurrent calls in total.
   var atOnce = 16
+  /// The maximum number of concurrent calls to one server, so that an unresponsive server delays only its own
+  /// callbacks.
   var atOnceToOne = 4
-  /// One call, from the name's look-up to the answer's end.
+  /// The timeout of one call, from the DNS lookup to the end of the response.
   var timeout: Duration = .seconds(30)
-  /// The pause after the first call that failed; each further one is twice as long, up to the longest. Chance shortens
-  /// each by up to a half.
+  /// The delay after the first failed call. It doubles with each failure, up to `longestPause`. Random jitter shortens
+  /// each delay by up to half.
   var firstPause: Duration = .seconds(1)
   var longestPause: Duration = .seconds(900)
-  /// From the batch's end; one call is made however late it is.
+  /// How long after the batch's end to keep retrying. The first call is always made, however late.
   var givesUpAfter: Duration = .seconds(86_400)
-  /// Signs, where there is one.
+  /// The key for signing requests. If nil, they are not signed.
   var secret: CallbackSecret?
 
-  /// - Parameter calls: made so far, one or more.
+  /// Returns the delay before the next call.
+  ///
+  /// - Parameter calls: the number of calls made so far, at least 1.
   func pause(after calls: Int, using random: inout some RandomNumberGenerator) -> Duration {
     let doublings = min(calls - 1, 30)
     let whole = min(firstPause * (1 << doublings), longestPause)
     return whole * Double.random(in: 0.5...1, using: &random)
   }
 
-  /// A callback's URL as those see it who may list batches: without its user, its password and its query, which may
-  /// hold a token.
+  /// Redacts a callback URL for clients that may list batches. Masks the user name, the password and the query, which
+  /// may contain a token.
   static func shown(_ url: String) -> String {
     let end = url.firstIndex { $0 == "?" || $0 == "#" } ?? url.endIndex
     var shown = String(url[..<end])

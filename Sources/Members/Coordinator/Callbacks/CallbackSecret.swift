@@ -2,21 +2,21 @@ import Digests
 import Flags
 import Loop
 
-/// What proves to a callback's receiver that the coordinator sent it.
+/// The HMAC key for signing callbacks (webhooks), so that a receiver can verify that the coordinator sent them.
 package struct CallbackSecret: Sendable, Equatable {
   private static let fileBytes = 4 << 10
 
   private let bytes: [UInt8]
 
-  /// Nil for an empty one, which proves nothing.
+  /// Returns nil for an empty key, with which anyone could forge a signature.
   init?(_ bytes: [UInt8]) {
     guard !bytes.isEmpty else { return nil }
     self.bytes = bytes
   }
 
-  /// The first line of a file, without its end.
+  /// Reads the secret from the first line of a file, without the line ending.
   ///
-  /// - Throws: a usage error, which never holds the secret.
+  /// - Throws: a usage error, which never contains the secret.
   static func reading(file path: String, flag: String) throws(UsageError) -> CallbackSecret {
     func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --\(flag)", reason: "\(path) \(why)") }
     let bytes: [UInt8]
@@ -32,8 +32,8 @@ package struct CallbackSecret: Sendable, Equatable {
     return secret
   }
 
-  /// `sha256=` and the HMAC-SHA-256 (RFC 2104) of the timestamp, a full stop and the body, in hex: what a receiver
-  /// computes to compare. The timestamp is signed too, so that an old call cannot be sent again as a new one.
+  /// Returns `sha256=` followed by the hex HMAC-SHA-256 (RFC 2104) of `timestamp.body`. The receiver computes the same
+  /// value to verify the request. The timestamp is signed to prevent replay attacks.
   func signature(timestamp: String, body: [UInt8]) -> String {
     let message = Array(timestamp.utf8) + [UInt8(ascii: ".")] + body
     return "sha256=" + Digest.hex(Digest.hmac(message, key: bytes))

@@ -1,15 +1,15 @@
 import Clockwork
 import JSON
 
-/// Where a batch's callback stands.
+/// The delivery state of a batch's callback (the webhook sent when the batch ends).
 enum CallbackState: Equatable, Sendable {
-  /// So many calls were made, and the last of them failed so.
+  /// Not delivered yet. The values are the number of calls so far and the error of the last one.
   case pending(calls: Int, error: String?)
   case ended(CallbackEnd)
 
   var isPending: Bool { if case .pending = self { true } else { false } }
 
-  /// As the journal has it; nil for what no coordinator wrote.
+  /// Decodes the JSON that the journal stores. Returns nil if it is malformed.
   init?(_ bytes: ArraySlice<UInt8>) {
     guard let json = try? JSONValue.parse(bytes), let calls = json["calls"]?.int else { return nil }
     let error = json["error"]?.string
@@ -39,7 +39,7 @@ enum CallbackState: Equatable, Sendable {
     return writer.bytes
   }
 
-  /// Into `GET /batches/{id}`.
+  /// Writes the state into the response of `GET /batches/{id}`.
   func write(into writer: inout JSONWriter) {
     switch self {
     case .pending(let calls, let error):
@@ -55,11 +55,11 @@ enum CallbackState: Equatable, Sendable {
   }
 }
 
-/// What became of a callback.
+/// The final outcome of a callback, which was either delivered or abandoned.
 struct CallbackEnd: Equatable, Sendable {
   let at: Timestamp
-  /// Calls made, by this coordinator and, as far as it knows, those before it.
+  /// The number of calls made, including the recorded calls of earlier coordinators.
   let calls: Int
-  /// Why it was given up; nil for one that was delivered.
+  /// Why the callback was abandoned. Nil if it was delivered.
   let error: String?
 }

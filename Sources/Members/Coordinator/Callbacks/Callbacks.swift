@@ -4,15 +4,15 @@ import HTTP
 import Loop
 import Net
 
-/// Tells the URLs that batches were submitted with of their end, each until it says that it has heard.
+/// Delivers callbacks (webhooks). When a batch ends, its status is posted to its callback URL, with retries until the
+/// receiver responds with 2xx or the retry period expires.
 ///
-/// Delivered is what was answered 2xx, and what the journal says of it outlives this process: a coordinator that ends
-/// between the two, or in the middle of a call, calls once more when it is started again. So each is called at least
-/// once, and its receiver tells a second call by the batch's id.
+/// Delivery is at-least-once. The outcome is recorded in the journal, and a coordinator that stops before then calls
+/// again after its restart. Receivers can detect duplicates by the batch ID.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Guarded by: the loop's thread, which `watch` asserts.
 final class Callbacks: BatchFollower, @unchecked Sendable {
-  /// One batch's, from its end on.
+  /// The pending callback of one ended batch.
   private final class Callback {
     let batch: BatchRecord
     let url: WebURL
@@ -29,11 +29,12 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     case queued
     case calling(HTTPTransfer)
     case pausing(LoopTimer)
-    /// What became of it is on its way to the disk.
+    /// The outcome is being written to the journal, or the callback was dropped.
     case ending
   }
 
   private let renderer: BatchRenderer
+  /// Knows which batches' callbacks another coordinator may already have sent. Those callbacks are held back.
   private let fencing: Fencing
   private let journal: Journal
   private let loop: EventLoop
@@ -43,22 +44,22 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   private var random = SystemRandomNumberGenerator()
   private var callbacks: [UUIDv7: Callback] = [:]
   private var queue: [Callback] = []
-  /// Calls under way by server.
+  /// The number of calls in flight to each server.
   private var calling: [String: Int] = [:]
   private(set) var callsUnderWay = 0
   private var isClosed = false
-  /// While false, calls wait: the batches may be another coordinator's.
+  /// While this is false, no calls start, because another coordinator may be in charge of the batches.
   var mayCall = false {
     didSet { callNext() }
   }
   /// The newest batch that has had a pending webhook.
   private(set) var newestBatch: UUIDv7?
-  /// For the metrics.
+  /// Counters for the metrics.
   private(set) var deliveredTotal = 0
   private(set) var failedTotal = 0
   private(set) var callsFailedTotal = 0
 
-  /// - Parameter targets: where it may call; nil: anywhere.
+  /// - Parameter targets: restricts the addresses that may be called (SSRF protection). Nil allows all.
   init(
     rules: CallbackRules, targets: TargetGuard?, renderer: BatchRenderer, fencing: Fencing, journal: Journal,
     loop: EventLoop, log: Log
@@ -74,10 +75,10 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     client = HTTPClient(loop: loop, configuration: configuration)
   }
 
-  /// Those that are not delivered yet and not given up.
+  /// The number of callbacks that are neither delivered nor abandoned.
   var pending: Int { callbacks.count }
 
-  /// A batch that runs, or has ended and not told so: its URL, if it has one, is called when it has ended.
+  /// Sends the batch's pending callback, if it has one, as soon as the batch has ended.
   func watch(_ batch: BatchRecord) {
     loop.assertCurrent()
     guard batch.callback?.isPending == true, !isClosed else { return }
@@ -91,7 +92,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     begin(batch)
   }
 
-  /// A batch is purged, or has made way for others.
+  /// Cancels the callback of a batch that a client or retention has deleted.
   func forget(_ batch: BatchRecord) {
     batch.unfollow(self)
     guard let callback = callbacks.removeValue(forKey: batch.id) else { return }
@@ -106,7 +107,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     }
   }
 
-  /// What is not delivered is left to the next start.
+  /// Stops all calls. With a durable journal, undelivered callbacks resume at the next start.
   func close() {
     isClosed = true
     if !callbacks.isEmpty {
@@ -125,7 +126,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
       callbacks[batch.id] = callback
       enqueue(callback)
     } catch {
-      // It was checked when it came: another version of libcurl may read it otherwise.
+      // The URL was validated at submission, but a different version of libcurl may parse it differently.
       end(batch, calls: 0, error: "the stored URL is invalid: \(error.text)")
     }
   }
@@ -182,9 +183,9 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     return request
   }
 
-  /// The status alone decides: what is wrong with the rest of the answer is no reason to call again.
+  /// Handles the end of a call. A 2xx status counts as delivered, even if reading the response body failed.
   ///
-  /// - Parameter rest: how long the receiver wants not to be called.
+  /// - Parameter rest: the delay that the receiver requested with `Retry-After`.
   private func called(
     _ callback: Callback, status: Int, rest: Duration, _ result: Result<HTTPClientTiming, HTTPClientError>
   ) {
@@ -192,13 +193,13 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     let left = calling[callback.url.authority, default: 1] - 1
     calling[callback.url.authority] = left == 0 ? nil : left
     defer { callNext() }
-    // It was dropped meanwhile, or the coordinator closes.
+    // The callback was dropped during the call, or the coordinator is shutting down.
     guard !isClosed, callbacks[callback.batch.id] === callback else { return }
     if (200...299).contains(status) { return end(callback, error: nil) }
     callsFailedTotal += 1
     let error: String
     switch result {
-    // No later call could go there either.
+    // The address is forbidden, so a retry would fail too.
     case .failure(let failure) where failure.code == .forbidden: return end(callback, error: failure.message)
     case .success: error = "it responded with \(status) \(HTTPStatus.reason(of: status))"
     case .failure(let failure) where status == 0: error = failure.message

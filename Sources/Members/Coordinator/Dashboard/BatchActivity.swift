@@ -4,7 +4,8 @@ import JSON
 import Loop
 import Messages
 
-/// `GET /batches/{id}/activity`: a batch's last quarter of an hour in columns of ten seconds, and what is odd about it.
+/// The response of `GET /batches/{id}/activity`, which the dashboard charts. It covers a batch's last 15 minutes in
+/// columns of 10 seconds, and lists the longest-running tasks and the nodes that deviate most from the average.
 struct BatchActivity {
   private static let mostRunning = 20
   private static let mostNodes = 20
@@ -13,6 +14,7 @@ struct BatchActivity {
   private let now: Instant
   private let hosts: ArraySlice<HostTimes.Row>
   private let running: [RunningTask]
+  /// Events that annotate the charts, such as a pause or a node joining.
   private let marks: [Mark]
 
   init(_ batch: BatchRecord, _ scheduler: Scheduler, nodeMarks: Marks, at now: Instant) {
@@ -23,10 +25,10 @@ struct BatchActivity {
     marks = (nodeMarks.all + batch.marks.all).sorted { $0.at < $1.at }
   }
 
-  /// Tasks that say what hosts are called, and what runs.
+  /// The indexes of the tasks that `json` needs from the journal: one per host, to get its name, and the running tasks.
   var tasks: [Int] { hosts.map(\.example) + running.map(\.index) }
 
-  /// The column that is shown last.
+  /// The number of the last column that is shown.
   private var last: Int {
     batch.outcome == nil ? HostTimes.column(at: now) : max(batch.figures.hosts.column, 0)
   }
@@ -36,7 +38,7 @@ struct BatchActivity {
 
   // MARK: As JSON
 
-  /// - Parameter tasks: as the journal has them.
+  /// - Parameter tasks: the journal's records for the indexes in `tasks`.
   func json(_ tasks: JournalTasks) -> [UInt8] {
     let specs = tasks.specs
     var writer = JSONWriter()
@@ -58,12 +60,13 @@ struct BatchActivity {
     return writer.bytes
   }
 
+  /// Converts an absolute column number to its position in the chart, which is negative if the column is too old.
   private func place(of column: Int) -> Int { column - last + HostTimes.columns - 1 }
 
   private func write(_ host: HostTimes.Row, _ example: TaskSpec?, into array: inout JSONWriter) {
     array.object {
       $0.key("host")
-      // What turns to no host and has no key is everywhere.
+      // Zero identifies the row of tasks that have neither a host nor a rate limit key.
       if host.host != 0, let name = example?.destinationName { $0.string(name) } else { $0.null() }
       $0.member("tasks", host.count)
       $0.array("cells") { cells in
@@ -109,7 +112,7 @@ struct BatchActivity {
     }
   }
 
-  /// Those first whose times or failures are furthest from what is usual in the batch.
+  /// Writes the nodes, starting with those whose durations or failure rates deviate most from the batch's average.
   private func writeNodes(into array: inout JSONWriter) {
     let work = batch.figures.work.filter { $0.value.count > 0 }
     let all = work.values.reduce(into: BatchFigures.Work()) { $0.add($1) }
@@ -132,11 +135,12 @@ extension BatchFigures.Work {
     microseconds += other.microseconds
   }
 
-  /// In microseconds.
+  /// The mean task duration, in microseconds.
   fileprivate var mean: Double { Double(microseconds) / Double(max(1, count)) }
   fileprivate var failureShare: Double { Double(failures) / Double(max(1, count)) }
 
-  /// Twice as long counts as much as a tenth more failures.
+  /// Scores the deviation from the average. Taking twice as long weighs as much as a failure rate that differs by 10
+  /// percentage points.
   fileprivate func distance(from usual: Self) -> Double {
     let ratio = max(mean, 1) / max(usual.mean, 1)
     return max(ratio, 1 / ratio) - 1 + (failureShare - usual.failureShare).magnitude * 10

@@ -4,9 +4,10 @@ import JSON
 import Loop
 import Messages
 
-/// A batch in the dashboard's list: less than its document, for a frame holds twenty of them.
+/// Encodes one batch for the dashboard's list. A row has fewer fields than `GET /batches/{id}`, because each dashboard
+/// update may contain twenty rows. A segment is a batch that belongs to a queue.
 enum BatchRow {
-  /// Of a long name, or a host's, what a list has room for.
+  /// Batch names and host names are truncated to this many characters.
   private static let nameLetters = 80
 
   static func make(of batch: BatchRecord, _ progress: BatchProgress, isSegment: Bool, at now: Instant) -> (

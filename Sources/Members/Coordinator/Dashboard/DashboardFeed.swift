@@ -4,23 +4,28 @@ import HTTP
 import Loop
 import Net
 
-/// `GET /events`: the cluster as server-sent events (WHATWG HTML, section 9.2), a frame a second while somebody looks.
+/// Serves `GET /events`: streams the cluster's state as server-sent events (WHATWG HTML, section 9.2), with one frame
+/// (update) per second while any viewer is connected.
 ///
-/// A frame is encoded once for all who look. Who reads too slowly skips frames, and then gets everything again.
+/// Each frame is encoded once for all viewers, and normally contains only the changes. A viewer that reads too slowly
+/// skips frames and then gets the full state again. The feed also refreshes `ProblemWatch`, the list of cluster
+/// problems.
+///
 /// Guarded by: the loop's thread.
 final class DashboardFeed: @unchecked Sendable {
   private struct Viewer {
     let exchange: HTTPExchange
-    /// He has not seen what the next changes are changes of.
+    /// Whether the viewer missed the previous frame, and so needs the full state instead of changes.
     var lacksFrame = true
   }
 
-  /// How often there is a frame.
+  /// The interval between frames.
   var period: Duration = .seconds(1)
-  /// Without viewers, only the problems are updated. `GET /problems` promises a look that is at most 5 s old.
+  /// The interval without viewers, when only the problems are updated. `GET /problems` guarantees data at most 5 s old.
   private let idlePeriod: Duration = .seconds(4)
 
-  /// About so many nodes fit into one frame. A larger fleet is read less often, since its changes take several frames.
+  /// Roughly how many nodes fit in one frame. A larger cluster is sampled less often, because its changes take several
+  /// frames to send.
   private static let nodesPerFrame = 400
 
   private let loop: EventLoop
@@ -29,7 +34,7 @@ final class DashboardFeed: @unchecked Sendable {
   private var viewers: [ObjectIdentifier: Viewer] = [:]
   private var frame: DashboardFrame
   private var number = 0
-  /// The `number` of the frame for which the members are read again.
+  /// The `number` at which the state of the cluster's members is next sampled.
   private var nextReport = 0
   private var timer: LoopTimer?
 
@@ -49,7 +54,7 @@ final class DashboardFeed: @unchecked Sendable {
     timer?.cancel()
     for viewer in viewers.values { viewer.exchange.finish() }
     viewers = [:]
-    // It holds the service, which holds this feed.
+    // Break a reference cycle. The closure retains the service, which retains this feed.
     report = { NodesReport(members: [], loads: [:]) }
   }
 

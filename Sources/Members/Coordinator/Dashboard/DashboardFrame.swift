@@ -5,12 +5,14 @@ import JSON
 import Loop
 import Messages
 
-/// What the dashboard shows of the cluster at one moment, and what of it its viewers know already.
+/// One frame (update) of the dashboard's event stream: the cluster's current state, and a record of what was already
+/// sent to viewers, so that only changes need to be encoded.
 ///
-/// All sums are of running batches, each of which knows its own, and of what has been counted as it came.
+/// Totals come from counters that are updated incrementally and from the running batches, never from a scan of all
+/// batches. A segment is a batch that belongs to a queue.
 struct DashboardFrame {
   struct Problems {
-    /// An array of the worst ones.
+    /// A JSON array of the most severe cluster problems.
     var json = Array("[]".utf8)
     var omitted = 0
   }
@@ -19,7 +21,7 @@ struct DashboardFrame {
   private let registry: BatchBook
   private let keeper: ResultKeeper
   private let fencing: Fencing
-  /// Members that are told whole when anything of them has changed.
+  /// The top-level JSON members that are sent in full whenever they change.
   private var parts: [(name: String, json: [UInt8])] = []
   private var toldParts: [String: [UInt8]] = [:]
   private var batches = ToldRows<UUIDv7>()
@@ -37,7 +39,9 @@ struct DashboardFrame {
     self.fencing = fencing
   }
 
-  /// - Parameter report: nil keeps the members as they were.
+  /// Captures the cluster's current state.
+  ///
+  /// - Parameter report: the state of the cluster's members, or nil to leave it unchanged.
   mutating func take(_ report: NodesReport?, problems: Problems, at now: Instant) {
     if let report {
       cluster = cluster(report)
@@ -59,7 +63,8 @@ struct DashboardFrame {
     batches.replace(by: rows)
   }
 
-  /// `top` lists segments too. The dashboard leaves them out, and gets other batches in their place.
+  /// Returns the batches to list. The `top` command shows segments but the web dashboard hides them, so additional
+  /// batches are included to fill the dashboard's list.
   private static func shown(in book: BatchBook) -> [BatchRecord] {
     let newest = book.shortList(of: CoordinatorLimits.shownBatches)
     guard newest.contains(where: { book.isSegment($0.id) }) else { return newest }
@@ -109,7 +114,7 @@ struct DashboardFrame {
 
   // MARK: As JSON
 
-  /// For who has seen nothing, or not the last frame.
+  /// The full state, for a viewer that is new or missed the previous frame.
   var everything: [UInt8] {
     Self.json {
       $0.object { object in
@@ -126,7 +131,7 @@ struct DashboardFrame {
     }
   }
 
-  /// All viewers have just got everything.
+  /// Records that all viewers have just received the full state.
   mutating func noteAllTold() {
     toldParts = Dictionary(uniqueKeysWithValues: parts.map { ($0.name, $0.json) })
     toldBatchCount = batchCount
@@ -134,7 +139,7 @@ struct DashboardFrame {
     nodes.noteAllTold()
   }
 
-  /// For who knows what was told before.
+  /// Returns the changes since the previous frame, and marks them as sent.
   mutating func takeChanges() -> [UInt8] {
     var writer = JSONWriter()
     writer.object { object in
@@ -143,7 +148,7 @@ struct DashboardFrame {
         object.member(part.name, raw: part.json[...])
       }
       writeBatchChanges(into: &object)
-      // Many problems and batches must not keep the nodes from their turn.
+      // Always leave some space for nodes, so that many problems and batches cannot starve their updates.
       let end = max(CoordinatorLimits.frameBytes, object.bytes.count + CoordinatorLimits.frameBytes / 8)
       nodes.writeChanges(upTo: end, into: &object)
     }

@@ -1,13 +1,14 @@
 import Batch
 import Clockwork
 
-/// The last minute's failures by code and HTTP status. Its size does not depend on the number of hosts or batches.
+/// Counts the last minute's failures by error code and HTTP status. Memory use does not depend on the number of hosts
+/// or batches, because only the majority host and batch of each cause are tracked.
 struct FailureRates {
   struct Rate {
-    /// It names a host only if most of the failures occurred there.
+    /// The cause of the failures. It includes a host only if most of them occurred there.
     let source: ErrorSource
     let count: Int
-    /// Nil unless one batch or queue had most of them.
+    /// The batch or queue that had most of the failures, if there is one.
     let batch: BatchLabel?
   }
 
@@ -53,6 +54,7 @@ struct FailureRates {
         sweptAt = now
       }
       guard causes.count < Self.mostCauses else { return }
+      // Twelve time slots of five seconds cover one minute.
       causes[cause] = RecentSlots(12, of: Votes())
     }
     let votes = Votes(

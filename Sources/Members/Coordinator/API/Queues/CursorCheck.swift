@@ -2,8 +2,11 @@ import Batch
 import Clockwork
 import Net
 
-/// Compares a cursor from an earlier coordinator with the results that it has read last. After a restore or a lost
-/// commit, other results have their `seq`, and the cursor would skip them.
+/// Verifies that a consumer's cursor, issued by an earlier coordinator, still matches the queue's results.
+///
+/// A queue is a chain of batches (segments), and `seq` is a result's sequence number in its segment. A cursor carries
+/// marks, which identify the last result that it read in a segment. After a restore from backup or a lost commit, a
+/// different result may have the same `seq`, and the cursor would skip unread results.
 ///
 /// Guarded by: the loop's thread.
 struct CursorCheck {
@@ -18,13 +21,13 @@ struct CursorCheck {
   private func verify(_ marks: ArraySlice<QueueChain.Mark>, _ completion: @escaping (Problem?) -> Void) {
     guard let mark = marks.first else { return completion(nil) }
     let proceed = { verify(marks.dropFirst(), completion) }
-    // The chain reports a segment that was deleted meanwhile.
+    // If the segment was deleted in the meantime, continue. `QueueChain` reports that when the cursor is used.
     let readFailed = { book.isThere(mark.segment) ? completion(.unreadable) : proceed() }
     book.find(mark.segment) { segment in
       guard let segment else { return readFailed() }
       segment.journal.readResults(after: mark.seq - 1, through: mark.seq, upTo: 1) { read in
         guard case .success(let lines) = read else { return readFailed() }
-        // A corrupt record proves nothing.
+        // A missing or corrupt record cannot show that the cursor is wrong.
         guard let line = lines.first, segment.journal.lostResults[mark.seq] == nil else { return proceed() }
         mark.matches(line.bytes) ? proceed() : completion(QueueProblem.cursor(.foreign, of: queue))
       }

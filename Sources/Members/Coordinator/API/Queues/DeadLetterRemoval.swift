@@ -4,20 +4,26 @@ import JSON
 import Loop
 import Net
 
-/// `POST /queues/{name}/retry` and `DELETE /queues/{name}/errors`. Both work in pieces, each of which is durable before
-/// the next, so the response says how far they came.
+/// Serves `POST /queues/{name}/retry` and `DELETE /queues/{name}/errors`, which retry or discard a queue's dead letters
+/// (its failed tasks). A queue is a chain of batches (segments), and each segment has its own dead letter log.
 ///
-/// Guarded by: the loop's thread. Its scan keeps it alive.
+/// Dead letters are processed in chunks. Each chunk is settled (durably marked as retried or discarded) before the next
+/// one starts, so the response can report partial progress.
+///
+/// Guarded by: the loop's thread. The running scan keeps this object alive.
 final class DeadLetterRemoval {
   private let queue: QueueRecord
   private let exchange: HTTPExchange
+  /// Reports whether another coordinator has taken over, which stops the scan.
   private let fencing: Fencing
   private let log: Log
   private let choice: RetryChoice
+  /// Waits, with a timeout, until the current chunk is settled.
   private let settlement: WaitList
   private var removed = 0
+  /// The number of selected dead letters that could not be removed.
   private var left = 0
-  /// After it, the remaining pieces are only counted.
+  /// The error that stopped the removal. Once it is set, the remaining chunks are only counted.
   private var obstacle: Problem?
 
   init(in queue: QueueRecord, _ exchange: HTTPExchange, journal: Journal, fencing: Fencing, log: Log) throws(Problem) {
@@ -47,7 +53,8 @@ final class DeadLetterRemoval {
       let tasks = piece.compactMap { item, task in task.map { (item: item, task: $0) } }
       left += piece.count - tasks.count
       guard !tasks.isEmpty else { return next() }
-      // An addition starts with the keys too, because it may rotate away the segment that has them.
+      // Load the queue's idempotency keys first, as a client's request does. Adding tasks may rotate the queue (start a
+      // new segment and close the one that holds the keys).
       queue.keys.whenLoaded { [self] problem in
         if let problem { refuse(tasks.count, problem, next) } else { add(tasks, of: log, to: target, admission, next) }
       }
@@ -78,7 +85,7 @@ final class DeadLetterRemoval {
     _ admission: TaskAddition.Admission,
     _ next: @escaping () -> Void
   ) {
-    // Before any refusal, as for a client's addition.
+    // Rotate before checking for space, because only a closed segment can finish and free its space.
     queue.rotateIfDue()
     let footprint = tasks.reduce(Footprint.zero) { $0 + Footprint(task: $1.task.bytes) }
     if let problem = admission.obstacle(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
@@ -111,7 +118,7 @@ final class DeadLetterRemoval {
     }
   }
 
-  /// Clients repeat a request that was refused, so it is refused only if it has changed nothing.
+  /// Responds with an error only if nothing was removed, because clients repeat a request that failed.
   private func respond(counting name: String, _ interruption: Problem?, unavailable: Int) {
     let left = left + unavailable
     if removed == 0, var problem = interruption ?? obstacle {

@@ -5,12 +5,14 @@ import JSON
 import Messages
 import Net
 
-/// `GET /queues/{name}/errors` and `GET /queues/{name}/retryable`.
+/// Serves `GET /queues/{name}/errors` and `GET /queues/{name}/retryable`, which summarize a queue's dead letters (its
+/// failed tasks). A queue is a chain of batches (segments).
 ///
 /// Guarded by: the loop's thread.
 struct DeadLetterReport {
   private let queue: QueueRecord
   private let exchange: HTTPExchange
+  /// Reports whether another coordinator has taken over, or may have retried dead letters without this one's knowledge.
   private let fencing: Fencing
 
   init(of queue: QueueRecord, _ exchange: HTTPExchange, _ fencing: Fencing) {
@@ -20,7 +22,8 @@ struct DeadLetterReport {
   }
 
   func listErrors() throws(Problem) {
-    // A client could take the list for a preview of a discard with the same URL.
+    // Reject filters instead of ignoring them. A client could mistake the list for a preview of what a `DELETE` of the
+    // same URL would discard.
     if let filter = RequestQuery(exchange).items.first(where: { RetryChoice.filters.contains($0.name) }) {
       throw .badRequest("?\(filter.name)= does not apply here; GET /queues/{name}/retryable counts what it selects.")
     }
@@ -47,6 +50,8 @@ struct DeadLetterReport {
     }
   }
 
+  /// Responds with how many tasks a retry would run, how many of them may already have taken effect, and how many are
+  /// in doubt (they may have been retried before without a surviving record).
   func previewRetry() throws(Problem) {
     let choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
     let scan = DeadLetterScan(of: queue, exchange, fencing) {
@@ -79,14 +84,15 @@ struct DeadLetterReport {
   }
 }
 
-/// The failures of several segments in common groups. An example is a segment's position and a task's index together.
+/// Groups the failures of several segments together. `ErrorGroups` identifies an example task by one integer, so this
+/// type packs the segment's position in `segments` and the task's index into that integer.
 private struct SegmentErrorGroups {
   private static let indexRange = 1 << 32
 
   private var errors = ErrorGroups()
   private var segments: [UUIDv7] = []
 
-  /// - Precondition: the results of one segment come together.
+  /// - Precondition: all results of one segment are added consecutively.
   mutating func add(_ result: JSONValue, of index: Int, in segment: UUIDv7) {
     if segments.last != segment { segments.append(segment) }
     errors.add(result: result, of: segment.time, as: (segments.count - 1) * Self.indexRange + index)
@@ -100,7 +106,7 @@ private struct SegmentErrorGroups {
     object.member("others", errors.others)
   }
 
-  /// Its examples are indexes in the segment of the first one.
+  /// Writes one group. Only the examples from the same segment as its first example are listed.
   private func write(_ group: ErrorGroups.Group, into object: inout JSONWriter) {
     let examples = group.examples.map { $0.quotientAndRemainder(dividingBy: Self.indexRange) }
     let segment = examples[0].quotient

@@ -3,25 +3,29 @@ import Clockwork
 import Loop
 import Net
 
-/// Visits the dead letters that a queue has when a request arrives, segment by segment. It reads only the copies, and
-/// makes those that are missing first.
+/// Visits the dead letters (failed tasks) that a queue has when a request arrives. A queue is a chain of batches
+/// (segments), and the failures of each segment are copied to a `DeadLetterLog`. The scan brings each log up to date
+/// and then reads it in chunks.
 ///
-/// Guarded by: the loop's thread; each turn hands it to the next.
+/// Guarded by: the loop's thread, on which every step runs.
 final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
+  /// Handles one chunk, and then calls `next` with nil to continue or with an error to end the scan.
   typealias Visit = (DeadLetterLog, DeadLetterWalk<Value>.Piece, _ next: @escaping (Problem?) -> Void) -> Void
 
-  /// At most so many were skipped, because their segment or log cannot be read or copied now.
+  /// An upper bound on the dead letters that were skipped because their segment or log cannot be read or copied now.
   private(set) var unavailable = 0
   private let queue: QueueRecord
   private let exchange: HTTPExchange
+  /// Reports whether another coordinator has taken over, which ends the scan.
   private let fencing: Fencing
   private let select: @Sendable (DeadLetter) -> Value?
+  /// The segments still to visit, each with the sequence number of the last result to include.
   private var segments: ArraySlice<(id: UUIDv7, through: Int)>
   private var visit: Visit = { $2(nil) }
   private var done: (Problem?) -> Void = { _ in }
   private var deadLetters: DeadLetters { queue.deadLetters }
 
-  /// - Parameter select: returns nil for a letter that is not wanted. It may be called beside the loop.
+  /// - Parameter select: returns nil for a dead letter to skip. It may be called off the event loop.
   init(
     of queue: QueueRecord, _ exchange: HTTPExchange, _ fencing: Fencing,
     select: @escaping @Sendable (DeadLetter) -> Value?
@@ -43,6 +47,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
     deadLetters.whenReady { [self] problem in if let problem { finish(problem) } else { updateNext() } }
   }
 
+  /// The reason why the scan must stop, if any.
   private var obstacle: Problem? {
     guard exchange.isOpen else { return .submitterLeft }
     return queue.isDropped ? QueueProblem.missing(queue.name) : fencing.refusal
@@ -81,7 +86,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
 
   private func proceed() { exchange.loop.execute { self.updateNext() } }
 
-  /// The callbacks refer to the scan.
+  /// Releases both callbacks, which retain the scan, and calls `done`.
   private func finish(_ problem: Problem?) {
     visit = { $2(nil) }
     Swift.exchange(&done, with: { _ in })(problem)

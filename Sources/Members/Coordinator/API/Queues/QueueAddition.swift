@@ -6,7 +6,10 @@ import Loop
 import Messages
 import Net
 
-/// `POST /queues/{name}/tasks`. The segment is chosen once the body is complete, so a slow upload delays no rotation.
+/// Serves `POST /queues/{name}/tasks`, which adds tasks to a queue.
+///
+/// A queue is a chain of batches (segments). Periodically it rotates, which starts a new segment and closes the old
+/// one. The target segment is chosen only once the request body is complete, so a slow upload never delays a rotation.
 ///
 /// Guarded by: the loop's thread.
 struct QueueAddition: AdditionTarget {
@@ -38,7 +41,7 @@ struct QueueAddition: AdditionTarget {
       case nil: try registry.lostKeys.check(key.within(queue: queue.name))
       }
     }
-    // Before any refusal: only a closed segment can finish, and only a finished one frees its space.
+    // Rotate before anything can reject the request, because only a closed segment can finish and free its space.
     queue.rotateIfDue()
     let addition = try TaskAddition(exchange, options, to: self, admission)
     if let key { queue.keys.reserve(key) }
@@ -47,9 +50,10 @@ struct QueueAddition: AdditionTarget {
 
   var defaults: [UInt8]? { queue.defaults }
 
+  /// The reason why the queue accepts no tasks now, if any.
   var refusal: Problem? {
     guard !queue.isDropped else { return QueueProblem.missing(queue.name) }
-    // Its defaults are in the newest segment, which a rotation is about to read.
+    // The queue's task defaults are stored in its newest segment, which is not in memory until a rotation has read it.
     guard queue.current != nil else { return .unreadable }
     return queue.exceedsShare ? QueueProblem.unacknowledged(queue) : nil
   }
@@ -59,7 +63,8 @@ struct QueueAddition: AdditionTarget {
 
   func check(_ task: TaskSpec) throws(TaskSpecError) { try Self.check(type: task.type, hasOnce: task.once != nil) }
 
-  /// Once keys and code belong to one batch, and would be lost in a rotation.
+  /// Rejects tasks with a `once` (deduplication) key or uploaded code. Both belong to one batch, so a rotation would
+  /// lose them.
   static func check(type: String?, hasOnce: Bool) throws(TaskSpecError) {
     if hasOnce {
       throw TaskSpecError(
@@ -72,6 +77,7 @@ struct QueueAddition: AdditionTarget {
       "a queue does not store shipped code; install the worker on the nodes, or use an open batch")
   }
 
+  /// Adds a group of tasks atomically to the open segment, and completes once they are durable.
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void) {
     let addition = offer.addition
     let kind = SegmentKind(for: offer)

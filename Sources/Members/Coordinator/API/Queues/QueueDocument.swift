@@ -2,7 +2,8 @@ import Batch
 import Clockwork
 import JSON
 
-/// `GET /queues/{name}` as JSON. Counts and sizes cover the segments that are kept.
+/// The JSON body of `GET /queues/{name}`. A queue is a chain of batches (segments), and the counts and sizes cover the
+/// segments that retention has not deleted yet.
 struct QueueDocument {
   private let queue: QueueRecord
   private let dispatcher: Dispatcher
@@ -11,9 +12,12 @@ struct QueueDocument {
 
   var bytes: [UInt8] { Array(JSONValue.object { write(into: &$0) }.bytes) }
 
-  /// For frequent requests: without the settings, and the segments and dead letters, which grow with `--keep`.
+  /// A short form for frequent requests. It omits the settings, and also the segments and dead letters (failed tasks),
+  /// which grow with the retention limit `--keep`.
   ///
-  /// - Parameter segment: the one that took the tasks of the receipt.
+  /// - Parameters:
+  ///   - receipt: the indexes that newly added tasks received.
+  ///   - segment: the segment that accepted those tasks.
   func bytes(receipt: TaskReceipt?, in segment: UUIDv7?) -> [UInt8] {
     var writer = JSONWriter()
     writer.object {

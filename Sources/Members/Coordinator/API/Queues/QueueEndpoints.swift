@@ -5,18 +5,24 @@ import JSON
 import Loop
 import Net
 
-/// `/queues` and the routes below it.
+/// Serves `/queues` and the routes below it.
+///
+/// A queue is a named chain of batches (segments). Producers add tasks to an open segment, and a rotation closes that
+/// segment and starts a new one. Consumers read results with a cursor and acknowledge them. Failed tasks are retained
+/// as dead letters.
 ///
 /// Guarded by: the loop's thread.
 final class QueueEndpoints {
+  /// The maximum `?wait=` of a long poll, in seconds.
   private static let longestWait = 300.0
-  /// A page of the list ends with the queue that reaches so many segments.
+  /// A page of the queue list ends with the queue that brings its total number of segments to this limit.
   private static let listedSegments = 10_000
 
   private let queues: QueueRegistry
   private let registry: BatchBook
   private let dispatcher: Dispatcher
   private let keeper: ResultKeeper
+  /// Reports whether another coordinator has taken over, in which case this one's data is stale.
   private let fencing: Fencing
   private let changer: BatchChanger
   private let admission: TaskAddition.Admission
@@ -59,7 +65,7 @@ final class QueueEndpoints {
     }
   }
 
-  /// - Parameter permission: what a request needs unless it only reads.
+  /// - Parameter permission: the permission that the caller needs, unless the request is read-only.
   private func find(_ name: String, _ exchange: HTTPExchange, needing permission: QueuePermission = .manage)
     throws(Problem)
     -> QueueRecord
@@ -89,7 +95,7 @@ final class QueueEndpoints {
     exchange.respond(json: QueueDocument(try find(name, exchange), dispatcher).bytes)
   }
 
-  /// By name; `next` is the `?after=` of the following page.
+  /// Lists the queues in name order. `next` in the response is the `?after=` of the following page.
   private func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
     let limit = try query.whole(
@@ -121,6 +127,7 @@ final class QueueEndpoints {
     }
   }
 
+  /// Responds to a `PUT` with the queue, or throws if the queue exists with different options.
   private func confirm(_ name: String, _ options: QueueOptions, isNew: Bool, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     guard queue.membership.options == options.digest else { throw QueueProblem.otherOptions(name) }
@@ -139,7 +146,8 @@ final class QueueEndpoints {
     }
   }
 
-  /// Responds once the segments are deleted, or a restart would delete them and their cancellation takes long.
+  /// Deletes a queue. Responds once its segments are deleted. If cancelling them takes long, responds shortly after the
+  /// deletion is durable, because a restart would then complete it.
   private func drop(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let queue = try find(name, exchange)
     queue.whenSettled { [self] failure in
@@ -188,7 +196,7 @@ final class QueueEndpoints {
     guard let cursor = after.isEmpty ? queue.chain.oldestCursor : QueueCursor(after) else {
       throw .badParameter("after", String(after.prefix(60)), "the cursor of an earlier page")
     }
-    // Stale data would make a valid cursor look foreign.
+    // With stale data, a valid cursor could be rejected as not belonging to this queue.
     if let refusal = fencing.refusal { throw refusal }
     CursorCheck(queue: queue, book: registry).verify(cursor) { [self] checked in
       switch checked {
@@ -220,7 +228,8 @@ final class QueueEndpoints {
 
   // MARK: Segments by their batch ID
 
-  /// Only its queue adds to a segment, and only a rotation or a drop ends one that is in use.
+  /// Rejects batch requests that would interfere with a queue. Only the queue may add tasks to its segments, and only a
+  /// rotation or the queue's deletion may end a segment that is in use.
   func checkSegment(_ route: CoordinatorRoute, method: String) throws(Problem) {
     guard let id = route.batch else { return }
     switch (route, method) {

@@ -5,9 +5,12 @@ import JSON
 import Messages
 import Net
 
-/// The options of `PUT /queues/{name}`: those of an open batch, from the query or the body, and `hold`.
+/// The options of `PUT /queues/{name}`, from the query or the body: `hold`, and those of an open batch (one that
+/// accepts more tasks after its submission). A queue is a chain of such batches (segments).
 struct QueueOptions {
+  /// Whether the queue retains results until a consumer acknowledges them.
   let holds: Bool
+  /// The settings with which the queue's segments are created.
   private(set) var terms = SegmentFactory.Terms()
 
   private static let fields = ["hold", "defaults", "secrets", "stop_after", "name", "open", "tasks"]
@@ -44,8 +47,8 @@ struct QueueOptions {
     }
   }
 
-  /// Equal for equal options, however they were written. The values of secrets are left out, as they are from the
-  /// journal.
+  /// A hash that is the same for equivalent options, however the request spelled them. Like the journal, it includes
+  /// only the names of secrets, not their values.
   var digest: String {
     let json = JSONValue.object { object in
       object.member("hold", holds)

@@ -5,24 +5,27 @@ import JSON
 import Loop
 import Net
 
-/// One response of `GET /queues/{name}/results`: reads results after a cursor, or waits for the first.
+/// Builds one response of `GET /queues/{name}/results`: reads the results after a cursor, or long-polls until there is
+/// one. A queue is a chain of batches (segments), and its `chain` decides which results a cursor reads next.
 ///
-/// Guarded by: the loop's thread. Its read or its timer keeps it alive.
+/// Guarded by: the loop's thread. The pending read or timer keeps this object alive.
 final class QueuePage: QueueConsumer {
-  /// A page ends with the result that reaches this size.
+  /// A page ends with the result that brings it to this size.
   private static let pageBytes = 512 << 10
-  /// Longer results are not copied.
+  /// A longer result becomes its own element of `parts` instead of being copied into `buffer`.
   private static let copiedBytes = 8 << 10
 
   private let queue: QueueRecord
   private let registry: BatchBook
   private let keeper: ResultKeeper
+  /// Reports whether another coordinator has taken over, in which case this one's data is stale.
   private let fencing: Fencing
   private let exchange: HTTPExchange
   private let start: QueueCursor
   private let deadline: Instant
   private var cursor: QueueCursor
   private var timer: LoopTimer?
+  /// The completed parts of the response body, which precede `buffer`.
   private var parts: [ArraySlice<UInt8>] = []
   private var buffer = Array(#"{"results":["#.utf8)
   private var byteCount = 0
@@ -48,14 +51,15 @@ final class QueuePage: QueueConsumer {
     let next: QueueChain.Read?
     do { next = try queue.chain.nextRead(&cursor) } catch { return fail(QueueProblem.cursor(error, of: queue)) }
     if let next, byteCount < Self.pageBytes { return fetch(next) }
-    // Refused producers wait for the acknowledgement of this cursor.
+    // If the queue is rejecting producers for too many unacknowledged results, respond even with an empty page, because
+    // acknowledging the new cursor frees space.
     let freesSpace = cursor != start && queue.exceedsShare && queue.chain.isWorthAcknowledging(cursor)
     guard byteCount == 0, exchange.loop.now < deadline, queue.allowsWaits, !freesSpace else { return respond() }
     queue.subscribe(self)
     timer = exchange.loop.schedule(at: deadline) { [self] in read() }
   }
 
-  /// In a turn of its own, because the journal is in the middle of a commit.
+  /// Defers the read to the next event loop iteration, because the journal is in the middle of a commit.
   func queueChanged() {
     timer?.cancel()
     timer = exchange.loop.schedule(after: .zero) { [self] in read() }
@@ -74,7 +78,7 @@ final class QueuePage: QueueConsumer {
   private func fetch(_ next: QueueChain.Read) {
     registry.find(next.segment) { [self] segment in
       guard let segment else { return fetchFailed(next) }
-      // Retention spares a batch that is being read.
+      // Register as a reader, because retention does not delete a batch that is being read.
       segment.reads.streams += 1
       lines(of: segment, next) { [self] lines in
         guard let lines else { return finishFetch(next, of: segment, nil) }
@@ -101,7 +105,7 @@ final class QueuePage: QueueConsumer {
   ) {
     defer { segment.reads.streams -= 1 }
     guard let lines else { return fetchFailed(next) }
-    // Without a line, all remaining records are corrupt.
+    // If no line was returned, all remaining records in the range are corrupt, so skip them.
     let last = lines.stored.last?.seq ?? next.through
     segment.reads.latest = registry.worked.now
     if segment.outcome != nil, last == segment.resultCount { segment.reads.reachedEnd = true }
@@ -111,7 +115,7 @@ final class QueuePage: QueueConsumer {
     timer = exchange.loop.schedule(after: .zero) { [self] in read() }
   }
 
-  /// The segment may have been deleted meanwhile, which the chain reports.
+  /// If the segment was deleted in the meantime, reads again so that the chain reports the deletion.
   private func fetchFailed(_ next: QueueChain.Read) {
     if registry.isThere(next.segment) { fail(.unreadable) } else { read() }
   }
@@ -122,6 +126,7 @@ final class QueuePage: QueueConsumer {
       if byteCount > 0 { buffer.append(UInt8(ascii: ",")) }
       byteCount += line.bytes.count
       buffer += opening
+      // The result's members, without its opening brace and its newline.
       let rest = line.bytes.dropFirst().dropLast()
       if rest.count > Self.copiedBytes {
         parts += [Swift.exchange(&buffer, with: [])[...], rest]
@@ -131,7 +136,8 @@ final class QueuePage: QueueConsumer {
     }
   }
 
-  /// Results that were read already are sent, and the next request gets the problem.
+  /// Responds with the error, unless some results were already read. Those are sent, and the next request gets the
+  /// error.
   private func fail(_ problem: Problem) {
     if byteCount > 0 { respond() } else { exchange.respond(problem) }
   }

@@ -1,11 +1,12 @@
 import Batch
 import Net
 
-/// A permission that a caller with the role `submit` needs at a queue. Its owner and operators have all of them.
+/// A permission that a caller with the role `submit` needs for a queue. The queue's owner and callers with the role
+/// `operate` have all permissions.
 enum QueuePermission {
   case add, acknowledge, manage
 
-  /// - Parameter caller: nil at an unauthenticated coordinator.
+  /// - Parameter caller: nil if the coordinator does not require authentication.
   func check(_ caller: Caller?, at queue: QueueRecord) throws(Problem) {
     guard let caller, caller.role < .operate, caller.name != queue.owner else { return }
     switch self {

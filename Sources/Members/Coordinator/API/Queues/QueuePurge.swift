@@ -4,11 +4,13 @@ import JSON
 import Loop
 import Net
 
-/// `DELETE /queues/{name}/tasks`: cancels the tasks that the queue has now, unless they have started.
+/// Serves `DELETE /queues/{name}/tasks`: cancels the queue's current tasks, unless they have started.
 ///
-/// It cancels tasks, never a segment, because that would record a drop. Each slice's results are durable before the
-/// next slice, so they take bounded memory.
-/// Guarded by: the loop's thread. Its pending step keeps it alive.
+/// A queue is a chain of batches (segments). The purge cancels individual tasks, because cancelling a whole segment is
+/// how the journal records the deletion of the queue. It works in slices, and waits for each slice's results to be
+/// durable before the next, which bounds memory use.
+///
+/// Guarded by: the loop's thread. The pending step keeps this object alive.
 final class QueuePurge {
   private struct Slice {
     let segment: BatchRecord
@@ -21,13 +23,16 @@ final class QueuePurge {
   private let dispatcher: Dispatcher
   private let keeper: ResultKeeper
   private let segments: [BatchRecord]
-  /// Then the journal is no evidence that a task has not run.
+  /// Whether another coordinator may have run some of the tasks. If so, the journal cannot prove that a task has not
+  /// run.
   private let isInDoubt: Bool
+  /// Waits until the results of the current slice are durable.
   private let commit: WaitList
+  /// The number of tasks that were already cancelled when the purge began.
   private var cancelledBefore = 0
-  /// The indexes that have had no turn yet, the oldest segment last.
+  /// The task indexes that are still to be cancelled. The oldest segment is last, so it is popped first.
   private var unvisited: [(segment: BatchRecord, indexes: Range<Int>)]
-  /// Tasks that were sent to a node, which has not said yet whether they have started.
+  /// Tasks that were sent to a node that has not yet reported whether they have started.
   private var atNodes: [Slice] = []
   private var deadline: Instant?
 
@@ -59,7 +64,8 @@ final class QueuePurge {
     cancel(Slice(segment: segment, indexes: Array(slice)), then: visitNext)
   }
 
-  /// A task that returns from its node for another reason has lost the cancellation, so it is repeated.
+  /// Cancels the tasks that are on nodes again, until none is left or the deadline passes. A task that a node returns
+  /// for another reason is queued again without its cancellation.
   private func revisit(_ slices: [Slice]) {
     if let slice = slices.last { return cancel(slice) { self.revisit(slices.dropLast()) } }
     let deadline = deadline ?? exchange.loop.now + CoordinatorLimits.nodeAnswer
@@ -68,7 +74,7 @@ final class QueuePurge {
     exchange.loop.schedule(after: Self.poll) { [self] in visitNext() }
   }
 
-  /// - Parameter next: called in a later turn, once the results so far are durable.
+  /// - Parameter next: called in a later event loop iteration, once the results so far are durable.
   private func cancel(_ slice: Slice, then next: @escaping () -> Void) {
     let segment = slice.segment
     guard segment.outcome == nil else { return later(next) }

@@ -4,7 +4,9 @@ import JSON
 import Messages
 import Net
 
-/// The body of a submission with `?retries=true`, in which a line is a task or a `RetryLink`.
+/// Collects the lines of a batch submission with `?retries=true`. Each line is a task or a `RetryLink`, which maps
+/// tasks of an earlier batch (the source) to the tasks that retry them in this batch (the targets), as runs of
+/// consecutive indexes.
 ///
 /// Guarded by: the loop's thread.
 final class LinkedTaskDraft: LineDraft {
@@ -15,6 +17,7 @@ final class LinkedTaskDraft: LineDraft {
 
   private let batch: BatchDraft
   private var runCount = 0
+  /// The number of links to each source batch.
   private var linkCounts: [UUIDv7: Int] = [:]
 
   init(_ batch: BatchDraft) { self.batch = batch }

@@ -6,34 +6,38 @@ import Loop
 import Messages
 import Net
 
-/// Tasks of a batch on their way into a new one: found piece by piece among the results so far.
+/// Copies the tasks that a retry selects from a batch into the draft of a new batch. It scans the batch's existing
+/// results in chunks, and reads the task of each selected result from the journal.
 ///
-/// Guarded by: the loop's thread; each turn hands it to the next.
+/// Guarded by: the loop's thread, on which every step runs.
 final class RetriedTasks: @unchecked Sendable {
   private let batch: BatchRecord
   private let choice: RetryChoice
-  /// If set, it replaces `choice`.
+  /// An explicit list of the tasks to retry. If set, it replaces `choice`.
   private let list: RetryList?
   private let draft: BatchDraft
   private let exchange: HTTPExchange
+  /// The sequence number of the last result to consider.
   private let last: Int
+  /// The sequence number of the last result that was read.
   private var seq = 0
-  /// The first task whose result is still to be read, where the order is that of indexes.
+  /// When results are read in task index order, the index of the next task.
   private var nextIndex = 0
-  /// Tasks of the latest piece of results that are still to be read: a few at a time, for each may have a megabyte.
+  /// The indexes of selected tasks that are still to be read. They are read a few at a time, because each task may be
+  /// as large as a megabyte.
   private var wanted: ArraySlice<Int> = []
-  /// Those whose records are damaged.
+  /// The selected tasks whose journal records are corrupt: their number and the first index.
   private var lost: (count: Int, first: Int)?
-  /// Of the results that were read: those that may have taken effect.
+  /// How many of the results read so far have the status `unknown`, which means that the task may have taken effect.
   private var unknown = 0
-  /// Nil once the tasks are too scattered to record.
+  /// Maps the original task indexes to the new ones. Nil once the indexes are too scattered to record.
   private var links: RetryLink.Builder? = RetryLink.Builder()
   private let obstacle: () -> Problem?
   private let done: (Problem?) -> Void
 
   /// - Parameters:
-  ///   - obstacle: why there is no room for more.
-  ///   - done: called once, with a problem where the new batch cannot be.
+  ///   - obstacle: returns an error if there is no capacity for more tasks.
+  ///   - done: called once, with an error if the new batch cannot be created.
   init(
     of batch: BatchRecord, _ choice: RetryChoice, _ list: RetryList?, for draft: BatchDraft, _ exchange: HTTPExchange,
     obstacle: @escaping () -> Problem?, _ done: @escaping (Problem?) -> Void
@@ -93,7 +97,7 @@ final class RetriedTasks: @unchecked Sendable {
         }
       }
       guard !draft.tasks.isHopeless else { return done(draft.tasks.problem) }
-      // What is read faster than it is written waits for the disk.
+      // Backpressure: if tasks are read faster than they are written, wait for the disk.
       if draft.journal.pendingBytes > JournalLimits.submissionBytes {
         draft.journal.makeTasksDurable { [self] in goOn() }
       } else {
@@ -114,7 +118,7 @@ final class RetriedTasks: @unchecked Sendable {
     if draft.total > target, links?.add(index, of: batch.id, as: target) == false { links = nil }
   }
 
-  /// The new batch says what it lacks, for its submitter counts on all of them.
+  /// Records any lost tasks in the new batch, because the client expects all selected tasks to be retried.
   private func finish() {
     if let lost {
       batch.journal.onLostTasks(batch.id, lost.count, lost.first)
@@ -126,6 +130,7 @@ final class RetriedTasks: @unchecked Sendable {
     done(.nothingToRetry(choice, draft.journal.missing, unknown: choice.statuses.contains(.unknown) ? 0 : unknown))
   }
 
+  /// Copies the state that a retry inherits, such as deduplication keys and uploaded code, to the new batch.
   private func inheritHistory() {
     if let problem = draft.tasks.problem { return done(problem) }
     draft.retryLinks = links?.links ?? []
@@ -136,11 +141,11 @@ final class RetriedTasks: @unchecked Sendable {
 }
 
 extension Problem {
-  /// Nobody hears it.
+  /// Ends an operation whose client has disconnected. No client ever receives this error.
   static let submitterLeft = Problem(
     status: 400, code: "bad_request", title: "The client disconnected", detail: "Nothing was stored.")
 
-  /// - Parameter unknown: how many ended so and were not meant.
+  /// - Parameter unknown: how many tasks ended as `unknown` and were not selected.
   fileprivate static func nothingToRetry(_ choice: RetryChoice, _ missing: String?, unknown: Int) -> Problem {
     let others =
       unknown == 0

@@ -4,28 +4,32 @@ import JSON
 import Messages
 import Net
 
-/// Which of a batch's tasks run once more.
+/// The filter, parsed from a request's query, that selects which tasks to retry.
+///
+/// It applies to a batch, or to the dead letters (failed tasks) of a queue. A queue is a chain of batches (segments).
 struct RetryChoice: Sendable {
   let statuses: Set<TaskState>
-  /// Nil for any.
+  /// The error codes to select. Nil selects any code.
   let codes: Set<ErrorCode>?
-  /// Where they failed, as `/batches/{id}/errors` tells it; nil for anywhere.
+  /// The hosts to select, as `/batches/{id}/errors` reports them. Nil selects any host.
   private let hosts: Set<String>?
-  /// What is left out, for it ran again before; nil where it is meant, too.
+  /// The failures to skip because they were already retried. Nil if those are selected too.
   private let ranAgain: RanAgain?
-  /// Only `ResendSafety.isResendable` tasks, in the order of their indexes, so that the client can match them up.
+  /// Whether to select only tasks that pass `ResendSafety.isResendable`. They are retried in index order, so that the
+  /// client can match the new tasks to the old ones.
   let isResendableOnly: Bool
-  /// Nil for any task.
+  /// The index of the only task to select. Nil selects any task.
   private let onlyIndex: Int?
 
   var skipsRetried: Bool { ranAgain != nil }
-  /// How many tasks of a segment it skips because their queue has retried them.
+  /// How many tasks of a segment are skipped because its queue has already retried them.
   var retriedByQueue: Int { ranAgain?.byQueue.count ?? 0 }
 
   static let filters = ["status", "code", "host"]
   private static let words: [String: TaskState] = ["error": .error, "cancelled": .cancelled, "unknown": .unknown]
 
-  /// What may have taken effect and must not be repeated runs again only where somebody says so.
+  /// Tasks with the status `unknown` may have taken effect, so they are selected only if the query explicitly asks for
+  /// them.
   init(_ query: RequestQuery, _ ranAgain: RanAgain) throws(Problem) {
     var (statuses, codes, hosts): (Set<TaskState>, Set<ErrorCode>, Set<String>) = ([], [], [])
     self.ranAgain = try query.flag("new") ? ranAgain : nil
@@ -52,7 +56,7 @@ struct RetryChoice: Sendable {
         }
       }
     }
-    // No task ends as `error` with that code.
+    // A task that misses its deadline ends as `cancelled`, never as `error`.
     let usual: Set<TaskState> = codes.contains(.deadline) ? [.error, .cancelled] : [.error]
     self.statuses = statuses.isEmpty ? usual : statuses
     self.codes = codes.isEmpty ? nil : codes
@@ -69,7 +73,7 @@ struct RetryChoice: Sendable {
     throw .badParameter("status", "cancelled", "error or unknown, because a cancelled task is no dead letter")
   }
 
-  /// The task's index, where its result is meant.
+  /// Returns the index of the result's task, or nil if the filter does not select the result.
   func index(of result: ResultLine) -> Int? {
     guard statuses.contains(result.status) else { return nil }
     return index(of: JSONValue(trusted: result.bytes.dropLast()), result.status, seq: result.seq)
@@ -92,13 +96,17 @@ struct RetryChoice: Sendable {
     return ranAgain?.contains(index: index) == true ? nil : index
   }
 
-  /// - Parameter isListed: it covers no kind of failure as a whole.
+  /// Describes this retry for the new batch's manifest.
+  ///
+  /// - Parameter isListed: whether the client listed the tasks by index. Such a retry does not mark all failures that
+  ///   match the filter as retried.
   func retry(of batch: BatchRecord, isListed: Bool) -> BatchManifest.Retry {
     BatchManifest.Retry(
       of: batch.id, statuses: statuses.map(\.name).sorted(), codes: (codes ?? []).map(\.rawValue).sorted(),
       hosts: (hosts ?? []).sorted(), results: isListed || onlyIndex != nil ? 0 : batch.resultCount)
   }
 
+  /// A description of the filter for error messages and the audit log.
   var text: String {
     let ends = statuses.map(\.name).sorted().joined(separator: " or ")
     let codes = codes?.map(\.rawValue).sorted().joined(separator: " or ")
@@ -110,8 +118,8 @@ struct RetryChoice: Sendable {
 }
 
 extension BatchBook {
-  /// Calls `body` with the choice that a request makes of a batch's tasks, or responds with a problem. For a segment,
-  /// that may have to read which of them its queue has retried.
+  /// Calls `body` with the request's retry filter for a batch, or responds with an error. If the batch is a segment,
+  /// this may first have to read which of its tasks the queue has already retried.
   func withRetryChoice(
     of batch: BatchRecord, _ exchange: HTTPExchange, _ body: @escaping (RetryChoice) throws(Problem) -> Void
   ) throws(Problem) {

@@ -2,7 +2,7 @@ import Batch
 import JSON
 import Net
 
-/// The body of a retry with `?listed=true`: which tasks run again, and with which changes.
+/// The body of a retry request with `?listed=true`: the indexes of the tasks to retry, and optional changes to them.
 struct RetryList {
   static let bodyBytes = 2 << 20
   private static let mostIndexes = 100_000

@@ -4,7 +4,10 @@ import HTTP
 import JSON
 import Net
 
-/// `GET /batches/{id}/retries`. A retry is usually kept for longer than its source, so that need not exist.
+/// Serves `GET /batches/{id}/retries`, which lists the batches that retried tasks of the source batch. Each entry has
+/// links, which map runs of task indexes in the source to indexes in the retry.
+///
+/// A retry usually outlives its source, so the source batch may already have been deleted.
 enum RetryListing {
   private static let batchesPerPage = 1_000
 

@@ -4,16 +4,21 @@ import Loop
 import Messages
 import Net
 
-/// `GET /batches/{id}/retryable`: how many tasks a retry would run, and how many of them may have taken effect.
+/// Serves `GET /batches/{id}/retryable`: counts the tasks that a retry would run, and how many of them may already have
+/// taken effect. Repeatable tasks (those that are safe to run twice) are not counted as such, unless their result
+/// explicitly says so.
 ///
-/// Guarded by: the loop's thread; each turn hands it to the next.
+/// Guarded by: the loop's thread, on which every step runs.
 final class RetryPreview: @unchecked Sendable {
   private let batch: BatchRecord
   private let choice: RetryChoice
   private let exchange: HTTPExchange
+  /// The sequence number of the last result to consider.
   private let last: Int
+  /// The sequence number of the last result that was read.
   private var seq = 0
-  /// Their results do not rule out an effect, which matters unless the task is repeatable.
+  /// The indexes of tasks whose results do not rule out a side effect. Each must be read to see whether it is
+  /// repeatable.
   private var doubtful: ArraySlice<Int> = []
   private var tasks = 0
   private var mayHaveExecuted = 0
@@ -50,12 +55,13 @@ final class RetryPreview: @unchecked Sendable {
     }
   }
 
-  /// Nil if it depends on the task.
+  /// Returns nil if the result alone does not decide it, because it depends on whether the task is repeatable.
   private static func mayHaveExecuted(_ result: JSONValue, _ status: TaskState) -> Bool? {
     if status == .unknown || result["error"]?["may_have_executed"]?.bool == true { return true }
     return ResendSafety.isSafe(result, isRepeatable: nil) ? false : nil
   }
 
+  /// The same check for a dead letter (a failed task of a queue), which includes both the result and the task.
   static func mayHaveExecuted(_ letter: DeadLetter) -> Bool {
     mayHaveExecuted(letter.result, letter.status) ?? letter.task.map { !isRepeatable($0) } ?? false
   }
