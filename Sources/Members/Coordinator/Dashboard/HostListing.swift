@@ -6,20 +6,22 @@ import Loop
 import Messages
 import Net
 
-/// `GET /hosts`: a row for each key, and for each host where tasks have none: what it is allowed, what it has, and how
-/// it answers. Those for which most tasks wait come first.
+/// Serves `GET /hosts`, which lists one row per key with its limits, its running and waiting tasks, and its recent
+/// latency and failures. A key groups tasks that share a rate limit: it is a custom string, or else the tasks' host.
+/// Keys with the most waiting tasks come first.
 ///
 /// Guarded by: the loop's thread.
 final class HostListing {
-  /// What lists one key, all numbers of which are counted elsewhere.
+  /// A key and the task counts by which it is sorted.
   private struct Row: Sendable {
     let key: TaskKey
     let running: Int
     let waiting: Int
   }
 
-  /// The order is made anew so often at most, and of very many less often: it is the same for all who ask.
+  /// The sort order is cached for at least this long, and is shared by all requests.
   private static let orderKept: Duration = .seconds(1)
+  /// A long list stays cached for longer: one second for this many keys.
   private static let orderedInSecond = 20_000
 
   private let dispatcher: Dispatcher
@@ -74,7 +76,7 @@ final class HostListing {
       rows.sort { ($1.waiting, $1.running, $0.key.hash) < ($0.waiting, $0.running, $1.key.hash) }
       return rows.map(\.key)
     }
-    // Tens of thousands of hosts take tens of milliseconds: others are not to wait for that.
+    // Sorting tens of thousands of hosts takes tens of milliseconds, which must not block the event loop.
     let bytes = (activity.count + known.count) * MemoryLayout<Row>.stride
     BackgroundThread.offloadIfLarge(bytes, on: loop, sort) { [self] in
       order = $0
@@ -83,13 +85,15 @@ final class HostListing {
   }
 }
 
-/// What is told of one key or host.
+/// The statistics of one key or host, as listed in the response.
 private struct HostRow {
+  /// A sample task with this key. The key's name is read from that task, because a `TaskKey` is only a hash.
   let example: KeyNames.Example
+  /// The scheduler's current state for the key; nil if no running batch uses the key.
   private let use: KeyStatus?
   private let lately: HostLately
 
-  /// Nil for a key that nobody has turned to meanwhile.
+  /// Returns nil if neither the scheduler nor the tally still knows a task with this key.
   init?(_ key: TaskKey, _ scheduler: Scheduler, _ tally: KeyTally, at now: Instant) {
     let row = tally[key]
     let last = row.map { KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }
@@ -105,7 +109,7 @@ private struct HostRow {
     array.object {
       $0.member("key", name?.name ?? "?")
       $0.key("allowed")
-      // Of batches that have ended, what their tasks said.
+      // If the key's batches have ended, report the limit that the sample task declared.
       if let limit = use == nil ? name?.limit : use?.limit { $0.object { limit.write(into: &$0) } } else { $0.null() }
       $0.member("started_per_s", DashboardFrame.tenths(lately.rate))
       $0.member("running", use?.running ?? 0)

@@ -3,17 +3,18 @@ import Clockwork
 import JSON
 import Messages
 
-/// What hosts and keys are called: the scheduler knows them by numbers, and only their tasks say the names.
+/// Caches the display names of keys. A key is the host or custom string by which tasks share a rate limit. The
+/// scheduler knows a key only by its hash, so the name must be read from one of the key's tasks in the journal.
 ///
 /// Guarded by: the loop's thread.
 final class KeyNames {
   struct Known {
     let name: String
-    /// As the example's submitter wrote it.
+    /// The limit that the sample task declares.
     let limit: TaskLimit?
   }
 
-  /// A task that has the key, or turns to the host.
+  /// A sample task that uses the key, from which the key's name can be read.
   struct Example {
     let key: TaskKey
     let batch: UUIDv7
@@ -27,12 +28,13 @@ final class KeyNames {
 
   init(_ book: BatchBook) { self.book = book }
 
-  /// Nil until it has been learned.
+  /// Returns nil until `learn` has loaded the key's name.
   subscript(key: TaskKey) -> Known? { names[key] }
 
-  /// Reads the tasks of those that are not known, and calls `then` once they are, as far as their tasks can be read.
+  /// Loads the names that are not cached yet by reading their sample tasks, and then calls `then`. A name stays unknown
+  /// if its task cannot be read.
   func learn(_ examples: [Example], _ then: @escaping () -> Void = {}) {
-    // Evicting here keeps every name that this call is asked for.
+    // Evict before loading, so that no name that this call requests is evicted.
     if names.count >= Self.most { names = [:] }
     let unknown = Dictionary(grouping: examples.filter { names[$0.key] == nil }, by: \.batch)
     var left = 1

@@ -2,9 +2,11 @@ import Batch
 import Clockwork
 import Messages
 
-/// How hosts and keys have answered of late, over all batches: counted as attempts end.
+/// Recent latency and failure statistics for each key, across all batches, updated whenever an attempt ends. A key is
+/// the host or custom string by which tasks share a rate limit. Time is divided into ten-second intervals, called
+/// columns after the dashboard's charts.
 struct KeyTally {
-  /// Keys with figures of their own; each takes about 1.5 KB. Attempts at others are not counted here.
+  /// The maximum number of tracked keys. Each takes about 1.5 KB. Attempts with other keys are not counted.
   private static let most = 4_096
   private static let sweepEvery: Duration = .seconds(5)
 
@@ -12,20 +14,21 @@ struct KeyTally {
   private var sweptAt = Instant.zero
 
   struct Row {
-    /// The batch whose attempt ended here last, and its task.
+    /// The batch and the index of the task whose attempt ended most recently. That task is a sample for the key.
     fileprivate(set) var batch: UUIDv7
     fileprivate(set) var example: Int
     fileprivate let born: Instant
-    /// Of ten seconds.
+    /// The number of the current ten-second column.
     fileprivate var column: Int
-    /// Of the half minute that is being filled, and of the one before.
+    /// Latency histograms of the current half minute and of the previous one.
     fileprivate var late = RoughTimes()
     fileprivate var earlier = RoughTimes()
-    /// By the last bits of a column: all, those with 429, those with 503. Empty while nothing has failed.
+    /// A ring buffer indexed by column. Each element counts all failures, 429 responses and 503 responses. The buffer
+    /// is empty until the first failure.
     fileprivate var failures: [SIMD4<UInt32>] = []
   }
 
-  // MARK: As attempts end
+  // MARK: Recording
 
   mutating func note(_ ends: [TaskEnd], at now: Instant) {
     for end in ends {
@@ -35,21 +38,21 @@ struct KeyTally {
     }
   }
 
-  /// One that is made again.
+  /// Records a failed attempt that will be retried.
   mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
-    // One that was lost says nothing of its host.
+    // An attempt that was lost with its node is no evidence about the host.
     guard let key = failed.target.subject, source.code != "lost" else { return }
     let bucket = RoughTimes.bucket(of: failed.endedAt - failed.startedAt)
     record(inBucket: bucket, at: key, by: failed.index, of: failed.batch, failed.endedAt)
     noteFailure(at: key, status: source.httpStatus, failed.endedAt)
   }
 
-  /// A failure among what was noted.
+  /// Counts a failure for an attempt whose duration has already been recorded.
   mutating func noteFailure(at key: TaskKey, status: Int?, _ now: Instant) {
     rows[key]?.noteFailure(status, inColumn: HostTimes.column(at: now))
   }
 
-  /// How many seconds a task with the key mostly takes; nil where none has ended of late.
+  /// The median duration in seconds of recent attempts with the key; nil if there are none.
   func usualTime(of key: TaskKey, at now: Instant) -> Double? {
     self[key]?.lately(at: now).times.quantile(0.5).map { $0 / 1_000 }
   }
@@ -67,8 +70,8 @@ struct KeyTally {
     rows[key] = row
   }
 
-  /// Each task of a long list may turn to another host: what nothing turned to of late goes first, and then what few
-  /// did.
+  /// Returns whether another key can be tracked, and evicts keys if the table is full (every task of a large batch may
+  /// have a different host). Eviction retains only recently active keys, the busiest first, up to half the capacity.
   private mutating func makeRoom(at now: Instant) -> Bool {
     guard rows.count >= Self.most else { return true }
     guard now - sweptAt >= Self.sweepEvery else { return false }
@@ -79,31 +82,32 @@ struct KeyTally {
     return true
   }
 
-  // MARK: What is shown
+  // MARK: Queries
 
   subscript(key: TaskKey) -> Row? { rows[key] }
 
-  /// To which attempts were made within the last minute or less.
+  /// The keys that had an attempt in the current or the previous half minute.
   func keys(at now: Instant) -> some Sequence<TaskKey> {
     rows.lazy.filter { $0.value.isRecent(at: now) }.map(\.key)
   }
 }
 
-/// How a host has been of late.
+/// The statistics of one host or key over roughly the last minute.
 struct HostLately {
   fileprivate(set) var times = RoughTimes()
   fileprivate(set) var failures = 0
-  /// Answered 429, and 503: the host wants less.
+  /// The numbers of 429 and 503 responses, with which a host signals overload.
   fileprivate(set) var tooMany = 0
   fileprivate(set) var unavailable = 0
-  /// For how long it was looked at.
+  /// The length of the period that `times` covers.
   fileprivate(set) var span: Duration = .zero
 
-  /// Attempts a second.
+  /// Attempts per second.
   var rate: Double { Double(times.count) / max(1, span.inSeconds) }
 }
 
 extension KeyTally.Row {
+  /// The size of the `failures` ring buffer.
   private static let columnsKept = 8
 
   fileprivate mutating func record(inBucket bucket: Int, inColumn column: Int, by index: Int, of batch: UUIDv7) {
@@ -118,6 +122,7 @@ extension KeyTally.Row {
     failures[column % Self.columnsKept] &+= [1, status == 429 ? 1 : 0, status == 503 ? 1 : 0, 0]
   }
 
+  /// Advances to `column` and discards expired data. Three columns make a half minute.
   private mutating func turn(to column: Int) {
     guard column > self.column else { return }
     if !failures.isEmpty {
@@ -140,9 +145,10 @@ extension KeyTally.Row {
     var lately = HostLately()
     lately.times = row.late
     lately.times.add(row.earlier)
-    // From the beginning of the half minute before this one.
+    // The period starts at the beginning of the previous half minute.
     lately.span = now - max(born, HostTimes.end(ofColumn: (row.column / 3 - 1) * 3 - 1))
     guard !row.failures.isEmpty else { return lately }
+    // Six columns make one minute.
     let sum = (0..<6).reduce(into: SIMD4<UInt32>.zero) {
       $0 &+= row.failures[(row.column + Self.columnsKept - $1) % Self.columnsKept]
     }

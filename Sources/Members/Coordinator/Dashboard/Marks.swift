@@ -1,6 +1,6 @@
 import Clockwork
 
-/// Something that happened at a moment and may explain what a curve does behind it.
+/// An annotation on the dashboard's charts: an event that may explain a subsequent change in a curve.
 struct Mark {
   enum Kind: String {
     case nodeJoined = "node_joined"
@@ -15,8 +15,9 @@ struct Mark {
   var node: String?
 }
 
-/// The latest of them.
+/// The most recent marks, oldest first.
 struct Marks {
+  /// Old marks are removed in bulk: once there are twice this many, the oldest half is dropped.
   private static let most = 100
 
   private(set) var all: [Mark] = []

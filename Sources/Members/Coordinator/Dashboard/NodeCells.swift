@@ -2,13 +2,17 @@ import Gossip
 import JSON
 import Messages
 
-/// The nodes as a dashboard draws them: a cell each, which keeps its slot as long as the node is listed.
+/// The data for the dashboard's grid of nodes. Each node has one cell, which keeps its slot (its index in the grid) as
+/// long as the node is listed. Viewers receive a stream of frames (JSON updates): first a full snapshot, and then only
+/// the changes.
 struct NodeCells {
-  /// Names that a frame brings at most, beside the first one.
+  /// The maximum number of changed names per frame. The full snapshot has no limit.
   private static let mostNewNames = 100
 
   private var slots: [String: Int] = [:]
+  /// The node name in each slot; nil for a free slot.
   private var names: [String?] = []
+  /// The state of `names` that viewers have received.
   private var toldNames: [String?] = []
   private var rows = ToldRows<Int>()
   /// Separate from `rows`, because a released `ignareo top` ignores a row of more than four numbers.
@@ -41,7 +45,8 @@ struct NodeCells {
     return slot
   }
 
-  /// In whole numbers: what changes less is nothing to look at.
+  /// Encodes `[slot, state, percent of capacity in use, event loop lag in ms]`. The values are integers, because
+  /// smaller changes are not worth sending.
   private static func row(_ slot: Int, _ state: NodeCondition, _ load: MemberLoad?) -> [UInt8] {
     let (running, capacity) = (load?.running ?? 0, load?.capacity ?? 0)
     let percent = capacity > 0 ? min(100, running * 100 / capacity) : 0
@@ -59,7 +64,8 @@ struct NodeCells {
     }
   }
 
-  /// The row ends after the last figure that the node reports.
+  /// Encodes `[slot, severity, rate per second, CPU percent, memory in MB, least free download space in MB]`. The row
+  /// ends after the last value that the node reports.
   private static func usageRow(_ slot: Int, _ severity: Int, _ load: MemberLoad?) -> [UInt8] {
     var writer = JSONWriter()
     writer.array { row in
@@ -75,7 +81,7 @@ struct NodeCells {
     return writer.bytes
   }
 
-  /// To four digits, so that a row is short and does not change with every page of memory.
+  /// Truncates to four significant digits, so that a row is short and does not change with every page of memory.
   private static func megabytes(_ bytes: Int) -> Double {
     var unit = 1
     while bytes / unit >= 10_000 { unit *= 10 }
@@ -92,13 +98,14 @@ struct NodeCells {
     }
   }
 
+  /// Records that all viewers have received the full snapshot.
   mutating func noteAllTold() {
     rows.noteAllTold()
     usage.noteAllTold()
     toldNames = names
   }
 
-  /// - Parameter end: the size that `object` may reach.
+  /// - Parameter end: the maximum size of `object`, in bytes.
   mutating func writeChanges(upTo end: Int, into object: inout JSONWriter) {
     let changed = names.indices.filter { $0 >= toldNames.count || names[$0] != toldNames[$0] }
     if !changed.isEmpty { writeNames(at: changed.prefix(Self.mostNewNames), into: &object) }

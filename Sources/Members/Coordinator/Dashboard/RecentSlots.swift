@@ -1,12 +1,14 @@
 import Clockwork
 
-/// A value for each few seconds of the last minutes; what is older is forgotten.
+/// A ring buffer that holds one value per fixed time interval (a slot). Slots older than the buffer's capacity are
+/// discarded.
 struct RecentSlots<Value> {
-  /// Of a slot; they begin at multiples of it.
+  /// The duration of one slot. Slots begin at multiples of this duration.
   let length: Duration
+  /// The initial value of each slot.
   private let vacant: Value
   private var values: [Value]
-  /// The number of the slot that is being filled, since the clock's beginning.
+  /// The number of the current slot, counted from the clock's zero point.
   private var latest = 0
 
   init(_ count: Int, of vacant: Value, each length: Duration = .seconds(5)) {
@@ -21,7 +23,7 @@ struct RecentSlots<Value> {
     change(&values[latest % values.count])
   }
 
-  /// The oldest first; the last one is being filled.
+  /// Returns the values, oldest first. The last value belongs to the current slot, which is still incomplete.
   func list(at now: Instant) -> [Value] {
     var slots = self
     slots.turn(to: now)

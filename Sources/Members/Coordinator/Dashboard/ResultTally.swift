@@ -2,27 +2,29 @@ import Batch
 import Clockwork
 import Net
 
-/// Results of all batches over the last minutes, counted as they come: whoever looks at the cluster reads no task.
+/// Statistics about the results of all batches, mostly over the last five minutes. They are updated as results arrive,
+/// so that showing the cluster's status requires no journal reads.
 struct ResultTally {
   private static let failedBatchesKept = 1_000
 
   private var meter: RateMeter
-  /// For five minutes, and for the slot that is being filled.
+  /// Result counts in five-second slots: 60 for the last five minutes, plus the current slot.
   private var results = RecentSlots(61, of: 0)
+  /// The task counts of ended batches, in five-second slots.
   private var ended = RecentSlots(60, of: TaskCounts())
-  /// The last batches that ended with failures, the oldest first.
+  /// The most recent batches that ended with failures, oldest first.
   private var failedBatches = FIFO<(batch: BatchLabel, counts: TaskCounts, at: Instant)>()
   private var failures = FailureRates()
   private var retries = FailureRates()
-  /// Since this coordinator began.
+  /// The totals since this coordinator started.
   private(set) var counts = TaskCounts()
   var total: Int { counts.total }
-  /// From a task's acceptance to the start of its last attempt.
+  /// The time from each task's acceptance to the start of its last attempt.
   private(set) var waits = DurationHistogram()
 
   init(since: Instant) { meter = RateMeter(since: since) }
 
-  /// These results more can be seen.
+  /// Counts results that have just become visible to clients.
   mutating func count(_ more: TaskCounts, at now: Instant) {
     let number = more.total
     counts.add(more)
@@ -30,7 +32,7 @@ struct ResultTally {
     results.update(at: now) { $0 += number }
   }
 
-  /// A batch has ended with these.
+  /// Records that a batch has ended with these final counts.
   mutating func noteEnd(of batch: BatchLabel, _ counts: TaskCounts, at now: Instant) {
     ended.update(at: now) { $0.add(counts) }
     if counts.failures > 0 { failedBatches.append((batch, counts, now)) }
@@ -46,22 +48,22 @@ struct ResultTally {
     retries.note(source, of: batch, at: now)
   }
 
-  /// How long each of them waited for its last attempt.
+  /// Records how long each of these tasks waited for its last attempt.
   mutating func noteWaits(of ends: [TaskEnd]) {
     for end in ends where end.attempts > 0 {
       waits.record(.nanoseconds(Int64(max(0, min(end.queuedMilliseconds * 1e6, 1e18)))))
     }
   }
 
-  // MARK: What of it is shown
+  // MARK: Queries
 
-  /// Results a second, of late.
+  /// The recent number of results per second.
   func rate(at now: Instant) -> Double {
     var meter = meter
     return meter.rate(at: now)
   }
 
-  /// The same for each five seconds of the last five minutes, the oldest first.
+  /// Results per second in each five-second slot of the last five minutes, oldest first.
   func rates(at now: Instant) -> [Double] {
     results.list(at: now).dropLast().map { Double($0) / results.length.inSeconds }
   }
@@ -76,7 +78,7 @@ struct ResultTally {
     failedBatches.filter { now - $0.at < .seconds(300) }.map { ($0.batch, $0.counts) }
   }
 
-  /// Failures of the last minute whose source gave more than a hundredth of all results in it.
+  /// The error sources (code, host and HTTP status) that account for more than 1% of the last minute's results.
   func frequentFailures(at now: Instant) -> [FailureRates.Rate] {
     failures.sources(moreFrequentThan: resultsOfLastMinute(at: now) / 100, at: now)
   }

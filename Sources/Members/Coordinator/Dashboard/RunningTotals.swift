@@ -1,8 +1,9 @@
 import Batch
 
-/// All batches that have not ended together: where their tasks stand, and what those that wait do so for.
+/// Task counts summed over all batches that have not ended.
 struct RunningTotals {
   private(set) var counts = TaskCounts()
+  /// The number of waiting tasks, by the reason for the wait.
   private(set) var waiting: [String: Int] = [:]
 
   init(of batches: some Sequence<BatchRecord>, _ dispatcher: Dispatcher) {

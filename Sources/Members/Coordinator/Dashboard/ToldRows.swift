@@ -1,15 +1,16 @@
-/// Rows of which viewers are told what has changed, as much of it as a frame holds: the rest has its turn in the next.
+/// Tracks which rows of a dashboard table its viewers have received, so that each frame (a periodic update to all
+/// viewers) carries only the changed rows. Changes that do not fit in one frame are sent in a later frame.
 struct ToldRows<Key: Hashable> {
   struct Row: Equatable {
-    /// Who has another one than before is told of first.
+    /// A row whose state has changed is sent before rows with other changes.
     let state: Int
-    /// As JSON.
+    /// The row, encoded as JSON.
     let json: [UInt8]
   }
 
   private var order: [Key] = []
   private var rows: [Key: Row] = [:]
-  /// What all viewers know, and in which frame they were told.
+  /// The version of each row that all viewers have, and the number of the frame that carried it.
   private var told: [Key: (row: Row, frame: Int)] = [:]
   private var frame = 0
 
@@ -20,13 +21,13 @@ struct ToldRows<Key: Hashable> {
     rows = Dictionary(new.map { ($0.key, $0.row) }) { first, _ in first }
   }
 
-  /// All viewers have got all rows.
+  /// Records that all viewers have received all rows.
   mutating func noteAllTold() {
     frame += 1
     told = rows.mapValues { ($0, frame) }
   }
 
-  /// What viewers do not know yet, so many bytes of it, and the keys of rows that are no more.
+  /// Returns changed rows up to a total of `bytes`, and the keys of removed rows. Records them as sent.
   mutating func takeChanges(upTo bytes: Int) -> (rows: [[UInt8]], gone: [Key]) {
     frame += 1
     let gone = told.keys.filter { rows[$0] == nil }
@@ -35,7 +36,7 @@ struct ToldRows<Key: Hashable> {
       (key: key, isUrgent: told[key]?.row.state != rows[key]?.state, frame: told[key]?.frame ?? 0)
     }
     var (taken, left): ([[UInt8]], Int) = ([], bytes)
-    // Those that were told longest ago come first.
+    // State changes come first, and then the rows that were sent least recently.
     for change in changed.sorted(by: { $0.isUrgent == $1.isUrgent ? $0.frame < $1.frame : $0.isUrgent }) {
       guard let row = rows[change.key], row.json.count < left else { continue }
       left -= row.json.count + 1

@@ -5,11 +5,13 @@ import Loop
 import Messages
 import Net
 
-/// Tells nodes which shards' results are durable here, so that they need not keep them: with the next shard that a node
-/// gets, or by themselves where none comes soon. One that gets lost costs a node memory for an hour, and nothing else.
+/// Notifies nodes of the shards whose results are durable on this coordinator, so that the nodes can discard those
+/// results. An acknowledgement is piggybacked on the node's next shard request, or is sent separately if no such
+/// request follows soon. A lost acknowledgement only makes the node hold the results in memory for an hour.
 ///
 /// Guarded by: the loop's thread.
 final class Acknowledgements: @unchecked Sendable {
+  /// The unsent acknowledgements for one node.
   private struct Waiting {
     let authority: Authority
     var ids: [UUIDv7] = []
@@ -17,13 +19,14 @@ final class Acknowledgements: @unchecked Sendable {
     var isSending = false
   }
 
+  /// This coordinator's identity, which each request carries.
   var sender = ShardSender(name: "", epoch: 0)
   private let client: HTTPClient
   private let calls: MemberRequestBuilder
+  /// How long an acknowledgement waits for the node's next shard request.
   private let patience: Duration
   private var nodes: [String: Waiting] = [:]
 
-  /// - Parameter patience: how long one waits for the node's next shard.
   init(
     client: HTTPClient, calls: MemberRequestBuilder = MemberRequestBuilder(),
     patience: Duration = CoordinatorLimits.acknowledgeWithin
@@ -47,7 +50,7 @@ final class Acknowledgements: @unchecked Sendable {
     nodes[node] = waiting
   }
 
-  /// Those that the next request to the node is to carry.
+  /// Removes and returns the shard IDs to acknowledge in the next request to the node.
   func take(for node: String) -> [UUIDv7] {
     guard var waiting = nodes[node], !waiting.ids.isEmpty else { return [] }
     let taken = Array(waiting.ids.prefix(CoordinatorLimits.acknowledgementsAtOnce))
@@ -59,7 +62,7 @@ final class Acknowledgements: @unchecked Sendable {
 
   func forget(_ node: String) { nodes.removeValue(forKey: node)?.timer?.cancel() }
 
-  /// Whether nothing waits, and nothing is on its way.
+  /// Whether no acknowledgement is queued or in flight.
   var isIdle: Bool { nodes.values.allSatisfy { $0.ids.isEmpty && !$0.isSending } }
 
   func close() {
@@ -67,7 +70,7 @@ final class Acknowledgements: @unchecked Sendable {
     nodes = [:]
   }
 
-  /// One after the other.
+  /// Sends the node's queued acknowledgements as separate requests, one at a time.
   private func send(to node: String) {
     guard let waiting = nodes[node], let id = waiting.ids.first else {
       nodes[node] = nil

@@ -4,29 +4,31 @@ import Loop
 import Messages
 import Net
 
-/// Uploads code to a node before a shard needs it, unless the node has it already.
+/// Uploads the client-supplied code that a shard's tasks run to the shard's node, unless the node has it already. Code
+/// is identified by its hash.
 ///
-/// A failed upload does not hold the shard back: the node then returns its tasks unstarted, and they go elsewhere.
+/// A failed upload does not block the shard. The node then returns the tasks unstarted, and they go to another node.
 /// Guarded by: the loop's thread.
 final class CodeDistributor {
+  /// The state of one piece of code on one node.
   private enum Copy {
     case checking(waiters: [() -> Void])
-    /// The node has it, or its upload has failed.
+    /// The node has the code, or the upload has failed.
     case settled(at: Instant)
   }
 
-  /// A node may restart, evict code or recover, so it is asked again after this.
+  /// A node may restart, evict code or recover from a failure, so it is checked again after this interval.
   private static let recheckInterval = Duration.seconds(5)
 
   private let client: HTTPClient
   private let loop: EventLoop
   private let log: Log
-  /// By node and hash.
+  /// The upload states, by node name and code hash.
   private var copies: [String: [String: Copy]] = [:]
 
   init(client: HTTPClient, on loop: EventLoop, log: Log) { (self.client, self.loop, self.log) = (client, loop, log) }
 
-  /// Calls `done` exactly once; at once if nothing is missing.
+  /// Uploads any code that the node lacks. Calls `done` exactly once, and synchronously if no request is needed.
   func provide(_ code: ArraySlice<ShippedCode>, to node: ShardRequest, done: @escaping () -> Void) {
     guard let index = code.firstIndex(where: { !isSettled(copies[node.node]?[$0.hash]) }) else { return done() }
     let (next, resume) = (
@@ -47,7 +49,7 @@ final class CodeDistributor {
     if case .settled(let time)? = copy { loop.now - time < Self.recheckInterval } else { false }
   }
 
-  /// - Parameter done: gets the cause if the request has failed.
+  /// - Parameter done: receives the cause of a failure, or nil on success.
   private func send(_ request: HTTPClientRequest, done: @escaping (String?) -> Void) {
     var status = 0
     client.start(

@@ -5,10 +5,14 @@ import HTTP
 import Loop
 import Messages
 
-/// The shell of the `DispatchMachine`: passes it the events of batches and nodes, hands its effects to the parts that
-/// perform them, and serves queries about its state.
+/// Drives the `DispatchMachine`, the pure state machine that schedules tasks and tracks their shards. This class feeds
+/// it events about batches and nodes, delegates its effects to the components that perform them, and serves queries
+/// about its state.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// A node is used only after `Fencing` has admitted it, which ensures that no other coordinator process controls it. A
+/// non-repeatable task is one that must not run twice.
+///
+/// Guarded by: the loop's thread; each entry point asserts this.
 final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// Whether clients must authenticate. If not, this coordinator sends no uploaded code to nodes.
   var authenticatesClients = false
@@ -31,9 +35,9 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   @exclusivity(unchecked) private var inputs: [DispatchMachine.Input] = []
   private var isFeeding = false
   private var timer: LoopTimer?
-  /// By node, why it last refused a shard. Each reason is logged once, until the node finishes a shard.
+  /// The reason why each node last refused a shard. A reason is not logged again until the node finishes a shard.
   private var refusals: [String: String] = [:]
-  /// Whether there is no space for results. Nothing new is sent then.
+  /// Whether the journal cannot take more results. Dispatch is paused while this is true.
   private var isFull = false
   private var roomTimer: LoopTimer?
 
@@ -56,19 +60,23 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     keeper.onStored = { [weak self] in self?.checkRoom() }
   }
 
-  /// The journal got into trouble, or out of it.
+  /// Called when the journal starts failing or recovers.
   func journalChanged() { checkRoom() }
 
-  /// Call it before `begin`.
+  /// Sets how long non-repeatable tasks wait for an unreachable node to return. Call this before `begin`.
   func setGrace(_ grace: Duration) { machine.grace = grace }
 
-  /// Says who sends the shards, once the cluster is joined.
+  /// Starts dispatching after the coordinator has joined the cluster.
+  ///
+  /// - Parameters:
+  ///   - term: identifies this coordinator process to the nodes.
+  ///   - raiseEpoch: durably stores a changed term.
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.begin(term, raiseEpoch: raiseEpoch)
     feed(.joined)
   }
 
-  /// Ends all contact with the nodes, for good.
+  /// Permanently ends all contact with the nodes, because another coordinator has taken over.
   func depose() {
     feed(.deposed)
     nodes.authorities = [:]
@@ -77,7 +85,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   // MARK: Batches
 
-  /// A batch from the journal: it waits until the nodes have been asked.
+  /// Restores a batch from the journal. The batch waits until the nodes have reported which of its shards they hold.
   func restore(_ batch: BatchRecord, _ recovery: consuming BatchRecovery) {
     batch.last.counts = recovery.table.counts
     (batch.last.waitingFor, batch.last.isPaused) = (.capacity, recovery.isPaused)
@@ -102,7 +110,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   // MARK: Nodes
 
-  /// What the scheduler needs to know of a node.
+  /// Builds the scheduler's view of a node from the node's polled load.
   func report(
     of node: String, _ load: MemberLoad, _ availability: NodeReport.Availability, tags: ReportedTags
   ) -> NodeReport {
@@ -132,9 +140,11 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     feed(.nodeLeft(report))
   }
 
+  /// Adds an annotation to the dashboard's charts.
   private func mark(_ kind: Mark.Kind, _ node: String) { nodes.mark(kind, node: node, at: loop.now) }
 
-  /// Gossip has declared it dead. Its address is kept until the machine stops waiting for it.
+  /// Called when gossip declares a node dead. The node's address is retained until the machine stops waiting for the
+  /// node to return.
   func nodeUnreachable(_ name: String) {
     guard fencing.isAdmitted(name) else { return nodeGone(name) }
     mark(.nodeDied, name)
@@ -163,7 +173,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// A copy for read-only queries.
   var scheduler: Scheduler { machine.scheduler }
 
-  /// Batches from the journal whose tasks may still be running on nodes that have not been asked yet.
+  /// The number of restored batches whose tasks may still be running on nodes that have not reported their shards yet.
   var recoveringBatches: Int { machine.takeover.count }
 
   func isRecovering(_ batch: UUIDv7) -> Bool { machine.takeover.holds(batch) }
@@ -171,13 +181,14 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func progress(of batch: BatchRecord) -> BatchProgress {
     if let outcome = batch.outcome { return outcome.progress }
     var progress = (machine.scheduler.progress(of: batch.id) ?? batch.last).adding(retried: batch.retriedBefore)
-    // The scheduler gets a restored batch only once a node has responded.
+    // The scheduler receives a restored batch only after a node has responded.
     if progress.isPaused, progress.waitingFor == .capacity { progress.waitingFor = .paused }
+    // Tasks whose results are not durable yet still count as running.
     progress.counts.hide(batch.unseen)
     return progress
   }
 
-  /// All running batches, at a fraction of the cost of their `progress`.
+  /// The load of each running batch. This is much cheaper than calling `progress` for each batch.
   var loads: [(batch: BatchRecord, load: BatchLoad)] {
     let known = machine.scheduler.loads
     return registry.running.map { batch in
@@ -194,38 +205,41 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   func task(_ index: Int, of batch: BatchRecord) -> TaskProgress? { machine.scheduler.task(index, of: batch.id) }
 
-  /// Batches that have not ended.
+  /// The number of batches that have not ended.
   var runningBatches: Int { machine.runningBatches + keeper.ending }
 
-  /// Those of them in which something may happen: an open one may have nothing to do, and without nodes none has.
+  /// The number of running batches that can make progress. This excludes, for example, a batch that is only waiting for
+  /// its client to add tasks, and batches that have no node to run on.
   var busyBatches: Int {
     guard !fencing.isFenced else { return 0 }
     let expected = nodes.expectedNodes()
-    // One that has joined and not said yet what it runs may have the type that a batch waits for.
+    // A node that has joined but not yet reported its task types may support the type that a batch is waiting for.
     let knowsAll = expected?.allSatisfy { nodes.authorities[$0] != nil } ?? true
     return runningBatches - machine.scheduler.idleBatches(knowsAll: knowsAll)
       - (expected == nil ? machine.takeover.count : 0)
   }
 
-  /// Whether all results of a batch can be seen that there will be before a node comes, to this batch or another one.
+  /// Whether the batch is stalled until a node joins: it has waiting tasks but no running ones, and no other batch can
+  /// make progress either.
   func lacksNodes(_ batch: BatchRecord) -> Bool {
     let counts = progress(of: batch).counts
     return counts.running == 0 && counts.waiting > 0 && busyBatches == 0
   }
 
-  /// Tasks of a batch that nobody has got yet; nil while it is not known what nodes hold of it.
+  /// The size of the batch's backlog of unsent tasks; nil while the batch is being recovered.
   func waitingTasks(of batch: UUIDv7) -> Int? { machine.scheduler.waitingTasks(of: batch) }
 
-  /// Where the tasks of all running batches stand.
+  /// The task counts by state, summed over all running batches.
   var taskTotals: TaskCounts { machine.scheduler.totals }
 
-  /// Tasks started a second time, over all batches.
+  /// The number of tasks for which a second, concurrent attempt was started (hedging), across all batches.
   var hedgedTotal: Int { machine.scheduler.hedgedTotal }
 
   // MARK: Shutdown
 
-  /// Dispatches nothing new, and lets non-repeatable tasks that are journaled as sent reach their nodes. The next
-  /// coordinator would otherwise have to end those for nodes of older releases as unknown.
+  /// Stops dispatching, and waits for non-repeatable tasks that the journal records as sent to reach their nodes. Nodes
+  /// of older releases cannot prove that a task never arrived, so the next coordinator would have to end such tasks as
+  /// `unknown`.
   func finishSending(within wait: Duration) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
@@ -245,7 +259,8 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     for batch in Array(registry.all) { batch.tellFollowers() }
   }
 
-  /// Breaks every exchange off: the nodes go on for a while, for a process that takes their shards up again.
+  /// Aborts all requests to nodes. The nodes keep running their shards for a while, so that a successor can resume
+  /// them.
   func close() {
     loop.assertCurrent()
     timer?.cancel()
@@ -257,11 +272,12 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   // MARK: The machine
 
-  /// For what is asked with each poll or shard. A method call on the property copies the whole machine first, which
-  /// only `inout` prevents. `body` must not change it.
+  /// Reads the machine's state on hot paths (once per poll or shard). Calling a method on the property would first copy
+  /// the whole machine, and only `inout` access prevents that. `body` must not mutate the machine.
   func query<Value>(_ body: (inout DispatchMachine) -> Value) -> Value { body(&machine) }
 
-  /// Hands an input to the machine and does what it asks for. An effect may bring the next input: that waits its turn.
+  /// Passes an input to the machine and performs the resulting effects. If an effect causes another input, that input
+  /// is queued and handled afterward.
   func feed(_ input: DispatchMachine.Input) {
     loop.assertCurrent()
     inputs.append(input)
@@ -275,7 +291,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     var next = 0
     while next < inputs.count {
       let input = inputs[next]
-      // Held here alone, so that a batch's table is taken over instead of copied.
+      // Drop the queue's reference, so that a batch's task table is uniquely referenced and is not copied.
       inputs[next] = .wake
       next += 1
       if machine.takeover.count > 0 { machine.expectedNodes = nodes.expectedNodes() }
@@ -319,7 +335,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     }
   }
 
-  // MARK: For people
+  // MARK: Logging
 
   private func tell(_ story: DispatchMachine.Story) {
     switch story {
@@ -340,7 +356,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   }
 
   private func tell(_ end: ShardEnd, _ why: String, of shard: Shard) {
-    // Only where it is logged: most shards end well, and telling how costs more than a task.
+    // Computed lazily, because most shards end normally and formatting the fields costs more than handling a task.
     var fields: Log.Fields { ["node": shard.node, "batch": shard.batch.text, "how": "\(end)", "why": why] }
     switch end {
     case .finished:
@@ -354,9 +370,9 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     }
   }
 
-  // MARK: Room
+  // MARK: Backpressure
 
-  /// Why nothing new is sent; nil when that is not so.
+  /// Why dispatch is paused for lack of journal capacity; nil if it is not.
   var fullBecause: String? {
     guard isFull else { return nil }
     let engine = registry.journal.engine
@@ -365,10 +381,11 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     return "results have reached the storage limit: cancel batches, purge finished ones, or raise --keep"
   }
 
-  /// Of results that are on their way to the disk, those included that the journal has not got yet.
+  /// The size of the results that are not durable yet, including those that have not been appended to the journal.
   private var pendingBytes: Int { registry.journal.engine.pendingBytes + keeper.waitingBytes }
 
-  /// Sends nothing new while results fill their room, or the journal is in trouble or does not keep up.
+  /// Pauses dispatch while results exceed the storage limit, or while the journal is failing or lagging. Resumes
+  /// dispatch afterward.
   private func checkRoom() {
     let engine = registry.journal.engine
     let lags = pendingBytes > JournalLimits.waitingBytes

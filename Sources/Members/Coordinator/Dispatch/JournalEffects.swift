@@ -2,8 +2,9 @@ import Batch
 import Clockwork
 import Loop
 
-/// Performs the journal machine's effects on running batches: it passes durable tasks to the scheduler, and publishes
-/// durable results to their readers.
+/// Performs the effects of the `JournalMachine` (the state machine that orders journal writes and the actions that
+/// depend on them) on running batches. Mainly, it passes durable tasks to the scheduler and publishes durable results
+/// to their readers.
 ///
 /// Guarded by: the loop's thread.
 final class JournalEffects: @unchecked Sendable {
@@ -39,13 +40,16 @@ final class JournalEffects: @unchecked Sendable {
     }
   }
 
-  /// In a turn of its own, so that a large backlog does not hold up the loop.
+  /// Adds the results with sequence numbers in `(seq, last]` to the batch's output pool (a stored collection of items
+  /// that other batches can consume), if it has one. Runs in a separate event loop iteration, so that a large backlog
+  /// does not block the loop.
   private func deliver(_ id: UUIDv7, after seq: Int, through last: Int) {
     guard let delivery = registry[id]?.delivery else { return writer.feed(.delivered(id, through: last)) }
     delivery.deliver(after: seq, through: last)
   }
 
-  /// The children wait for as long as the journal cannot be read.
+  /// Creates the child tasks that some results ask to add to their batch, and offers them to the journal. Retries for
+  /// as long as the journal cannot be read.
   private func expand(_ expansion: Expansion) {
     guard let batch = registry[expansion.batch] else { return }
     batch.journal.readOffer(of: expansion, on: loop) { [weak self] read in

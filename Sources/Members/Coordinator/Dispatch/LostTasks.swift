@@ -13,6 +13,6 @@ struct LostTasks {
     }
   }
 
-  /// Keeps the table as small as the member list.
+  /// Removes the nodes that are no longer cluster members, which bounds the table's size.
   mutating func removeAll(except isListed: (String) -> Bool) { counts = counts.filter { isListed($0.key) } }
 }

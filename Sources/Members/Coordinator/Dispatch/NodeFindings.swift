@@ -2,17 +2,18 @@ import Batch
 import Gossip
 import Messages
 
-/// The node problems that polls reveal, for batches, results and the dashboard. An embedded coordinator
-/// polls no node, and so has no findings.
+/// Exposes the node problems that load polling has detected, for use in batch status, results and the dashboard. A
+/// coordinator that is embedded in a single process with its node does not poll, and so has no findings.
 ///
 /// Guarded by: the loop's thread.
 struct NodeFindings {
   weak var board: LoadPoller?
 
-  /// The nodes that run but do not respond over HTTP, so that they get no tasks.
+  /// The nodes that are alive but do not respond over HTTP, and therefore get no tasks.
   var unreachable: [(name: String, cause: String)] { board?.unreachableNodes ?? [] }
 
-  /// A node measures `late_ms` by its own clock, so a wrong clock makes late results look punctual.
+  /// Adds a warning to results that carry `late_ms` (how late the task started) if the node's clock is skewed. A node
+  /// measures `late_ms` with its own clock, so skew can make late results look punctual.
   func addingClockWarnings(to news: ShardNews, from node: String) -> ShardNews {
     guard case .results(var ends) = news, ends.contains(where: { $0.lateMilliseconds != nil }),
       let discrepancy = board?.clockOffset(of: node)?.discrepancy

@@ -5,11 +5,12 @@ import HTTP
 ///
 /// Guarded by: the loop's thread.
 final class NodeRegistry {
-  /// The address of each admitted node's HTTP API, by node name.
+  /// The HTTP address of each node that this coordinator may use, by node name.
   var authorities: [String: Authority] = [:]
-  /// The names of the nodes that are in the cluster now. Nil while no node is known: nothing could be sent then, and
-  /// unknown nodes may still hold the shards of an earlier coordinator.
+  /// Returns the names of the cluster's current nodes, or nil while no node is known. Nil differs from an empty list:
+  /// nothing can be sent, and undiscovered nodes may still hold the shards of an earlier coordinator.
   var expectedNodes: () -> [String]? = { [] }
+  /// The node problems that polling has detected.
   var findings = NodeFindings()
   var lostTasks = LostTasks()
   /// When nodes joined, left or died, for the dashboard's charts.

@@ -5,8 +5,10 @@ import HTTP
 import Loop
 import Messages
 
-/// Reports the nodes to the dispatcher: their load from polls, and their state from gossip, once `AccusationReview`
-/// applies it.
+/// Reports each node's load (from HTTP polls) and liveness (from gossip) to the dispatcher.
+///
+/// An accusation is a gossip message that a node is suspect or dead. `AccusationReview` defers an accusation while the
+/// node still responds to polls, and challenges the node (sends it the accusation) so that the node can refute it.
 ///
 /// Guarded by: the loop's thread.
 final class NodeWatch: @unchecked Sendable {
@@ -16,7 +18,7 @@ final class NodeWatch: @unchecked Sendable {
     let tags: ReportedTags
   }
 
-  /// A node that is alive and says nothing so often gets no new work until it does.
+  /// After this many consecutive failed polls, a live node gets no new tasks until it responds again.
   private static let silencesAllowed = 2
 
   private let membership: Membership
@@ -25,7 +27,7 @@ final class NodeWatch: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private var known: [String: Known] = [:]
-  /// The names of `liveNodes`; nil after a change, until they are needed.
+  /// A cache of the names of `liveNodes`; nil when invalidated.
   private var cachedNames: [String]?
   private var review: AccusationReview
   private var pendingEffects = FIFO<AccusationReview.Effect>()
@@ -50,7 +52,8 @@ final class NodeWatch: @unchecked Sendable {
     adoptAccusations()
   }
 
-  /// A standby challenges nobody, so its accusations are still open when it takes over.
+  /// Reviews the accusations that predate this object. A standby coordinator challenges no nodes, so those accusations
+  /// are still unresolved when it takes over.
   private func adoptAccusations() {
     let now = WallClock.now
     for member in membership.members {
@@ -65,19 +68,20 @@ final class NodeWatch: @unchecked Sendable {
     timer?.cancel()
   }
 
-  /// The nodes that are alive or suspect, and those whose death is suspended.
+  /// The nodes that are alive or suspect, and those that gossip has declared dead but whose accusation is deferred.
   var liveNodes: [ClusterMember] {
     membership.members.filter { $0.meta.role == .node && ($0.isAliveOrSuspect || known[$0.name] != nil) }
   }
 
-  /// A coordinator that starts asks for them with every input, until all nodes have responded.
+  /// The names of `liveNodes`. They are cached, because a starting coordinator requests them for every dispatcher input
+  /// until all nodes have responded.
   var liveNames: [String] {
     let names = cachedNames ?? liveNodes.map(\.name)
     cachedNames = names
     return names
   }
 
-  /// Why gossip fails for a node that responds over HTTP, with the fix.
+  /// Explains why gossip fails for a node that responds over HTTP, and how to fix it.
   func gossipProblem(of member: ClusterMember) -> String? {
     switch review.symptom(of: member.name, at: loop.now) {
     case .accusedByPeers:
@@ -94,9 +98,10 @@ final class NodeWatch: @unchecked Sendable {
 
   private func take(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
-    // Older releases name their process only in gossip, which lags a restart by a moment.
+    // Older releases identify their process only through gossip, which lags briefly after a restart.
     let process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
-    // `process` also changes after a blocked event loop.
+    // Prefer `shardHistory` for detecting a restart, because `process` also changes after the node's event loop was
+    // blocked.
     feed(.responded(member.name, process: load.shardHistory ?? process))
     guard review.state(of: member.name) != .dead else { return }
     let before = known[member.name]
@@ -119,7 +124,7 @@ final class NodeWatch: @unchecked Sendable {
   }
 
   private func noteSilence(of member: ClusterMember, times: Int, _ reason: String) {
-    // Once, until it answers: one that never did would get no tasks without a word.
+    // Log once per outage. Without this warning, a node that never responded would silently get no tasks.
     if times == LoadPoller.failureThreshold {
       log.warning("node_silent", ["node": member.name, "cause": reason, "effect": "it gets no new tasks"])
     }
@@ -136,7 +141,7 @@ final class NodeWatch: @unchecked Sendable {
       feed(.removed(member.name))
       if let node = forget(member.name) { dispatcher.nodeLeft(node.report, at: node.authority) }
     case .forgotten:
-      // A full table forgets members early, even before their death has applied.
+      // A full membership table evicts members early, possibly while their accusation is still deferred.
       feed(.removed(member.name))
       apply(.dead, to: member.name)
       nodes.lostTasks.removeAll { membership.member(named: $0) != nil }
@@ -149,7 +154,7 @@ final class NodeWatch: @unchecked Sendable {
     }
   }
 
-  /// A node's own announcement counts at once, without waiting for the next poll.
+  /// Applies the metadata that a node announces through gossip immediately, without waiting for the next poll.
   private func noteMeta(of member: ClusterMember) {
     guard let node = known[member.name] else { return }
     if member.meta.http != node.authority {
@@ -162,7 +167,8 @@ final class NodeWatch: @unchecked Sendable {
     }
   }
 
-  /// A challenge runs gossip's timers, which may bring the next input. The queue keeps the effects in order.
+  /// Passes an input to `review` and performs its effects. A challenge runs gossip's timers, which may call this method
+  /// reentrantly, so a queue keeps the effects in order.
   private func feed(_ input: AccusationReview.Input) {
     guard !isClosed else { return }
     var effects: [AccusationReview.Effect] = []

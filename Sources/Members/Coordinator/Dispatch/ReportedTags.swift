@@ -1,11 +1,13 @@
 import Batch
 import Messages
 
-/// A node's own tags together with the reserved ones for its features.
+/// The tags by which tasks can select a node: the node's configured tags, plus reserved tags that describe its
+/// features.
 struct ReportedTags {
   let all: [String: String]
   private let own: [String: String]
   private let version: Int
+  /// The names of the node's stores (download destinations), from which some feature tags are derived.
   private let stores: [String]
   private let readStores: [String]
 
@@ -14,7 +16,8 @@ struct ReportedTags {
     all = own.merging(NodeTag.features(of: load)) { $1 }
   }
 
-  /// Most polls change no tag. Keeping the dictionary also lets the scheduler compare it by identity.
+  /// Returns `self` if no tag has changed, as after most polls. Reusing the dictionary also lets the scheduler compare
+  /// it by identity.
   func updated(_ own: [String: String], _ load: MemberLoad) -> ReportedTags {
     let isSame = own == self.own && (version, stores, readStores) == (load.version, load.stores, load.readStores)
     return isSame ? self : ReportedTags(own, load)

@@ -2,36 +2,38 @@ import Batch
 import Clockwork
 import Loop
 
-/// Performs the journal machine's effects for results: encodes them, shows them to readers, and counts them.
+/// Handles task results on their way through the journal: passes them to the `JournalMachine` (the state machine that
+/// orders journal writes), encodes them, publishes them to readers once they are durable, and updates statistics. A
+/// result's echo is the `id` and `meta` of its task, which the result repeats.
 ///
-/// A few short ones are encoded at once. More than that are encoded off the event loop, which nodes, submitters and
-/// readers need meanwhile.
+/// A few small results are encoded inline. Anything more is encoded off the event loop, so that the loop stays
+/// responsive to nodes and clients.
 /// Guarded by: the loop's thread.
 final class ResultKeeper {
   private let loop: EventLoop
   private let log: Log
   private let writer: JournalWriter
-  /// Nil where no thread is to be had: then the loop encodes all that is short.
+  /// Nil if the thread could not be created. The event loop then encodes all small results itself.
   private let encoder = try? BackgroundThread("results")
-  /// Told after each step that may have filled the room for results.
+  /// Called after each step that may have used up the storage for results.
   var onStored: () -> Void = {}
-  /// Told of each batch whose end is durable.
+  /// Called for each batch once its end is durable.
   var onEnded: (BatchRecord) -> Void = { _ in }
   /// The number of open result streams.
   var readers = 0
   private let worked: () -> Int64
   private(set) var tally: ResultTally
-  /// By host or custom key.
+  /// Statistics by host or custom rate limit key.
   private(set) var keys = KeyTally()
-  /// Batches whose end is on its way to the disk.
+  /// The number of batches whose end is not durable yet.
   private(set) var ending = 0
   private let coalescer: Coalescer
   let ids = TaskIDCache()
   private(set) var recent = RecentResults()
-  /// Results that the loop encodes in a turn.
+  /// Limits how many results are encoded inline in one event loop iteration.
   private let budget: TurnBudget
 
-  /// - Parameter worked: how long coordinators have worked with the journal.
+  /// - Parameter worked: returns the total time in milliseconds that coordinators have been running on this journal.
   init(loop: EventLoop, log: Log, writer: JournalWriter, worked: @escaping () -> Int64) {
     (self.loop, self.log, self.writer, self.worked) = (loop, log, writer, worked)
     tally = ResultTally(since: loop.now)
@@ -40,9 +42,9 @@ final class ResultKeeper {
     writer.onResultsAppended = { [weak self] in self?.onStored() }
   }
 
-  /// Of values that have come and are not in the journal yet.
+  /// The size of the result values that have arrived but are not appended to the journal yet.
   var waitingBytes: Int { writer.machine.queued.bytes }
-  /// Whether results have come that are not in the journal yet.
+  /// Whether any results have arrived that are not appended to the journal yet.
   var isWriting: Bool { writer.machine.queued.results > 0 }
 
   // MARK: Inputs
@@ -52,14 +54,14 @@ final class ResultKeeper {
     batch.hide(group.counts)
     batch.latestArrival = .milliseconds(group.latestArrivalMilliseconds)
     writer.feed(.results(batch.id, group))
-    // Results count against `--keep` while they wait.
+    // Queued results already count against the `--keep` storage limit.
     if isWriting { onStored() }
   }
 
-  /// Commits now what waits for more results.
+  /// Immediately commits the results that are being held back to be coalesced with later ones.
   func flush(_ batch: BatchRecord) { writer.feed(.flush(batch.id)) }
 
-  /// Calls `then` once all that came before of the batch is durable.
+  /// Calls `then` once everything that was received for the batch so far is durable.
   func mark(_ batch: BatchRecord, _ then: @escaping () -> Void) {
     writer.feed(.barrier(batch.id, writer.request { _ in then() }))
   }
@@ -69,19 +71,20 @@ final class ResultKeeper {
     writer.feed(.batchEnded(batch.id, progress))
   }
 
-  /// An attempt that is not its task's last.
+  /// Records a failed attempt that will be retried.
   func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?, of batch: BatchRecord) {
     let source = batch.note(failed, toldBy: shard)
     keys.note(failed, source)
     tally.noteRetry(source, of: BatchLabel(batch), at: loop.now)
   }
 
-  /// A reader has stopped following the batch.
+  /// Called when a reader stops streaming the batch's results.
   func unfollowed(_ batch: BatchRecord) {
     if !batch.isFollowed { recent.forget(batch.id) }
   }
 
-  /// A reader has no more use for the `recent` results through that `seq`.
+  /// Called when a reader has consumed the results up to sequence number `seq`. If it is the only reader, they are
+  /// evicted from the `recent` cache.
   func didRead(_ batch: BatchRecord, through seq: Int) {
     if batch.reads.streams == 1 { recent.forget(batch.id, through: seq) }
   }
@@ -102,7 +105,8 @@ final class ResultKeeper {
     encode(records, echoes, of: batch)
   }
 
-  /// Without the ids of its tasks a submitter could not tell results apart, so they wait until those can be read.
+  /// Reads the echoes from the journal, and then encodes the results. Retries until the read succeeds, because a client
+  /// needs the task IDs to identify results.
   private func readEchoes(for records: ResultRecords, of batch: BatchRecord) {
     let indexes = records.group.ends.map(\.index)
     batch.journal.readTasks(indexes, make: { TaskIDCache.ids(indexes, in: $0) }) { [self] read in
@@ -122,7 +126,7 @@ final class ResultKeeper {
       writer.feed(.encoded(done.0))
     }
     if records.group.byteCount > CoordinatorLimits.resultBytesAtOnce {
-      // Not on the encoder's thread, where short results would wait for these.
+      // Avoid the `encoder` thread, where these large results would delay small ones.
       BackgroundThread.offloadIfLarge(records.group.byteCount, on: loop, work, then: then)
     } else if let encoder, !budget.take(records.group.ends.count) {
       encoder.run(on: loop, work, then: then)
@@ -148,6 +152,8 @@ final class ResultKeeper {
     if !results.itemsEnds.isEmpty { batch.feeder?.ended(results.itemsEnds) }
   }
 
+  /// Records the batch's outcome in the journal, after its results have been delivered to its output pool (a stored
+  /// collection of items for other batches), if any.
   func conclude(_ batch: BatchRecord, _ progress: BatchProgress) {
     batch.feeder?.endRest()
     let conclude = { [self] in

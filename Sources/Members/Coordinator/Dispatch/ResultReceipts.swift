@@ -3,20 +3,26 @@ import Clockwork
 import Loop
 import Messages
 
-/// Tells nodes which large results are durable while their shards still run, so that they free them and fetch more.
+/// Sends receipts: requests that notify a node which large results of its still-running shards are durable. The node
+/// can then free those results and download more.
 ///
-/// A receipt is sent once. If it is lost, or an older node refuses it, the lines are freed with their shard.
+/// A receipt is never retried. If it is lost, or an older node rejects it, the results are freed when their whole shard
+/// is acknowledged.
 /// Guarded by: the loop's thread.
 final class ResultReceipts: @unchecked Sendable {
-  /// How far one exchange has read a shard.
+  /// The read position in one shard's response stream.
   struct Cursor {
     let shard: Shard
+    /// The ID by which the node knows the shard.
     let wireID: UUIDv7
-    /// Lines that cannot be read are not counted: the node then keeps more, never less.
+    /// The number of result lines received. Unparsable lines are not counted, so the node may retain too much but never
+    /// too little.
     var lines = 0
   }
 
+  /// A receipt that is being accumulated for one node.
   private struct Draft {
+    /// The number of result lines received, by each shard's `wireID`.
     var lines: [UUIDv7: Int] = [:]
     var batches: Set<UUIDv7> = []
     var bytes = 0
@@ -27,7 +33,7 @@ final class ResultReceipts: @unchecked Sendable {
   private let send: (_ node: String, _ lines: [UUIDv7: Int], _ batches: Set<UUIDv7>) -> Void
   private var drafts: [String: Draft] = [:]
 
-  /// - Parameter whenDurable: calls back once all that was received of a batch is durable.
+  /// - Parameter whenDurable: calls back once everything that was received for a batch is durable.
   init(
     on loop: EventLoop, whenDurable: @escaping (UUIDv7, @escaping () -> Void) -> Void,
     send: @escaping (String, [UUIDv7: Int], Set<UUIDv7>) -> Void
@@ -49,7 +55,7 @@ final class ResultReceipts: @unchecked Sendable {
     if draft.bytes < ShardReceipt.intervalBytes, draft.lines.count < CoordinatorLimits.acknowledgementsAtOnce {
       drafts[node] = draft
     } else {
-      // After the dispatch machine has passed these results on to the journal.
+      // Deferred until the dispatcher has passed these results to the journal.
       loop.execute { [self, draft] in sendWhenDurable(draft, to: node) }
     }
   }

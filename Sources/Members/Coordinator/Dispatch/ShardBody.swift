@@ -3,22 +3,24 @@ import Clockwork
 import JSON
 import Messages
 
-/// A shard's tasks on their way to its node: what the request carries that hands them over.
+/// The body of the HTTP request that sends a shard's tasks to a node, built from the tasks' journal records.
 struct ShardBody: Sendable {
-  /// A line for each task, as `ShardTaskWriter` writes them.
+  /// One line per task, as written by `ShardTaskWriter`.
   private(set) var bytes: [UInt8] = []
-  /// How many of those that are there it holds, from the first on; the others go elsewhere.
+  /// The number of tasks in the body. Tasks are added in order up to a size limit, and the remainder goes into other
+  /// shards.
   private(set) var count = 0
-  /// Tasks whose records are damaged.
+  /// The indexes of tasks whose journal records are corrupt.
   private(set) var lost: [Int] = []
-  /// The code that its tasks name, and the tasks that are left out because their batch lacks theirs.
+  /// The uploaded code that the tasks refer to, by hash.
   private(set) var code: [String: ShippedCode] = [:]
+  /// The indexes of tasks that were omitted because their batch lacks the code that they refer to.
   private(set) var withoutCode: [Int] = []
   private(set) var usesSecrets = false
-  /// When the node was chosen.
+  /// When the scheduler chose the node.
   let chosen: Instant
 
-  /// About what a task's index and attempt add to its line.
+  /// The approximate number of bytes that a task's index and attempt number add to its line.
   private static let placeBytes = 32
   private static let codeMarker = Array("\"\(ShippedCode.taskType)\"".utf8)
 
@@ -27,7 +29,8 @@ struct ShardBody: Sendable {
     self.chosen = chosen
     bytes.reserveCapacity(min(tasks.byteCount + tasks.count * Self.placeBytes, CoordinatorLimits.shardBodyBytes))
     var writer = ShardTaskWriter(version: version)
-    // Variants count in full, as they do in the node's memory budget.
+    // A task that is abbreviated on the wire (a `ShardVariant`) counts at its full size, as in the node's memory
+    // budget.
     var (taskBytes, isFull) = (0, false)
     for entry in entries {
       guard let task = tasks[Int(entry.index)] else {
@@ -62,7 +65,7 @@ struct ShardBody: Sendable {
     return true
   }
 
-  /// Leaves out the lines of these tasks.
+  /// Removes the lines of these tasks.
   mutating func drop(_ indexes: Set<Int>) {
     var left: [UInt8] = []
     left.reserveCapacity(bytes.count)

@@ -6,36 +6,37 @@ import Loop
 import Messages
 import Net
 
-/// One request for a shard, and what its node answers. What follows from it the machine decides.
+/// One HTTP request that sends or resumes a shard. It translates the node's streamed response into `ShardNews` events,
+/// and leaves all decisions to the dispatcher.
 ///
 /// Guarded by: the loop's thread.
 final class ShardExchange: @unchecked Sendable {
-  /// Gets what is heard, in order; `over` once and last, unless the request is dropped before.
+  /// Receives the events in order. The last event is a single `over`, unless `drop` is called first.
   private let onNews: (ShardNews) -> Void
   private let loop: EventLoop
   private var transfer: HTTPTransfer?
   private var isOver = false
   private var status = 0
   private var headers = HTTPHeaders()
-  /// The beginning of an answer that is no stream of results.
+  /// The start of the body of a non-200 response.
   private var refusal: [UInt8] = []
   private var retryAfter: Duration?
-  /// For so long the node knows all shards that it took, says an answer that it does not know this one.
+  /// From a 404 response: how far back in time the node remembers every shard that it accepted.
   private var knowledge: Duration?
   private let lines = ShardLines()
   private let budget: TurnBudget
   private let reader: BackgroundThread?
   private var sawEnd = false
-  /// What has come while a piece is read beside the loop; nil while none is.
+  /// The bytes that arrived while an earlier chunk is being parsed off the event loop; nil if no such parse is running.
   private var unread: [UInt8]?
-  /// The end that came meanwhile.
+  /// The outcome of the transfer, if it ended while a chunk was being parsed off the event loop.
   private var end: Result<HTTPClientTiming, HTTPClientError>?
-  /// Results of the piece that is being read: told together.
+  /// The results parsed from the current chunk, which are reported together.
   @exclusivity(unchecked) private var ends: [AttemptResult] = []
 
   /// - Parameters:
-  ///   - budget: bytes that the loop reads in a turn.
-  ///   - reader: reads what is more; nil: the loop does, but for long lines.
+  ///   - budget: limits the bytes that are parsed inline in one event loop iteration.
+  ///   - reader: the thread that parses bytes beyond the budget. If nil, only very long lines are parsed off the loop.
   init(on loop: EventLoop, _ budget: TurnBudget, _ reader: BackgroundThread?, _ onNews: @escaping (ShardNews) -> Void) {
     (self.loop, self.budget, self.reader, self.onNews) = (loop, budget, reader, onNews)
   }
@@ -47,14 +48,14 @@ final class ShardExchange: @unchecked Sendable {
     if !isOver { self.transfer = transfer }
   }
 
-  /// Breaks the request off and tells nothing more.
+  /// Aborts the request. No further events are reported.
   func drop() {
     isOver = true
     transfer?.cancel()
     transfer = nil
   }
 
-  // MARK: The answer
+  // MARK: The response
 
   private func take(_ head: HTTPClientResponse.Head) {
     guard !isOver else { return }
@@ -84,7 +85,7 @@ final class ShardExchange: @unchecked Sendable {
 
   private func read(_ bytes: [UInt8]) {
     if lines.endsLongLine(with: bytes) {
-      // By itself: others' results are not to wait for it.
+      // Avoid the shared `reader` thread, where this long line would delay the results of other shards.
       readBeside { [lines, loop] in BackgroundThread.offloadIfLarge(.max, on: loop, { lines.take(bytes) }, then: $0) }
     } else if let reader, bytes.count > CoordinatorLimits.resultBytesKept, !budget.take(lines.cost(of: bytes)) {
       readBeside { [lines, loop] in reader.run(on: loop, { lines.take(bytes) }, then: $0) }
@@ -93,7 +94,7 @@ final class ShardExchange: @unchecked Sendable {
     }
   }
 
-  /// What comes meanwhile waits until that is read.
+  /// Runs a parse off the event loop. Bytes that arrive meanwhile are buffered until it has finished.
   private func readBeside(_ read: (_ then: @escaping ([ShardLines.Found]) -> Void) -> Void) {
     unread = []
     read { [self] found in
@@ -144,7 +145,7 @@ final class ShardExchange: @unchecked Sendable {
 
   private func answer(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardAnswer {
     if status != 0, status != 200 {
-      // Also when the rest of its answer never comes.
+      // An error status counts as a refusal even if the response body is incomplete.
       return .refused(
         status: status, why: refusalText, retryAfter: retryAfter, knowledge: knowledge,
         neverTakenBy: headers[ShardResponseHeader.neverAccepted].flatMap { UInt64($0, radix: 16) })
@@ -162,6 +163,6 @@ final class ShardExchange: @unchecked Sendable {
 
   private var refusalText: String { "it responded with \(status)" + (detail.map { ": \($0)" } ?? "") }
 
-  /// The process that the node obeys, if it has refused this one.
+  /// The coordinator process that controls the node, if the node rejected this request because another process does.
   var holder: ClaimHolder? { ClaimHolder(status: status, headers: headers, body: refusal) }
 }

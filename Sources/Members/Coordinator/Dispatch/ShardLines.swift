@@ -2,30 +2,34 @@ import JSON
 import Messages
 import Net
 
-/// Reads the lines of a node's answer to a shard as its bytes come.
+/// Incrementally splits a node's streamed response to a shard into lines, and parses them.
 ///
-/// Guarded by: whoever has it: the loop, or the thread that reads a piece for it, one after the other.
+/// Guarded by: its current owner. The event loop and a parsing thread take turns, and never use it concurrently.
 final class ShardLines: @unchecked Sendable {
   enum Found: Sendable {
     case line(ShardLine)
-    /// A line that is no result, or is longer than any: of which task, where that can be seen.
+    /// A line that is malformed or too long. `index` is its task, if that can be determined. `isCut` is true if the
+    /// line exceeded the length limit.
     case senseless(index: Int?, why: String, isCut: Bool)
   }
 
-  /// To make room for all at once: an array that grows copies what it has.
+  /// The typical line length, used to reserve array capacity and so avoid reallocations.
   private static let usualLineBytes = 160
+  /// Lines that average more than this length count as long in `cost`.
   private static let longLineBytes = 8 << 10
+  /// How many times cheaper a byte of a long line is to parse than a byte of a short line.
   private static let longLineDiscount = 64
 
   private var lines = LineSplitter(limit: CoordinatorLimits.resultLineBytes)
 
-  /// Whether these bytes end a line so long that others would have to wait until it is read.
+  /// Whether these bytes complete a line so long that parsing it would block the event loop.
   func endsLongLine(with bytes: [UInt8]) -> Bool {
     lines.bufferedBytes + bytes.count > CoordinatorLimits.resultLineAtOnce
       && LineSplitter.lineBreak(in: bytes[...], from: 0) != nil
   }
 
-  /// The work of reading these bytes, in bytes of short lines. A long line is mostly one string, which costs far less.
+  /// Estimates the cost of parsing these bytes, as the equivalent number of bytes in short lines. A long line is mostly
+  /// one string, which is far cheaper to parse.
   func cost(of bytes: [UInt8]) -> Int {
     var start = 0
     for _ in 0...bytes.count / Self.longLineBytes + 1 {
@@ -37,7 +41,7 @@ final class ShardLines: @unchecked Sendable {
     return bytes.count
   }
 
-  /// - Returns: all that has come in full.
+  /// - Returns: the lines that these bytes complete.
   func take(_ bytes: [UInt8]) -> [Found] {
     var found: [Found] = []
     found.reserveCapacity(cost(of: bytes) / Self.usualLineBytes)

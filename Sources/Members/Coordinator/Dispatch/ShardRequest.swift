@@ -5,18 +5,23 @@ import HTTP
 import Messages
 import Net
 
-/// What a coordinator asks of a node's `/shards`.
+/// Builds the HTTP requests that a coordinator sends to one node: for shards (`/shards`), uploaded code (`/code`) and
+/// claims (`/claims`). A claim makes one coordinator process the only one of its identity that the node accepts
+/// requests from.
 struct ShardRequest {
-  /// The node's name, and where its API is dialled.
+  /// The node's name. `authority` is the host and port of its API.
   let node: String
   let authority: Authority
   let calls: MemberRequestBuilder
 
-  /// Hands a shard over.
+  /// Sends a shard to the node.
   ///
   /// - Parameters:
-  ///   - done: shards whose results the node need not keep any more.
-  ///   - trace: the story that the batch belongs to.
+  ///   - done: earlier shards whose results the node may discard.
+  ///   - trace: the batch's W3C trace context.
+  ///   - durableBytes: the durable length of the batch's results log, by which a stale copy of the journal is detected.
+  ///   - history: identifies the node process that the shard is meant for. Any other process rejects the shard.
+  ///   - hasStorePeer: whether another node could take over downloads if this node's download destination fails.
   func post(
     _ body: [UInt8], id: UUIDv7, batch: UUIDv7, done: [UUIDv7], trace: TraceParent? = nil,
     beginWithin: Duration? = nil, durableBytes: Int, history: UInt64?, hasStorePeer: Bool, from sender: ShardSender
@@ -31,12 +36,12 @@ struct ShardRequest {
     return Self.stream(request)
   }
 
-  /// Takes a shard up again, behind so many results.
+  /// Resumes a shard's result stream, skipping the first `count` results.
   func attach(_ id: UUIDv7, after count: Int, from sender: ShardSender) -> HTTPClientRequest {
     Self.stream(request("/shards/\(id.text)", ShardResumption(after: count, sender: sender).queryItems))
   }
 
-  /// Asks which shards of a coordinator the node holds.
+  /// Lists the shards that the node holds for a coordinator.
   func list(of coordinator: String) -> HTTPClientRequest {
     var request = request("/shards", [Query.Item(name: "coordinator", value: coordinator)])
     request.timeout = CoordinatorLimits.nodeAnswer
@@ -44,13 +49,14 @@ struct ShardRequest {
     return request
   }
 
+  /// Reports which results are durable, so that the node can free them.
   func confirm(_ receipt: ShardReceipt) -> HTTPClientRequest {
     var request = request("/shards", receipt.queryItems, method: "PATCH")
     request.timeout = CoordinatorLimits.nodeAnswer
     return request
   }
 
-  /// Forgets a shard of which nothing is wanted any more.
+  /// Makes the node discard a shard and its results.
   func forget(_ id: UUIDv7, from sender: ShardSender) -> HTTPClientRequest {
     cancel(id, ShardCancellation(keepsResults: false), from: sender)
   }
@@ -74,7 +80,9 @@ struct ShardRequest {
     return request
   }
 
-  /// Reads what the node has seen from an identity.
+  /// Reads the node's claim record for a coordinator identity.
+  ///
+  /// - Parameter probes: whether the node should check that the current holder of the claim is still running.
   func inspect(_ identity: String, probes: Bool) -> HTTPClientRequest {
     var request = request(
       "/claims", [Query.Item(name: "coordinator", value: identity), Query.Item(name: "probe", value: "\(probes)")])
@@ -93,7 +101,7 @@ struct ShardRequest {
     return calls.request(path + query, of: node, at: authority, method: method)
   }
 
-  /// Its answer lasts as long as its tasks do.
+  /// Replaces the total timeout with an idle timeout, because the response lasts as long as the shard's tasks run.
   private static func stream(_ request: consuming HTTPClientRequest) -> HTTPClientRequest {
     request.timeout = nil
     request.idleTimeout = CoordinatorLimits.exchangeSilence

@@ -6,8 +6,11 @@ import Loop
 import Messages
 import Net
 
-/// Performs the dispatch machine's effects on shards: reads their tasks from the journal, sends them to nodes over HTTP,
-/// and reports the responses back to the `Dispatcher`.
+/// Performs the shard-related effects of the `DispatchMachine` (the state machine that schedules tasks): reads a
+/// shard's tasks from the journal, sends them to a node over HTTP, and reports the responses to the `Dispatcher`.
+///
+/// An exchange is one request for a shard, with its streamed response. A `wireID` is the ID by which the node knows a
+/// shard. An epoch is a generation number by which nodes reject superseded coordinator processes (fencing).
 ///
 /// Guarded by: the loop's thread.
 final class ShardTransport: @unchecked Sendable {
@@ -21,14 +24,15 @@ final class ShardTransport: @unchecked Sendable {
   private let secrets: SecretStore
   private let nodes: NodeRegistry
   private let fencing: Fencing
+  /// Distributes shares of rate and concurrency limits to the nodes that enforce them.
   private let leases: LeaseBroker
   private let controller: BatchController
   private let calls: MemberRequestBuilder
   private let loop: EventLoop
   private let log: Log
-  /// For shards, whose exchanges may use all connections to a node.
+  /// The client for shard requests, which may occupy all of its connections to a node.
   private let client: HTTPClient
-  /// For short requests, which must not wait for one of those connections.
+  /// The client for short control requests, which must not wait for a connection behind shard requests.
   private let control: HTTPClient
   private let acknowledgements: Acknowledgements
   private let distributor: CodeDistributor
@@ -67,10 +71,10 @@ final class ShardTransport: @unchecked Sendable {
     distributor = CodeDistributor(client: client, on: loop, log: log)
   }
 
-  /// Whether any shard has been read from the journal, and has not ended.
+  /// Whether any shard has been read from the journal and has not ended.
   var hasShards: Bool { !exchanges.isEmpty || !bodies.isEmpty }
 
-  /// Call it whenever a node is admitted or reports, because the coordinator's epoch may have changed since.
+  /// Call this whenever a node is added or reports its load, because the coordinator's epoch may have changed.
   func updateSender() { acknowledgements.sender = sender }
 
   func forget(node: String) {
@@ -87,7 +91,7 @@ final class ShardTransport: @unchecked Sendable {
 
   private func feed(_ input: DispatchMachine.Input) { dispatcher?.feed(input) }
 
-  // MARK: A shard's tasks
+  // MARK: Reading a shard's tasks
 
   func read(_ shard: Shard) {
     guard let dispatcher, let batch = registry[shard.batch] else { return }
@@ -107,9 +111,10 @@ final class ShardTransport: @unchecked Sendable {
     }
   }
 
-  /// Tasks whose record was read and is damaged end with that: no later try would find them.
+  /// Reports the outcome of reading a shard's tasks to the machine. Tasks with a corrupt record are reported as lost,
+  /// because reading them again would not help.
   ///
-  /// - Parameter body: nil where the journal cannot be read now.
+  /// - Parameter body: nil if the journal is temporarily unreadable.
   private func take(_ body: ShardBody?, of shard: Shard) {
     guard dispatcher?.query({ $0.awaitsTasks(of: shard.id) }) == true else { return }
     if let lost = body?.lost, !lost.isEmpty {
@@ -123,10 +128,12 @@ final class ShardTransport: @unchecked Sendable {
     feed(.read(shard.id, reading))
   }
 
+  /// Records in the journal that these non-repeatable tasks are about to be sent, so that they never run twice.
   func intend(_ shard: Shard, _ wireID: UUIDv7, _ indexes: [UInt32]) {
     writer.feed(.intend(shard, wireID: wireID, indexes))
   }
 
+  /// Records in the journal that these tasks did not start after all, so that they may be sent again.
   func takeBack(_ indexes: [UInt32], of batch: UUIDv7) {
     writer.feed(.record(batch, .returned(indexes: indexes), commits: true))
   }
@@ -134,7 +141,7 @@ final class ShardTransport: @unchecked Sendable {
   /// Removes tasks from a shard that is not sent yet.
   func leaveOut(_ indexes: [UInt32], of id: ShardID) { bodies[id]?.drop(Set(indexes.map(Int.init))) }
 
-  // MARK: Its exchange
+  // MARK: Exchanges
 
   func abort(_ id: ShardID) {
     bodies[id] = nil
@@ -151,12 +158,14 @@ final class ShardTransport: @unchecked Sendable {
       return feed(.heard(shard.id, .over(.unsent(why: "its node is gone", isRefused: false))))
     }
     let done = acknowledgements.take(for: shard.node)
+    // An override is a change that an operator has made to the running batch's limits.
     let override = leases.enforcesLimits(shard.node) ? controller.override(of: shard.batch) ?? .unchanged : nil
     let (version, hasStorePeer) = dispatcher.query {
       ($0.version(of: shard.node), $0.scheduler.hasStorePeer(for: shard))
     }
     let context = version >= MessageVersion.scraping ? writer.machine.context(of: shard.batch) : nil
-    // Such tasks go only to nodes that know the line. Without it, they would send their placeholders.
+    // Tasks that use secrets go only to nodes that support the secrets line. Without that line, the tasks would send
+    // their placeholders unexpanded.
     let secrets = body.usesSecrets || context?.usesSecrets == true ? (secrets[shard.batch] ?? Secrets()).line : []
     let preamble = (override?.line ?? []) + secrets + (context?.line ?? [])
     let request = ask(shard.node, at: authority).post(
@@ -177,7 +186,7 @@ final class ShardTransport: @unchecked Sendable {
       return feed(.heard(shard.id, .over(.broken(why: "its node is gone", isRefused: false))))
     }
     let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
-    // The previous process may have ended before the node heard of a change.
+    // The previous coordinator process may have exited before it sent the batch's changed limits to the node.
     if let override = controller.override(of: shard.batch) { leases.send(override, to: shard.node) }
     begin(ask(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
@@ -203,13 +212,13 @@ final class ShardTransport: @unchecked Sendable {
     exchange.start(request, on: client)
   }
 
-  /// Of the batch's results log. No successor on intact data finds fewer.
+  /// The durable length of the batch's results log. A successor with an intact journal never finds a shorter log.
   private func durableBytes(of batch: UUIDv7) -> Int {
     let (engine, log) = (registry.journal.engine, LogID(batch, .results))
     return engine.end(of: log) - engine.pendingBytes(of: log)
   }
 
-  // MARK: What is short
+  // MARK: Control requests
 
   func cancel(_ number: Int, _ shard: Shard, _ wireID: UUIDv7, _ wish: ShardCancellation) {
     guard let authority = nodes.authorities[shard.node] else { return feed(.cancelAnswered(number, isTaken: false)) }
@@ -220,10 +229,10 @@ final class ShardTransport: @unchecked Sendable {
       onEnd: { [weak self] _ in self?.feed(.cancelAnswered(number, isTaken: (200...299).contains(status))) })
   }
 
-  /// Once all that the shard's exchange told is durable, its node is told so.
+  /// Acknowledges the shard to its node once all of the shard's results are durable.
   func acknowledge(_ shard: Shard, _ wireID: UUIDv7) {
     guard let authority = nodes.authorities[shard.node] else { return }
-    // Behind this turn, whose results are on their way to the journal.
+    // Deferred until the results of this event loop iteration have been passed to the journal.
     loop.execute { [weak self] in
       guard let self else { return }
       let tell = { [weak self] in
@@ -234,6 +243,7 @@ final class ShardTransport: @unchecked Sendable {
     }
   }
 
+  /// A receipt lets a node free large results that are durable while their shard is still running.
   private func makeReceipts() -> ResultReceipts {
     ResultReceipts(on: loop) { [registry, keeper] id, then in
       guard let batch = registry[id] else { return then() }
@@ -247,15 +257,17 @@ final class ShardTransport: @unchecked Sendable {
     }
   }
 
-  /// Asked once, for the node forgets by itself what nobody takes up.
+  /// Makes the node discard a shard. The request is not retried, because a node eventually discards any shard that is
+  /// not resumed.
   func tellToForget(_ wireID: UUIDv7, _ node: String) {
     guard let authority = nodes.authorities[node] else { return }
     _ = control.start(
       ask(node, at: authority).forget(wireID, from: sender), onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
   }
 
-  // MARK: What nodes hold
+  // MARK: Listing a node's shards
 
+  /// Asks the node which shards it holds, and reports the response to the machine under the request number `inquiry`.
   func ask(_ node: String, _ inquiry: Int) {
     guard let authority = nodes.authorities[node] else { return }
     keptShards(of: node, at: authority) { [weak self] answer in
@@ -266,7 +278,8 @@ final class ShardTransport: @unchecked Sendable {
     }
   }
 
-  /// A node with shards of a higher epoch would refuse to resume them, so it is asked again once that is settled.
+  /// Reports the node's shards to the machine. A node would refuse to resume shards of a higher epoch, so in that case
+  /// the inquiry fails, and is repeated after fencing has resolved the conflict.
   private func take(_ shards: [RetainedShard], keptBy node: String, _ inquiry: Int) {
     guard let epoch = shards.map(\.epoch).max(), epoch > sender.epoch else {
       return feed(.kept(by: node, inquiry: inquiry, shards))
@@ -275,7 +288,7 @@ final class ShardTransport: @unchecked Sendable {
     feed(.notAsked(node, inquiry: inquiry, why: "it holds shards of the higher epoch \(epoch)"))
   }
 
-  /// Asks a node which shards of this coordinator it holds; the answer comes once, within a few seconds.
+  /// Asks a node which of this coordinator's shards it holds. Calls `then` once, within a few seconds.
   func keptShards(
     of node: String, at authority: Authority,
     _ then: @escaping (Result<[RetainedShard], RetainedShard.ListError>) -> Void

@@ -1,20 +1,23 @@
 import Batch
 import Clockwork
 
-/// The echoes of dispatched tasks. Without it, each result that arrives out of order costs a read of the task log.
+/// Caches the echo of each dispatched task: its client-supplied `id` and `meta`, which are repeated in its result.
+/// Without this cache, each result that arrives out of order would cost a read of the task log.
 ///
 /// Guarded by: the loop's thread.
 final class TaskIDCache {
+  /// The estimated memory overhead of one entry.
   private static let entryBytes = 80
 
+  /// The maximum size of the cache, in bytes.
   private let limit: Int
-  /// By batch and index.
+  /// The echoes, by batch ID and task index.
   private var ids: [UUIDv7: [Int: TaskEcho]] = [:]
   private var byteCount = 0
 
   init(limit: Int = CoordinatorLimits.cachedIDBytes) { self.limit = limit }
 
-  /// As `BatchJournal.readTasks`, and remembers their ids as far as they fit.
+  /// Reads tasks like `BatchJournal.readTasks`, and caches their echoes while the cache has space.
   func readTasks<Value: Sendable>(
     _ indexes: [Int], of batch: BatchRecord, make: @escaping @Sendable (JournalTasks) -> Value,
     _ then: @escaping (BatchJournal.Readout<Value>) -> Void
@@ -32,14 +35,14 @@ final class TaskIDCache {
     }
   }
 
-  /// Copies, which do not keep a piece of the log alive.
+  /// Returns the echoes of these tasks. The bytes are copied, so that they do not retain the log's buffer.
   static func ids(_ indexes: [Int], in tasks: JournalTasks) -> [TaskEcho] {
     indexes.map { index in
       tasks[index].map { TaskEcho(id: Array($0.id ?? []), meta: Array($0.meta ?? [])) } ?? TaskEcho()
     }
   }
 
-  /// Removes the ids of these tasks. Nil unless all of them were cached.
+  /// Removes and returns the echoes of these tasks. Returns nil unless all of them were cached.
   func take(_ ends: [TaskEnd], of batch: UUIDv7) -> [TaskEcho]? {
     guard var known = ids.removeValue(forKey: batch) else { return nil }
     var found: [TaskEcho] = []

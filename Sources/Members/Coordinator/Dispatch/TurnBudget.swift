@@ -1,19 +1,20 @@
 import Clockwork
 import Loop
 
-/// What the loop reads or writes itself in one of its turns. Few things are done soonest where they are; of thousands
-/// that come at once the rest is done beside the loop, which others need meanwhile.
+/// Limits how much work is done inline in one turn (iteration) of the event loop. A small amount of work finishes
+/// soonest inline. Callers move work beyond the budget to another thread, so that the loop stays responsive.
 ///
 /// Guarded by: the loop's thread.
 final class TurnBudget {
   private let loop: EventLoop
   private let limit: Int
+  /// Identifies the turn that `spent` applies to. `loop.now` is constant during a turn.
   private var turn = Instant.zero
   private var spent = 0
 
   init(of limit: Int, on loop: EventLoop) { (self.limit, self.loop) = (limit, loop) }
 
-  /// Takes so much of this turn's budget, where that much is left.
+  /// Deducts `amount` from this turn's budget. Returns false and deducts nothing if too little is left.
   func take(_ amount: Int) -> Bool {
     if turn != loop.now { (turn, spent) = (loop.now, 0) }
     guard spent + amount <= limit else { return false }

@@ -2,9 +2,11 @@ import Batch
 import Clockwork
 import Net
 
-/// What operators and clients read about fencing.
+/// User-facing text about fencing, which stops two coordinator processes with copies of the same data from using the
+/// same nodes. The standing says whether this process may use them. Batches, webhooks and pools (stored collections of
+/// task inputs) are "in doubt" if another process may already have run, sent or used them.
 extension Fence.Standing {
-  /// In `/status` and the metrics.
+  /// The name shown in `/status` and in metrics.
   var name: String {
     switch self {
     case .checking: "checking"
@@ -24,9 +26,9 @@ extension Fence.Standing {
     }
   }
 
-  /// The cause and the choices; nil if nothing is wrong.
+  /// Explains the cause and the operator's options; nil if nothing is wrong.
   ///
-  /// - Parameter isElected: the coordinator belongs to a PostgreSQL group.
+  /// - Parameter isElected: whether the coordinator was elected from a group that shares a PostgreSQL journal.
   func detail(isElected: Bool) -> String? {
     switch self {
     case .checking, .active: nil
@@ -62,6 +64,7 @@ extension Fence.Standing {
   }
 }
 
+/// The operator's options for webhooks and pools that are in doubt.
 extension DataDoubt {
   static let webhookChoices = "`ignareo takeover` sends them, and so does resuming a batch in doubt"
   static let poolChoices = "`ignareo takeover --reuse-items` allows that; or delete the pool and add the unused items"
@@ -76,6 +79,7 @@ extension Problem {
   }
 }
 
+/// The operator's options for a batch that is in doubt.
 extension BatchDoubt {
   static func choices(for id: String = "ID") -> String {
     "`ignareo resume \(id)` ends its unfinished non-repeatable tasks as unknown and runs the others; with --resend it "

@@ -6,16 +6,22 @@ import Loop
 import Messages
 import Net
 
-/// The part that acts on the fence's decisions.
+/// Acts on the decisions of `Fencing`.
 protocol FencingDelegate: AnyObject {
-  /// Gets the latest report of a node that has just been admitted.
+  /// Receives the latest report of a node that has just been admitted.
   func nodeSeen(_ report: NodeReport, at authority: Authority)
   func feed(_ input: DispatchMachine.Input)
   /// - Parameter then: called once the pause and the change are durable.
   func pause(_ batch: BatchRecord, _ change: BatchChange, _ then: @escaping () -> Void)
 }
 
-/// The shell of the `Fence`. It keeps a node from the dispatcher until the machine admits it.
+/// Ensures that only one coordinator process uses the nodes when several have copies of the same data (fencing). This
+/// class performs the effects of the `Fence` state machine. The dispatcher sees a node only after this process has
+/// claimed it (made it reject earlier processes) and admitted it (cleared it for use).
+///
+/// A term identifies one run of the coordinator, and has an increasing epoch number. Data inherited from an earlier
+/// process is "in doubt" if another process may have acted on it: batches may have run, webhooks may have been sent,
+/// and the items of pools (stored collections of task inputs) may have been used.
 ///
 /// Guarded by: the loop's thread.
 final class Fencing: @unchecked Sendable {
@@ -28,26 +34,30 @@ final class Fencing: @unchecked Sendable {
   private let calls: MemberRequestBuilder
   private let loop: EventLoop
   private let log: Log
-  /// Nil before `begin` and after `close`.
+  /// Durably stores a changed term. Nil before `begin` and after `close`.
   private var raiseEpoch: RaiseEpoch?
   private var machine: Fence?
-  /// By batch that an earlier process left unfinished, the length of its results log.
+  /// The length of the results log of each batch that an earlier process left unfinished.
   private var inherited: [UUIDv7: Int] = [:]
-  /// The queues of those batches. A doubt covers their later segments, as it does an open batch's later tasks.
+  /// The queues that those batches belong to. A queue consists of a series of batches, and a doubt covers its later
+  /// batches too.
   private var inheritedQueues: Set<UUIDv7> = []
-  /// The webhooks and pools that an earlier process left. Set it before `begin`.
+  /// The webhooks and pools that an earlier process left. Set this before `begin`.
   var inheritedData = DataDoubt()
+  /// Whether this coordinator was elected from a group that shares a PostgreSQL journal.
   private var isElected = false
+  /// Whether dispatch is suspended until all nodes are claimed.
   private var holdsTasks = false
   /// The latest report of each node that is not admitted.
   private var waiting: [String: (report: NodeReport, authority: Authority)] = [:]
-  /// By node, its process if known.
+  /// The admitted nodes, each with its process ID if known.
   private var admitted: [String: UInt64?] = [:]
   private var inputs = FIFO<Fence.Input>()
   private var isFeeding = false
   private var timer: LoopTimer?
   private var loggedStanding = Fence.Standing.checking
   private var loggedDoubt = DataDoubt()
+  /// The cause of the latest failure to store the term, so that a repeated failure is logged only once.
   private var storeFailure: String?
 
   init(
@@ -61,6 +71,7 @@ final class Fencing: @unchecked Sendable {
     self.log = log
   }
 
+  /// Whether this process may use the nodes, and if not, why.
   var standing: Fence.Standing { machine?.standing ?? .checking }
   /// Whether another coordinator is in charge of the batches.
   var isFenced: Bool { standing.isFenced }
@@ -68,7 +79,7 @@ final class Fencing: @unchecked Sendable {
   var dataDoubt: DataDoubt { machine?.dataDoubt ?? DataDoubt() }
   var standingDetail: String? { standing.detail(isElected: isElected) }
   var refusal: Problem? { standing.refusal(isElected: isElected) }
-  /// Why no task is sent, if that is because of fencing.
+  /// Why no tasks are sent, if fencing is the cause.
   var waitDetail: String? {
     standingDetail
       ?? (holdsTasks ? "the coordinator has restarted, and sends tasks once it has claimed all nodes" : nil)
@@ -95,7 +106,7 @@ final class Fencing: @unchecked Sendable {
 
   // MARK: Nodes
 
-  /// If not, the dispatcher gets the node's latest report again once it is admitted.
+  /// Returns whether the node is admitted. If it is not, the delegate receives its latest report upon admission.
   func admits(_ report: NodeReport, at authority: Authority) -> Bool {
     if let process = admitted[report.name] {
       guard process != report.process else { return true }
@@ -172,7 +183,7 @@ final class Fencing: @unchecked Sendable {
     delegate?.feed(.held(holdsTasks))
   }
 
-  /// - Parameter input: gets the status 0 if there was no complete response.
+  /// - Parameter input: converts the response into a machine input. The status is 0 if no complete response arrived.
   private func send(
     _ request: (ShardRequest) -> HTTPClientRequest, to node: String,
     _ input: @escaping (_ status: Int, _ body: [UInt8]) -> Fence.Input
@@ -189,7 +200,7 @@ final class Fencing: @unchecked Sendable {
   }
 
   private func pauseInherited(_ cause: BatchDoubt.Cause) {
-    // A batch that was submitted since the start may have taken items that the other coordinator has used.
+    // Even a batch submitted after this process started may have taken pool items that the other coordinator has used.
     let batches = registry.all.filter { batch in
       let pools = batch.manifest.joining?.sources ?? []
       let isInherited = batch.manifest.queue.map { inheritedQueues.contains($0.queue) } ?? (inherited[batch.id] != nil)
@@ -201,10 +212,10 @@ final class Fencing: @unchecked Sendable {
     var left = batches.count
     for batch in batches {
       var change = BatchChange()
-      // A closed batch can get further tasks only from its results.
+      // A closed batch (one that accepts no more tasks from clients) can gain tasks only from its own results.
       let growsByItself = batch.manifest.joining != nil || !batch.isOpen || batch.growth.added > 0
       let doubt = BatchDoubt(cause, tasks: batch.total, growsByItself: growsByItself)
-      // Tasks that were added during an earlier doubt are in doubt now too.
+      // Extend an earlier doubt to the tasks that were added since.
       if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
       delegate?.pause(batch, change) { [weak self] in
         left -= 1

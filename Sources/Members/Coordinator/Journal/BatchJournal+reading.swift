@@ -3,16 +3,18 @@ import Clockwork
 import JSON
 import Loop
 
-/// Finding records again: from the nearest place on, record by record.
+/// Reads a batch's tasks and results from its two logs. A sparse index (`SparsePlaces`) gives the offset of a nearby
+/// record, and the read scans forward from there. Tasks are numbered from 0 by index, and results from 1 by `seq`, in
+/// order of completion. A record is "lost" if it is corrupt.
 extension BatchJournal {
   typealias Readout<Value> = Result<Value, UnreadableLog>
 
-  /// Tasks; one whose record is lost is left out.
+  /// Reads the tasks with these indexes. A task whose record is lost is omitted.
   func readTasks(_ indexes: [Int], _ then: @escaping (Readout<JournalTasks>) -> Void) {
     readTasks(indexes, make: { $0 }, then)
   }
 
-  /// - Parameter make: what is wanted of the tasks; called beside the loop where there is much to read.
+  /// - Parameter make: transforms the tasks into the value for `then`. It runs off the event loop if the read is large.
   func readTasks<Value: Sendable>(
     _ indexes: [Int], make: @escaping @Sendable (JournalTasks) -> Value, _ then: @escaping (Readout<Value>) -> Void
   ) {
@@ -29,7 +31,7 @@ extension BatchJournal {
     }
   }
 
-  /// The tasks that some results add, made of those results' records and their parents'.
+  /// Builds the child tasks that some results add to the batch, from the records of those results and of their tasks.
   func readOffer(of expansion: Expansion, on loop: EventLoop, _ then: @escaping (Readout<TaskOffer>) -> Void) {
     readTasks(expansion.parents) { [self] read in
       guard case .success(let parents) = read, case .known(_, let places) = index else {
@@ -46,8 +48,8 @@ extension BatchJournal {
     }
   }
 
-  /// Whole results from behind `seq` on, not beyond `last`: at least one if there is one, and no more once they are
-  /// `bytes` or more.
+  /// Reads the results after `seq`, up to and including `last`. Returns at least one result if any exists, and stops
+  /// once their total size reaches `bytes`.
   func readResults(
     after seq: Int, through last: Int, upTo bytes: Int, _ then: @escaping (Readout<[ResultLine]>) -> Void
   ) {
@@ -69,7 +71,7 @@ extension BatchJournal {
     }
   }
 
-  /// Puts lines in the places of results that are damaged.
+  /// Inserts placeholder lines for lost results.
   private func withLost(_ lines: [ResultLine], after seq: Int, through last: Int) -> [ResultLine] {
     guard !lostResults.isEmpty else { return lines }
     var all: [ResultLine] = []
@@ -78,7 +80,7 @@ extension BatchJournal {
       while next < end {
         if let index = lostResults[next] { all.append(.lost(next, of: index, in: id)) }
         next += 1
-        // The rest is asked for again.
+        // The caller requests the remainder in its next read.
         if all.count == CoordinatorLimits.resultsPerTurn { return all }
       }
       if !lines.isEmpty { all.append(lines[place]) }
@@ -87,14 +89,15 @@ extension BatchJournal {
     return all
   }
 
-  /// The line of one task's result; nil when it has none.
+  /// Reads the result of one task; nil if the task has no result.
   func readResult(of index: Int, _ then: @escaping (Readout<ResultLine?>) -> Void) {
     readResults(of: index..<index + 1, upTo: .max) { read in then(read.map { $0.lines.first }) }
   }
 
-  /// The results of tasks in the order of index, of those that have one; fewer than asked for where they are large.
+  /// Reads the existing results of a range of tasks, in index order. Covers only a prefix of the range if the results
+  /// are large.
   ///
-  /// - Parameter then: gets them, and up to which index they go.
+  /// - Parameter then: receives the results and the index at which to continue.
   func readResults(
     of range: Range<Int>, upTo bytes: Int, _ then: @escaping (Readout<(lines: [ResultLine], next: Int)>) -> Void
   ) {
@@ -110,7 +113,7 @@ extension BatchJournal {
         (lines: Self.lines(found.records), isCutShort: found.isCutShort)
       }.start { [self] fetched in
         guard case .success(let found) = fetched else { return then(.failure(UnreadableLog())) }
-        // They come in the order of completion: what is cut short may lack any of them, so the first is read alone.
+        // The log is in completion order, so a truncated read may lack any of the results. Retry with a shorter range.
         if found.isCutShort { return readResults(of: range.prefix(max(1, range.count / 16)), upTo: bytes, then) }
         if found.lines.count < wanted.count, missesResult() { return readResults(of: range, upTo: bytes, then) }
         if found.lines.count == wanted.count, lostResults.isEmpty {
@@ -131,10 +134,10 @@ extension BatchJournal {
     }
   }
 
-  /// What came to an open batch under an idempotency key, as its log tells: nothing of that is held in memory once the
-  /// batch has ended.
+  /// Searches the task log for the addition (a request that added tasks to the running batch) with this idempotency
+  /// key. Additions are not held in memory after the batch has ended.
   ///
-  /// - Parameter then: gets nil for a key that did not come.
+  /// - Parameter then: receives nil if no addition used the key.
   func findAddition(_ key: ScopedKey, _ then: @escaping (Readout<BatchManifest.Addition?>) -> Void) {
     var found: BatchManifest.Addition?
     forEachAddition {
@@ -144,7 +147,8 @@ extension BatchJournal {
     }
   }
 
-  /// Visits the additions that had an idempotency key, the oldest first.
+  /// Visits the additions that had an idempotency key, oldest first. `then` receives whether the whole log was
+  /// readable.
   func forEachAddition(_ visit: @escaping (BatchManifest.Addition) -> Void, then: @escaping (_ isWhole: Bool) -> Void) {
     LogWalk(engine, tasks) { record, _ in
       guard case .accepted(_, let json) = record, let value = try? JSONValue.parse(json) else { return }
@@ -152,18 +156,19 @@ extension BatchJournal {
     }.start(then)
   }
 
-  /// The first of these tasks that has no result up to that `seq`; the range's end when all have.
+  /// The first task in `range` that has no result with a `seq` up to `last`, or the range's upper bound if there is
+  /// none.
   func firstWithoutResult(in range: Range<Int>, through last: Int) -> Int {
     guard case .known(let seqs, _) = index else { return range.upperBound }
     return range.first { $0 >= seqs.count || seqs[$0] == 0 || Int(seqs[$0]) > last } ?? range.upperBound
   }
 
-  /// About how many results are so many bytes.
+  /// Estimates how many results fit in `bytes`.
   func resultsPerRead(of bytes: Int) -> Int {
     max(1, min(CoordinatorLimits.resultsPerTurn, bytes / bytesPerResult))
   }
 
-  /// The average, and at least 1.
+  /// The average size of a result, and at least 1.
   var bytesPerResult: Int { max(1, engine.end(of: results) / max(1, resultCount)) }
 
   private static func lines(_ records: [JournalRecord]) -> [ResultLine] {
@@ -173,8 +178,8 @@ extension BatchJournal {
     }
   }
 
-  /// Calls `then` once it is known what of an ended batch is damaged; at once where that takes long: who reads its
-  /// results is told.
+  /// Scans an ended batch's logs for corruption, and then calls `then`. Large logs are not scanned here, because that
+  /// would take too long. Their corruption is reported when the results are read.
   func check(_ then: @escaping () -> Void) {
     guard !isChecked, engine.end(of: tasks) + engine.end(of: results) <= JournalLimits.checkedBytes else {
       return then()
@@ -182,7 +187,7 @@ extension BatchJournal {
     withIndex { _ in then() }
   }
 
-  /// Calls `then` once tasks and results can be found, or once it is known that now they cannot.
+  /// Calls `then` with the index, after rebuilding it if necessary. Fails if the logs are temporarily unreadable.
   private func withIndex(_ then: @escaping (Readout<(seqs: [UInt32], places: SparsePlaces)>) -> Void) {
     switch index {
     case .known(let seqs, let places): then(.success((seqs, places)))
@@ -199,8 +204,8 @@ extension BatchJournal {
     }
   }
 
-  /// Reads both logs of a batch that has ended once more. What lacks a part is no index: the next one who asks tries
-  /// again.
+  /// Rebuilds the index of an ended batch by scanning both logs. If a scan is incomplete, the partial index is
+  /// discarded and the next read tries again.
   private func rebuild() {
     let building = IndexBuilding(taskCount: taskCount)
     LogWalk(engine, tasks) { building.takeTask($0, at: $1) }.start { [self] isWhole in
@@ -226,7 +231,7 @@ extension BatchJournal {
     for call in waiting { call() }
   }
 
-  /// Forgets where results are: the logs tell it again.
+  /// Frees the index, which can be rebuilt from the logs.
   func forgetIndex() {
     guard case .known = index else { return }
     index = .unknown(waiting: [])
@@ -235,21 +240,23 @@ extension BatchJournal {
   }
 }
 
-/// What a walk through a batch's logs finds.
+/// Builds a batch's index during a scan of its logs.
 ///
 /// Guarded by: the loop's thread.
 private final class IndexBuilding {
   var taskPlaces = SparsePlaces()
   var resultPlaces = SparsePlaces()
+  /// The `seq` of each task's result, by task index; 0 if none was found.
   var seqs: [UInt32]
   private(set) var foundTasks = 0
   private var nextTask = 0
+  /// The first task index that the log skips.
   private var gap: Int?
 
   init(taskCount: Int) { seqs = Array(repeating: 0, count: taskCount) }
 
   func takeTask(_ record: JournalRecord, at offset: Int) {
-    // They stand in their order: what does not is there a second time.
+    // Tasks are stored in index order, so a record that is out of order is a duplicate.
     guard case .task(let task) = record, Int(task.index) >= nextTask else { return }
     if task.index > nextTask { gap = gap ?? nextTask }
     nextTask = Int(task.index) + 1
@@ -257,11 +264,12 @@ private final class IndexBuilding {
     taskPlaces.note(Int(task.index), at: offset)
   }
 
-  /// Nil when all are there.
+  /// The index of the first task whose record is missing; nil if all are present.
   var firstLostTask: Int? { gap ?? (nextTask < seqs.count ? nextTask : nil) }
 
-  /// Each task of an ended batch has a result: where one has none, its record is damaged. A number that no task lacks
-  /// was lost while the batch ran, and the task ran again.
+  /// Maps each missing `seq` to the index of a task without a result, pairing both in ascending order. Every task of an
+  /// ended batch has a result, so a missing result means a corrupt record. A surplus missing `seq` was lost while the
+  /// batch was running, and its task ran again.
   func lostResults(through last: Int) -> [Int: Int] {
     let without = seqs.indices.filter { seqs[$0] == 0 }
     guard !without.isEmpty else { return [:] }

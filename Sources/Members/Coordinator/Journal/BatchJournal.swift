@@ -2,50 +2,56 @@ import Batch
 import Clockwork
 import JSON
 
-/// The index of one batch's logs. Tasks are numbered from 0 by their index, results from 1 by their `seq`.
+/// The in-memory index of one batch's task log and results log. Tasks are numbered from 0 by their index, and results
+/// from 1 by their `seq` (their sequence number in order of completion).
 ///
-/// Memory holds five bytes a task (the `seq` and the expected size of its result) and the `SparsePlaces` of each log.
-/// A finished batch uses no memory for these until it is read.
+/// The index takes five bytes per task (the `seq` and the expected size of its result), plus a sparse table of record
+/// offsets (`SparsePlaces`) for each log. An ended batch's index may be freed, and is then rebuilt on the next read.
 /// Guarded by: the loop's thread.
 final class BatchJournal: LogIndex {
   let id: UUIDv7
   let engine: any JournalEngine
   let tasks: LogID
   let results: LogID
-  /// Told when a batch that has ended holds its index again.
+  /// Called when an ended batch has its index in memory: at the batch's end, and after each rebuild.
   var onIndexed: (BatchJournal) -> Void = { _ in }
-  /// Told how many results are damaged of a batch that has ended.
+  /// Called with the number of corrupt results that were found in an ended batch.
   var onLostResults: (UUIDv7, Int) -> Void = { _, _ in }
-  /// The same of its tasks, and the first of those.
+  /// Called with the number of corrupt task records that were found, and the index of the first.
   var onLostTasks: (UUIDv7, _ count: Int, _ first: Int) -> Void = { _, _, _ in }
-  /// By `seq`, the tasks whose results are. Which one had which nobody knows: they are told in their order.
+  /// Maps the `seq` of each corrupt result to a task index. The true pairing is unknown, so both are paired in
+  /// ascending order.
   var lostResults: [Int: Int] = [:]
-  /// Whether the batch has ended, and whether its logs were read once more since: then what is damaged is known.
+  /// Whether the batch has ended.
   private var hasEnded = false
+  /// Whether a missing result has already triggered a rescan of the logs for corruption.
   private var isReread = false
-  /// Whether its logs need not be read to know what of them is damaged: they were, or this process wrote them.
+  /// Whether the logs need no scan for corruption, because they have been scanned or this process wrote them.
   var isChecked = true
-  /// What was to be in it and was lost before it began, for people; nil for nothing.
+  /// For a batch that retries another batch: a user-facing message about tasks that could not be copied because their
+  /// records are corrupt. Nil if there are none.
   var missing: String?
   private(set) var taskCount = 0
   /// The last result's `seq`.
   private(set) var resultCount = 0
   @exclusivity(unchecked) var taskPlaces = SparsePlaces()
-  /// Where those stand that follow what was read last: mostly they are read next.
+  /// The positions of the task and the result that follow the last ones read. Reads are usually sequential.
   var nextTask: SparsePlaces.Place?
   var nextResult: SparsePlaces.Place?
   var index: ResultIndex
-  /// Until the submission is complete, its tasks go to the engine from here; afterwards the journal machine writes.
+  /// Buffers tasks during the initial submission, when this class appends them to the engine directly. After that,
+  /// `writer` performs all writes.
   @exclusivity(unchecked) private var draft: TaskLog
   weak var writer: JournalWriter?
-  /// Empty once the batch has ended.
+  /// The batch's share of the storage quota. Zero once the batch has ended.
   let account = StorageAccount()
   @exclusivity(unchecked) private var expectedResults = ExpectedResults()
 
   /// What a reader needs to find results.
   enum ResultIndex {
+    /// `seqs` holds the `seq` of each task's result by task index, or 0 if the task has no result.
     case known(seqs: [UInt32], places: SparsePlaces)
-    /// To be read from the logs when somebody asks; those who wait.
+    /// The index must be rebuilt from the logs on the next read. `waiting` holds the callbacks of pending reads.
     case unknown(waiting: [() -> Void])
   }
 
@@ -59,7 +65,7 @@ final class BatchJournal: LogIndex {
     updateAccount(storing: CoordinatorLimits.batchBytes)
   }
 
-  /// One that the engine has.
+  /// Restores an unfinished batch whose logs the engine already has.
   init(_ id: UUIDv7, _ engine: any JournalEngine, _ recovery: consuming BatchRecovery) {
     (self.id, self.engine, draft) = (id, engine, TaskLog(id))
     tasks = LogID(id, .tasks)
@@ -72,6 +78,7 @@ final class BatchJournal: LogIndex {
     updateAccount(storing: CoordinatorLimits.batchBytes + engine.end(of: tasks) + engine.end(of: results))
   }
 
+  /// Restores an ended batch, without building its index.
   init(_ id: UUIDv7, _ engine: any JournalEngine, ended outcome: BatchOutcome) {
     (self.id, self.engine, draft) = (id, engine, TaskLog(id))
     tasks = LogID(id, .tasks)
@@ -82,7 +89,7 @@ final class BatchJournal: LogIndex {
     isChecked = false
   }
 
-  // MARK: While it is submitted
+  // MARK: During submission
 
   /// - Returns: false for a duplicate.
   @discardableResult
@@ -92,11 +99,12 @@ final class BatchJournal: LogIndex {
     return draft.duplicates == duplicates
   }
 
+  /// Appends a record that is copied from another batch's task log, such as a deduplication key or uploaded code.
   func inherit(_ record: JournalRecord) {
     if let chunk = draft.inherit(record) { append(chunk) }
   }
 
-  /// For backpressure.
+  /// Calls `then` once the tasks so far are durable. The submission uses this for backpressure.
   func makeTasksDurable(_ then: @escaping () -> Void) {
     if let chunk = draft.takeChunk() { append(chunk) }
     engine.makeDurable(tasks, then)
@@ -106,12 +114,12 @@ final class BatchJournal: LogIndex {
 
   func takeDraft() -> TaskLog { exchange(&draft, with: TaskLog(id)) }
 
-  /// Bytes that wait for the disk.
+  /// The number of appended bytes that are not durable yet.
   var pendingBytes: Int { engine.pendingBytes(of: tasks) + engine.pendingBytes(of: results) }
 
-  // MARK: While it runs
+  // MARK: While the batch runs
 
-  /// Appends a record to the result log. If it does not commit, it becomes durable with the next result or intent.
+  /// Appends a record to the results log. If `commits` is false, the record becomes durable with the log's next commit.
   func append(_ record: JournalRecord, commits: Bool) { writer?.feed(.record(id, record, commits: commits)) }
 
   func appended(_ chunk: LogChunk, at offset: Int) {
@@ -123,7 +131,7 @@ final class BatchJournal: LogIndex {
     }
     guard !chunk.indexes.isEmpty else { return }
     guard case .known(var seqs, var places) = index else { preconditionFailure("a result for a batch that has ended") }
-    // So that the arrays have one owner and are not copied.
+    // Drop the stored reference, so that the arrays are uniquely referenced and are not copied.
     index = .unknown(waiting: [])
     if seqs.count < taskCount { seqs += Array(repeating: 0, count: taskCount - seqs.count) }
     for (task, seq) in zip(chunk.indexes, (chunk.total - chunk.indexes.count + 1)...) {
@@ -145,23 +153,24 @@ final class BatchJournal: LogIndex {
     account.footprint = Footprint(stored: account.footprint.stored + bytes, reserved: expectedResults.bytes)
   }
 
-  // MARK: After its end
+  // MARK: After the batch has ended
 
   func ended() {
     (hasEnded, expectedResults, account.footprint) = (true, ExpectedResults(), .zero)
     onIndexed(self)
   }
 
-  /// Appends where the callback of a batch that has ended stands.
+  /// Durably records the state of an ended batch's completion webhook.
   func append(_ callback: CallbackState, _ then: @escaping () -> Void) {
     let log = LogID(id, .ended)
     engine.append(EndedBatch.record(callback), to: log)
     engine.makeDurable(log, then)
   }
 
-  /// Of an ended batch a result did not come that must be there.
+  /// Handles a read that did not find an expected result. For an ended batch, the first such miss discards the index,
+  /// so that the next read rescans the logs and identifies the corrupt records.
   ///
-  /// - Returns: whether to ask again: the logs are read anew then, and tell what is damaged.
+  /// - Returns: whether the caller should retry the read.
   func missesResult() -> Bool {
     guard hasEnded, !isReread else { return false }
     isReread = true

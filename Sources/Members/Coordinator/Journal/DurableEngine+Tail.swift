@@ -1,32 +1,37 @@
 import Batch
 import Clockwork
 
+/// The per-log state of `DurableEngine`, which buffers appended bytes in memory until they are committed to storage.
 extension DurableEngine {
+  /// A callback to run once the log is durable up to the offset `end`.
   struct Waiter {
     let end: Int
     let then: () -> Void
   }
 
-  /// One log on the loop's side. Guarded by: the loop's thread.
+  /// The in-memory end of one log, and the state of its reads and writes.
+  ///
+  /// Guarded by: the loop's thread.
   final class Tail {
     let log: LogID
-    /// Those that are in memory, which all are that are not durable.
+    /// The log's most recent bytes, which include all bytes that are not durable yet.
     var bytes: LogPieces
-    /// What is before it survives a crash.
+    /// The offset up to which the log survives a crash.
     var durable: Int
     var waiters: [Waiter] = []
-    /// Reads under way, which later ones wait for.
+    /// The number of reads in progress. Later reads queue up after them.
     var reads = 0
-    /// `durable` when its file was last read.
+    /// The value of `durable` when the log's file was last read.
     var lengthAtFileRead = 0
-    /// Whether the thread that looks through memory has them.
+    /// Whether the reads in progress run on the thread for in-memory reads, instead of the thread for file reads.
     var isLookedAt = false
-    /// The last read failed, which was told.
+    /// Whether the last read failed. Consecutive failures are logged only once.
     var isUnreadable = false
     var place = Place.nowhere
-    /// Cuts under way: until they are done nothing more is written, or they would take it with them.
+    /// The number of truncations in progress. Writes are suspended until they finish, because a truncation would remove
+    /// the newly written bytes.
     var cuts = 0
-    /// Another one after each cut: a write from before says nothing of what stands there now.
+    /// Changes with each truncation, so that the completion of an earlier write does not mark newer bytes as durable.
     var generation: UInt64
 
     init(_ log: LogID, bytes: Int = 0, generation: UInt64) {

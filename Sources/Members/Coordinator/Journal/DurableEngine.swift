@@ -3,24 +3,26 @@ import Clockwork
 import Loop
 import Net
 
-/// Buffers logs and hands them to a store in group commits: what is appended during one commit forms the next.
+/// Buffers appends to the journal's logs, and writes them to a `JournalStore` (files or PostgreSQL) in group commits:
+/// the bytes appended during one commit form the next. Commits run in two independent lanes, so that small writes do
+/// not wait for large ones.
 ///
-/// Bytes stay in memory until they are durable, so that after an error they are written again, whatever the kernel did
-/// with its copy ("Can applications recover from fsync failures?", Rebello et al., 2020).
-/// Guarded by: the loop's thread; each entry asserts it.
+/// Bytes stay in memory until they are durable. After an error they can then be written again, regardless of what the
+/// kernel did with its copy ("Can applications recover from fsync failures?", Rebello et al., 2020).
+/// Guarded by: the loop's thread; each entry point asserts this.
 final class DurableEngine: JournalEngine, @unchecked Sendable {
-  /// Where a log is on its way to the disk.
+  /// The progress of a log's pending bytes toward a commit.
   enum Place: Equatable {
-    /// Nothing of it waits.
+    /// The log is neither queued nor being committed.
     case nowhere
     case inLine
-    /// In a group of that lane.
+    /// The log is part of the commit in progress in this lane.
     case under(CommitLane)
   }
 
   private struct Lane {
     var isCommitting = false
-    /// What its last group failed of.
+    /// Why the lane's last commit failed; nil if it succeeded.
     var trouble: JournalTrouble?
   }
 
@@ -28,17 +30,18 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private let log: Log
   private let store: any JournalStore
   private let folder: JournalFolder
-  /// By kind.
+  /// Indexed by the raw value of `CommitLane`.
   private var lanes = CommitLane.allCases.map { _ in Lane() }
   private let reader: BackgroundThread
-  /// Looks through what is in memory: that must not wait for a disk that hangs.
+  /// Processes reads that are served from memory, which must not wait for a hung disk.
   private let looker: BackgroundThread
   private var tails: [LogID: Tail] = [:]
-  /// Those with something that is not durable.
+  /// The logs that are waiting for a commit, in order.
   private var line: [Tail] = []
   private var generations: UInt64 = 0
   private var isCommitPlanned = false
   private var retry: LoopTimer?
+  /// The completion handler of `close`, until it is called.
   private var closing: (() -> Void)?
   /// From `close` on, a failed commit is not retried.
   private var isClosed = false
@@ -59,7 +62,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     store.onTrouble = { [weak self] in self?.tellTrouble() }
   }
 
-  /// Takes over logs that are on disk already, so many bytes long.
+  /// Registers an existing log on disk that is `bytes` long.
   func adopt(_ log: LogID, bytes: Int) {
     loop.assertCurrent()
     tails[log] = Tail(log, bytes: bytes, generation: nextGeneration())
@@ -81,7 +84,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   func append(_ records: [UInt8], to log: LogID) -> Int {
     loop.assertCurrent()
-    // A batch that is dropped may still get a word.
+    // A late append may arrive for a batch that has been dropped.
     guard let tail = tails[log] else { return 0 }
     defer {
       tail.bytes.append(records)
@@ -112,7 +115,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   private var isCommitting: Bool { lanes.contains { $0.isCommitting } }
 
-  /// At the end of the loop's turn, so that what it brings goes in one group.
+  /// Schedules a commit for the end of this event loop iteration, so that all of the iteration's appends share one
+  /// group.
   private func planCommit() {
     guard !isCommitPlanned, retry == nil, lanes.contains(where: { !$0.isCommitting }) else { return }
     isCommitPlanned = true
@@ -130,8 +134,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private func commit(_ kind: CommitLane) {
     let group = takeGroup(of: kind)
     guard !group.isEmpty else {
-      // What could not be written may have been dropped since: then nothing is left to try the disk with, and what
-      // comes next does.
+      // The log that failed to write may have been dropped since. Nothing is left to retry, so clear the failure and
+      // let the next write test the disk.
       lanes[kind.rawValue].trouble = nil
       return
     }
@@ -143,7 +147,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
   }
 
-  /// The next of those in line that the lane is for, in their order.
+  /// Dequeues the next logs that belong in this lane, in order, and returns their writes.
   private func takeGroup(of kind: CommitLane) -> [JournalWrite] {
     var writes: [JournalWrite] = []
     var bytes = 0
@@ -187,7 +191,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     let failure = failures.lazy.compactMap { $0 }.first
     lanes[kind.rawValue].trouble = failure
     if failure != nil, !isClosed { retry = retry ?? planRetry() }
-    // Those first: who hears of the trouble takes back what is not durable, and these are.
+    // Notify the waiters first, because the failure handler rolls back every request that is not yet known to be
+    // durable.
     for waiter in ready { waiter.then() }
     if retry == nil, failure == nil { commit() } else { tellTrouble() }
     finishClosing()
@@ -200,9 +205,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
   }
 
-  /// Lets go of what is durable, but for a part: what was written of late is what is read first.
+  /// Frees durable bytes from memory, except for the most recent ones, which are the most likely to be read.
   ///
-  /// - Returns: who waited for what is durable now.
+  /// - Returns: the waiters whose bytes have become durable, which are removed from the tail.
   private func shed(_ tail: Tail) -> ArraySlice<Waiter> {
     let kept = tail.durable - JournalLimits.keptBytes
     if kept - tail.bytes.start > JournalLimits.keptBytes { tail.bytes.forget(before: kept) }
@@ -211,7 +216,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     return ready
   }
 
-  /// All is well when no lane fails.
+  /// Recomputes `trouble` from the lanes and the store. Logs a change and reports it.
   private func tellTrouble() {
     let new = lanes.lazy.compactMap(\.trouble).first ?? store.trouble
     guard new != trouble else { return }
@@ -235,7 +240,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     let orphans = tail.waiters.filter { $0.end > offset }
     tail.waiters.removeAll { $0.end > offset }
     tail.cuts += 1
-    // A write that is under way may go beyond it.
+    // Truncate the store even if these bytes are not durable, because a write in progress may extend past the offset.
     store.truncate(log, at: offset) { [weak self] in
       tail.cuts -= 1
       self?.putInLine(tail)
@@ -297,7 +302,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
     let excerpt = LogExcerpt(ranges, of: tail.bytes, durable: tail.durable)
     if !excerpt.isInMemory { tail.lengthAtFileRead = tail.durable }
-    // Behind those under way of this log: they end in the order of the calls.
+    // Use the same thread as this log's reads in progress, so that reads complete in the order of the calls.
     if tail.reads == 0 { tail.isLookedAt = excerpt.isInMemory }
     tail.reads += 1
     (tail.isLookedAt ? looker : reader).run(on: loop) { [folder] in
@@ -312,7 +317,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     }
   }
 
-  /// What was appended is handed to the disk once more, whether anybody asked for it or not.
+  /// Makes a final attempt to commit all appended bytes, even those for which durability was not requested.
   func close(_ then: @escaping () -> Void) {
     loop.assertCurrent()
     (closing, isClosed) = (then, true)
@@ -325,9 +330,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private func finishClosing() {
     guard let closing, !isCommitting else { return }
     self.closing = nil
-    // A coordinator that stands by again lives on, and these closures hold all of its former service.
+    // A coordinator that returns to standby keeps running, and these closures would retain its entire former service.
     for tail in tails.values { tail.waiters = [] }
-    // The process may end after `closing`: each thread must have done what it was given.
+    // The process may exit after `closing`, so first wait for each thread to finish its queued work.
     store.close { [self] in reader.run(on: loop, {}) { [self] in looker.run(on: loop, {}, then: closing) } }
   }
 }

@@ -1,20 +1,21 @@
 import Batch
 import Clockwork
 
-/// Bounds the bytes that fetches read at once. A thousand nodes may get a shard in one turn, and their records would
-/// all be in memory before the first shard is sent.
+/// Limits the total bytes of concurrent fetches (reads of selected records from a journal log). A thousand nodes may
+/// each get a shard in one event loop iteration. Without a limit, all of those records would be in memory before the
+/// first shard is sent.
 ///
-/// The fetches of one log start in order. A log without a running fetch may always start one, so that a small batch
-/// waits neither for a large one nor for a disk that hangs.
+/// The fetches of one log start in order. A log with no running fetch may always start one, so that a small batch never
+/// waits for a large batch or for another log's hung disk read.
 /// Guarded by: the loop's thread.
 final class FetchQueue {
-  /// Gets the function to call when the fetch has ended.
+  /// Starts a fetch. The fetch must call `end` when it has finished.
   typealias Start = (_ end: @escaping () -> Void) -> Void
 
   private final class Log {
     var waiting = FIFO<(bytes: Int, start: Start)>()
     var running = 0
-    /// A fetch from memory may end within its start.
+    /// Prevents reentrancy, because a fetch from memory may finish synchronously inside `start`.
     var isStarting = false
   }
 

@@ -3,27 +3,29 @@ import Clockwork
 import JSON
 import Messages
 
-/// What must outlive the coordinator: batches, their tasks and their results. Whatever engine keeps the bytes, this
-/// says what they mean.
+/// The state that must outlive the coordinator process: batches with their tasks and results, and pools (named
+/// collections of items that serve as task inputs). The engine stores raw bytes in logs. This class owns the index of
+/// each batch's and pool's logs, and accounts for their storage.
 ///
 /// Guarded by: the loop's thread.
 final class Journal {
   let engine: any JournalEngine
   let writer: JournalWriter
+  /// The storage of unfinished batches and of pools, which counts toward the quota.
   let ledger = StorageLedger()
-  /// The pools that hold dead letters count toward no quota.
+  /// The storage of the pools that hold dead letters (the failed tasks of queues), which counts toward no quota.
   let deadLetters = StorageLedger()
   private var batches: [UUIDv7: BatchJournal] = [:]
   private var pools: [UUIDv7: PoolJournal] = [:]
-  /// Ended batches that hold their index, and how many tasks they have together.
+  /// The ended batches whose index is in memory, least recently indexed first, and their total number of tasks.
   private var indexed: [BatchJournal] = []
   private var indexedTasks = 0
 
-  /// Ended batches that are on the disk alone, and what they hold there.
+  /// The number and total size of evicted batches: ended batches that exist only on disk.
   private var shelved = (batches: 0, bytes: 0)
-  /// Told of an ended batch, and how many of its results are damaged.
+  /// Called with the ID of an ended batch and the number of corrupt results that were found in it.
   var onLostResults: (UUIDv7, Int) -> Void = { _, _ in }
-  /// The same of its tasks, and the first of those.
+  /// Called with the number of corrupt task records that were found in a batch, and the index of the first.
   var onLostTasks: (UUIDv7, _ count: Int, _ first: Int) -> Void = { _, _, _ in }
 
   init(_ engine: any JournalEngine) {
@@ -37,7 +39,7 @@ final class Journal {
     return hold(PoolJournal(manifest.id, engine), manifest)
   }
 
-  /// Takes over a pool whose logs the engine has already.
+  /// Restores a pool whose logs the engine already has.
   func restorePool(_ id: UUIDv7, _ recovery: PoolRecovery) -> PoolJournal {
     defer { writer.feed(.poolRestored(recovery)) }
     return hold(PoolJournal(id, engine, places: recovery.places), recovery.manifest)
@@ -49,15 +51,15 @@ final class Journal {
     return pool
   }
 
-  /// Begins a batch that is not there yet.
+  /// Creates the logs of a new batch.
   func begin(_ batch: UUIDv7) -> BatchJournal { hold(BatchJournal(batch, engine)) }
 
-  /// Takes over a batch whose logs the engine has already.
+  /// Restores an unfinished batch whose logs the engine already has.
   func restore(_ batch: UUIDv7, _ recovery: consuming BatchRecovery) -> BatchJournal {
     hold(BatchJournal(batch, engine, recovery))
   }
 
-  /// The same for one that has ended: of its logs nothing is held until somebody reads them.
+  /// Restores an ended batch. Nothing from its logs is loaded into memory until the batch is read.
   func restore(_ batch: KeptBatch) -> BatchJournal {
     for (kind, bytes) in batch.bytes { engine.adopt(LogID(batch.manifest.id, kind), bytes: bytes) }
     return hold(BatchJournal(batch.manifest.id, engine, ended: batch.outcome))
@@ -73,7 +75,7 @@ final class Journal {
     return journal
   }
 
-  /// Of the batches that have ended, those that did so or were read last keep their index in memory.
+  /// Records that an ended batch has its index in memory, and frees the oldest such indexes beyond the limit.
   private func noteIndexed(_ batch: BatchJournal) {
     if let place = indexed.firstIndex(where: { $0 === batch }) { indexedTasks -= indexed.remove(at: place).taskCount }
     indexed.append(batch)
@@ -85,9 +87,10 @@ final class Journal {
     }
   }
 
-  /// Forgets a batch and frees what it holds; calls `then` once no later coordinator can find it.
+  /// Deletes a batch and frees its storage. Calls `then` once no later coordinator can recover the batch.
   ///
-  /// - Parameter leavesEnd: of an ended one that was there it finds this, for its idempotency key.
+  /// - Parameter leavesEnd: whether to leave a tombstone for an ended batch, so that its idempotency key is still
+  ///   recognized.
   func drop(_ batch: UUIDv7, leavesEnd: Bool = false, _ then: @escaping () -> Void = {}) {
     forget(batch)
     engine.drop(batch, leavesEnd: leavesEnd, then)
@@ -102,9 +105,11 @@ final class Journal {
     }
   }
 
-  // MARK: Ended batches that are on the disk alone
+  // MARK: Evicted batches
 
-  /// - Returns: how long the batch's logs are; nil where something of them is in use.
+  /// Evicts an ended batch from memory, and keeps it on disk.
+  ///
+  /// - Returns: the length of each of the batch's logs; nil if the batch cannot be evicted, as when a log is in use.
   func shelve(_ batch: UUIDv7) -> [LogID.Kind: Int]? {
     guard let bytes = engine.release(batch) else { return nil }
     forget(batch)
@@ -121,27 +126,28 @@ final class Journal {
 
   func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { engine.readEnded(batch, then) }
 
-  /// What all batches hold, including results that wait to be appended.
+  /// The total size of all batches, including results that are waiting to be appended.
   var byteCount: Int {
     engine.byteCount + writer.machine.queued.bytes + shelved.bytes + (batches.count + shelved.batches)
       * CoordinatorLimits.batchBytes
   }
 
-  /// The part of `byteCount` that retention may not delete, and what those batches and pools will still write.
+  /// The part of `byteCount` that retention may not delete, plus the space reserved for the future writes of those
+  /// batches and pools.
   var running: Footprint { ledger.total + Footprint(stored: writer.machine.queued.bytes) }
 }
 
-/// Tasks that were read, to be found by their index.
+/// Tasks that were read from the journal, with lookup by task index.
 struct JournalTasks: Sendable {
   private let tasks: [JournalTask]
 
-  /// - Parameter records: as they stand in their log.
+  /// - Parameter records: records in log order, which is ascending by task index.
   init(_ records: [JournalRecord] = []) {
     tasks = records.compactMap { if case .task(let task) = $0 { JournalTask(task) } else { nil } }
   }
 
   var indexes: [Int] { tasks.map(\.index) }
-  /// By index, without those that cannot be read.
+  /// The parsed tasks by index, without those that cannot be parsed.
   var specs: [Int: TaskSpec] {
     var specs: [Int: TaskSpec] = [:]
     for task in tasks { specs[task.index] = try? TaskSpec(JSONValue(trusted: task.bytes)) }
@@ -162,12 +168,14 @@ struct JournalTasks: Sendable {
 
 struct JournalTask: Sendable {
   let index: Int
-  /// The submitter's name for it, a JSON string.
+  /// The client-supplied ID, as a JSON string.
   let id: ArraySlice<UInt8>?
-  /// One JSON object on one line.
+  /// The task, as a JSON object on one line.
   let bytes: ArraySlice<UInt8>
-  /// It could not be made of its items: in its place stands what no node may run.
+  /// Whether the task is invalid, for example because its template could not be filled in. Such a task is never sent to
+  /// a node.
   let isRefused: Bool
+  /// Whether `bytes` has members that only the coordinator uses, such as `meta`.
   private let concernsCoordinator: Bool
 
   init(_ record: JournalRecord.TaskRecord) {
@@ -181,12 +189,12 @@ struct JournalTask: Sendable {
     concernsCoordinator ? JSONValue(trusted: bytes)["meta"].flatMap { $0.isNull ? nil : $0.bytes } : nil
   }
 
-  /// As its node gets it.
+  /// The task as it is sent to a node, without the coordinator-only members.
   var sentBytes: ArraySlice<UInt8> { concernsCoordinator ? TaskSpec.forNodes(bytes) : bytes }
 }
 
 extension ResultLine {
-  /// Stops at the index, which precedes the value.
+  /// The index of the result's task. Parsing stops at the `index` member, which precedes the possibly large value.
   var taskIndex: Int {
     struct Found: Error { let index: Int }
     do throws(Found) {
@@ -197,7 +205,7 @@ extension ResultLine {
     } catch { return error.index }
   }
 
-  /// In the place of one whose record is damaged.
+  /// Creates a placeholder for a result whose record is corrupt. `seq` is the result's sequence number.
   static func lost(_ seq: Int, of task: Int, in batch: UUIDv7) -> ResultLine {
     let end = TaskEnd(
       batch: batch, index: task, status: .unknown,

@@ -2,71 +2,73 @@ import Batch
 import Clockwork
 import Net
 
-/// Keeps logs of batches and pools: what must outlive the coordinator. A log is bytes that are appended, made durable,
-/// read from a place on, and dropped with their batch or pool; nothing above knows how that is done.
+/// The storage layer of the journal. It holds the logs of batches and pools (named collections of task inputs). A log
+/// is a sequence of bytes that can be appended to, made durable, read from any offset, and deleted with its batch or
+/// pool. Higher layers do not know how the logs are stored.
 ///
-/// Guarded by: the loop's thread. Completions are called on it, perhaps before the call returns.
+/// Guarded by: the loop's thread. Completions are called on that thread, possibly before the call returns.
 protocol JournalEngine: AnyObject {
-  /// Whether what was made durable is there after the process's end.
+  /// Whether the logs survive the end of the process.
   var isDurable: Bool { get }
-  /// What all logs hold.
+  /// The total size of all logs.
   var byteCount: Int { get }
-  /// Nil while everything that is appended can be kept; else why not: what was appended waits in memory, and is written
-  /// as soon as there is room.
+  /// Why writes currently fail; nil if they succeed. During a failure, appended bytes wait in memory and are written as
+  /// soon as possible.
   var trouble: JournalTrouble? { get }
-  /// How long the disk took for each group of writes, until they were durable.
+  /// How long each group of writes took to become durable.
   var commitTimes: DurationHistogram { get }
-  /// Called when `trouble` has come, changed or gone.
+  /// Called whenever `trouble` changes.
   var onTrouble: () -> Void { get set }
-  /// Shared by all of its logs.
+  /// Limits concurrent record reads across all logs.
   var fetches: FetchQueue { get }
 
-  /// Begins a log that is not there yet.
+  /// Creates a new, empty log.
   func create(_ log: LogID)
-  /// Goes on with a log that an earlier process left, behind so many bytes.
+  /// Registers a log that an earlier process left, and that is `bytes` long.
   func adopt(_ log: LogID, bytes: Int)
-  /// Appends whole records.
+  /// Appends complete records.
   ///
-  /// - Returns: where they begin.
+  /// - Returns: the offset of the first record.
   @discardableResult func append(_ records: [UInt8], to log: LogID) -> Int
-  /// Where the next record will begin.
+  /// The offset at which the next record will begin.
   func end(of log: LogID) -> Int
   /// Bytes that were appended and are not yet durable.
   func pendingBytes(of log: LogID) -> Int
-  /// The same of all logs.
+  /// The bytes that are not yet durable, across all logs.
   var pendingBytes: Int { get }
-  /// Calls `then` once all that was appended to the log before survives the loss of the process. In trouble that takes
-  /// until it is over.
+  /// Calls `then` once everything that was appended to the log so far would survive a crash. During a failure, the
+  /// callback waits until writes succeed again.
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void)
-  /// Reads ranges of a log in one job. The reads of one log end in the order of the calls.
+  /// Reads several ranges of a log in one operation. The reads of one log complete in the order of the calls.
   ///
-  /// - Parameter look: makes of the bytes what `then` gets; called beside the loop where they are many, so that others
-  ///   do not wait while records are cut and checked.
+  /// - Parameter look: transforms the bytes into the value for `then`. For a large read it runs off the event loop, so
+  ///   that parsing and verifying records does not block the loop.
   func read<Found: Sendable>(
     _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void)
-  /// Takes back what was appended from an offset on. Calls `then` once no later process can find it.
+  /// Truncates the log at `offset`. Calls `then` once no later process can recover the removed bytes.
   func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
-  /// Takes nothing any more; calls `then` when what is under way has ended.
+  /// Shuts the engine down. Calls `then` once the operations in progress have finished.
   func close(_ then: @escaping () -> Void)
-  /// Forgets the logs of a batch or a pool and frees what they hold. Calls `then` once no later process can find them.
+  /// Deletes the logs of a batch or a pool. Calls `then` once no later process can recover them.
   ///
-  /// - Parameter leavesEnd: of an ended batch a later process finds who it was, and that it is gone.
+  /// - Parameter leavesEnd: whether to leave a tombstone, which identifies an ended batch and marks it as deleted.
   func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void)
-  /// Whether a `drop` that has completed left the logs after all, which it has reported.
+  /// Whether a completed `drop` failed to delete the logs. The engine has already logged that failure.
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool
-  /// Holds nothing in memory of an ended batch's logs any more, until they are adopted again.
+  /// Evicts an ended batch's logs from memory until `adopt` is called for them again.
   ///
-  /// - Returns: how long they are; nil where something of them is in use, or was never on a disk.
+  /// - Returns: the length of each log; nil if a log is in use or is not entirely on disk.
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]?
-  /// Reads how a batch ended whose logs were released; gives nil where that cannot be read now.
+  /// Reads the manifest and outcome of a batch whose logs were released. `then` receives nil if the read fails.
   func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void)
-  /// Remembers for how long coordinators have worked with the journal, in milliseconds.
+  /// Saves the total time in milliseconds that coordinators have been running on this journal.
   func keep(workedTime: Int64)
 }
 
-/// Gives the bytes of a read's range, by its offset among the ranges. They are fewer only where the log ended when the
-/// read was requested. Nil if the log cannot be read now, which the engine reports; its records may be intact.
+/// Returns the bytes of the range at the given index in a read's list of ranges. The bytes are fewer than requested
+/// only if the range extended past the log's end at the time of the request. Returns nil if the log is temporarily
+/// unreadable, which the engine logs. The records may still be intact in that case.
 typealias LogRanges = (Int) -> [UInt8]?
 
 extension JournalEngine {
@@ -88,17 +90,17 @@ extension JournalEngine {
   func drop(_ batch: UUIDv7, _ then: @escaping () -> Void) { drop(batch, leavesEnd: false, then) }
 }
 
-/// A log could not be read: its records may all be there. What was asked for is to be asked for again, later.
+/// A log could not be read, although its records may be intact. The caller should retry later.
 struct UnreadableLog: Error {}
 
-/// Why nothing more can be kept for now.
+/// Why the journal currently cannot be written.
 enum JournalTrouble: Equatable, Sendable {
   /// The disk or its quota is full.
   case full
-  /// The disk does not do what it is told.
+  /// Writes fail for another reason, which the string describes.
   case failing(String)
 
-  /// In problems and metrics.
+  /// The error code in API responses and metrics.
   var code: String { self == .full ? "no_space" : "journal_failing" }
 
   var text: String {

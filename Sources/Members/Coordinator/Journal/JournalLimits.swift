@@ -1,37 +1,39 @@
-/// The bounds of the journal, in one place.
+/// Size limits and intervals for the journal's logs. Writes to several logs are committed together as a group.
 enum JournalLimits {
-  /// Bytes of one log that wait before they are written without being asked for.
+  /// Once a log has this many uncommitted bytes, a commit starts even if none was requested.
   static let commitBytes = 1 << 20
-  /// Bytes that one group writes, more or less, and those of one log among them: however much waits of one batch, a
-  /// small one's record goes with the group that comes next.
+  /// The approximate maximum size of one group commit.
   static let groupBytes = 8 << 20
+  /// The maximum bytes of one log in a group commit. However large one batch's backlog is, a small batch's record then
+  /// fits in the next group.
   static let partBytes = 2 << 20
-  /// A log with more to write than this does not go with the small ones.
+  /// A log with more uncommitted bytes than this is committed separately from logs with small writes.
   static let quickBytes = 256 << 10
-  /// What of a log stays in memory behind what was written last.
+  /// The number of a log's most recent durable bytes that stay in memory.
   static let keptBytes = 128 << 10
-  /// A log that has grown by so much without a read of its file bypasses the page cache with its large writes.
+  /// Once a log has grown by this many bytes without a read of its file, its large writes bypass the page cache.
   static let cachedBytes = 32 << 20
-  /// Bytes of one submission that may wait for the disk before its sender is slowed down.
+  /// The maximum uncommitted bytes of one submission before backpressure slows its client down.
   static let submissionBytes = 16 << 20
-  /// Bytes of results that may wait for the disk before nothing new is sent.
+  /// The maximum uncommitted bytes of results before dispatch pauses.
   static let waitingBytes = 64 << 20
-  /// What must be left on the disk: running batches pause before it is full to the last byte.
+  /// The minimum free disk space. Running batches pause before the disk is completely full.
   static let spareBytes = 16 << 20
-  /// In trouble, the disk is tried again so often.
+  /// The interval between retries of a failed commit.
   static let retryInterval: Duration = .milliseconds(500)
-  /// The disk is looked at so often, also while nothing is written: who asks whether batches are taken is to know.
+  /// The interval between disk health checks. They run even while nothing is written, so that the coordinator can
+  /// report whether it accepts batches.
   static let diskLook: Duration = .seconds(1)
-  /// Bytes of a log that are read at once when it is read as a whole.
+  /// The size of each read when a whole log is scanned.
   static let scanBytes = 1 << 20
-  /// Who asks how an ended batch is waits until so many bytes of its logs were looked through for damage, not more.
+  /// A status request for an ended batch waits for a corruption scan only if the batch's logs are at most this large.
   static let checkedBytes = 64 << 20
-  /// The least that is read at once for consecutive results.
+  /// The minimum size of a read for consecutive results.
   static let resultReadBytes = 64 << 10
-  /// Bytes that all fetches of single records read at once; see `FetchQueue`.
+  /// The maximum total bytes of concurrent reads of individual records; see `FetchQueue`.
   static let fetchedBytes = 16 << 20
-  /// So many bytes that are in memory are looked through on the loop, more of them beside it.
+  /// In-memory reads up to this size are processed on the event loop, and larger ones on a background thread.
   static let lookedAtOnce = 8 << 10
-  /// Tasks of ended batches whose results are found without reading their log first: four bytes each.
+  /// The maximum total number of tasks in ended batches whose result index stays in memory. Each task takes four bytes.
   static let indexedTasks = 4_000_000
 }

@@ -1,33 +1,35 @@
 import Batch
 import Clockwork
 
-/// Makes logs durable: in files, or in PostgreSQL.
+/// The backend that makes the journal's logs durable, in files or in PostgreSQL. It commits the writes to several logs
+/// together, as a group. Each log belongs to a batch or a pool (a named collection of task inputs).
 ///
-/// Guarded by: the loop's thread. Completions are called on it, never before the call returns. A store that has been
-/// deposed calls only those of commits, with a failure.
+/// Guarded by: the loop's thread. Completions are called on that thread, never before the call returns. After another
+/// coordinator has taken over the journal, a store calls only the completions of commits, each with a failure.
 protocol JournalStore: AnyObject {
-  /// Where committed bytes can be read.
+  /// The directory from which committed bytes can be read.
   var directory: JournalFolder { get }
-  /// The size of a group at which no further log joins it.
+  /// Once a group has reached this size, no more logs are added to it.
   var groupBytes: Int { get }
-  /// Why commits fail or stall, as far as the store knows without being given one.
+  /// Why commits would fail or stall, as far as the store can detect without being given a commit.
   var trouble: JournalTrouble? { get }
   /// Called when `trouble` may have changed.
   var onTrouble: () -> Void { get set }
 
-  /// A lane has one group in flight at a time, and so has a log.
+  /// Commits a group of writes. Each lane, and each log, has at most one group in flight at a time.
   ///
-  /// - Parameter then: gets for each write why it failed, or nil if it is durable.
+  /// - Parameter then: receives one element per write: its failure, or nil if the write is durable.
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void)
-  /// Takes effect after all commits that were requested before.
+  /// Truncates a log, after all previously requested commits.
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
-  /// Deletes the logs of a batch or a pool, after all commits that were requested before.
+  /// Deletes the logs of a batch or a pool, after all previously requested commits.
   ///
-  /// - Parameter leavesEnd: keeps the `ended` log, marked as gone, for the batch's idempotency key.
+  /// - Parameter leavesEnd: whether to keep the batch's `ended` log as a tombstone, so that its idempotency key is
+  ///   still recognized.
   func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void)
-  /// Whether a `drop` that has completed left the logs where the next start finds them.
+  /// Whether a completed `drop` failed to delete the logs, so that the next start will find them.
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool
-  /// Remembers for how long coordinators have worked with the journal, in milliseconds.
+  /// Saves the total time in milliseconds that coordinators have been running on this journal.
   func keep(workedTime: Int64)
   /// Calls `then` when all earlier requests have ended.
   func close(_ then: @escaping () -> Void)
@@ -37,17 +39,18 @@ extension JournalStore {
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool { false }
 }
 
-/// Logs with much to write have their own lane, so that the few bytes of a small batch do not wait for a large one.
+/// An independent commit queue. Logs with large writes use the `bulk` lane, so that the few bytes of a small batch do
+/// not wait for a large batch.
 enum CommitLane: Int, CaseIterable { case quick, bulk }
 
 /// Bytes to be written to one log.
 struct JournalWrite: Sendable {
   let log: LogID
-  /// The log's generation when the write was requested.
+  /// The log's generation when the write was requested. The generation changes whenever the log is truncated.
   var generation: UInt64 = 0
   let offset: Int
   let parts: [ArraySlice<UInt8>]
-  /// False if nobody is likely to read the bytes soon, so that the page cache need not keep them.
+  /// False if the bytes are unlikely to be read soon, so that the page cache need not keep them.
   var isCached = true
 
   var byteCount: Int { parts.reduce(0) { $0 + $1.count } }

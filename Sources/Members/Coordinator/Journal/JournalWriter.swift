@@ -2,14 +2,16 @@ import Batch
 import Clockwork
 import Loop
 
-/// Knows where the tasks, items or results of a batch or a pool are in its logs.
+/// An index of the record offsets in the logs of a batch or a pool. A pool is a named collection of items, which are
+/// task inputs.
 protocol LogIndex: AnyObject {
   func appended(_ chunk: LogChunk, at offset: Int)
-  /// The log of tasks or items ends at that offset again, with so many of them.
+  /// Called when the log of tasks or items has been truncated at `offset`, which leaves `total` of them.
   func truncated(by bytes: Int, at offset: Int, total: Int)
 }
 
-/// The journal machine's shell: performs its writes on the engine, and passes its other effects on.
+/// Drives the `JournalMachine`, the pure state machine that orders journal writes and the actions that depend on them.
+/// This class performs the machine's writes on the storage engine, and passes its other effects to callbacks.
 ///
 /// Guarded by: the loop's thread.
 final class JournalWriter {
@@ -17,15 +19,16 @@ final class JournalWriter {
 
   private let engine: any JournalEngine
   private(set) var machine = JournalMachine()
-  /// The failure for which requests were last refused.
+  /// The failure that most recently caused requests to be refused.
   private(set) var lastTrouble = JournalTrouble.full
+  /// Looks up the index of a batch or a pool by its ID.
   var index: (UUIDv7) -> (any LogIndex)? = { _ in nil }
   var onDropped: (UUIDv7) -> Void = { _ in }
   var onResultsAppended: () -> Void = {}
   var onAccepted: (BatchManifest) -> Void = { _ in }
   var onItemsAdded: (_ pool: UUIDv7, _ count: Int, ItemOrigin?) -> Void = { _, _, _ in }
   var onPoolClosed: (UUIDv7) -> Void = { _ in }
-  /// Gets the effects that concern running batches.
+  /// Receives the effects that concern running batches.
   var onEffect: (JournalMachine.Effect) -> Void = { _ in }
   @exclusivity(unchecked) private var effects: [JournalMachine.Effect?] = []
   @exclusivity(unchecked) private var newEffects: [JournalMachine.Effect] = []
@@ -35,8 +38,8 @@ final class JournalWriter {
 
   init(_ engine: any JournalEngine) { self.engine = engine }
 
-  /// The machine takes the input at once, so its queries are always current. If an effect has caused the input, the new
-  /// effects wait for the earlier ones.
+  /// Passes an input to the machine immediately, so that queries always see current state. If an effect caused the
+  /// input, the new effects are performed after the earlier ones.
   func feed(_ input: consuming JournalMachine.Input) {
     machine.handle(input, at: WallClock.now, into: &newEffects)
     for effect in newEffects { effects.append(effect) }
@@ -52,20 +55,22 @@ final class JournalWriter {
     isPerforming = false
   }
 
-  /// Names a request for an input. The completion is called once it is durable, or with the reason why it is not kept.
+  /// Registers a completion, and returns a request ID to include in an input. The completion receives nil once the
+  /// request is durable, or else the reason why it was refused.
   func request(_ completion: @escaping Completion) -> JournalMachine.Request {
     lastRequest += 1
     completions[JournalMachine.Request(lastRequest)] = completion
     return JournalMachine.Request(lastRequest)
   }
 
-  /// Refuses the submissions, offers and closings that are not durable.
+  /// Refuses all requests that are not durable yet and that submit a batch, add tasks or items, or close a batch or a
+  /// pool.
   func refusePending(_ trouble: JournalTrouble) {
     lastTrouble = trouble
     feed(.storeFailed)
   }
 
-  /// For a closed engine, which completes none of them.
+  /// Discards the pending completions. Call this after closing the engine, which will never complete them.
   func dropRequests() { completions = [:] }
 
   private func perform(_ effect: JournalMachine.Effect) {

@@ -1,8 +1,9 @@
 import Batch
 import Loop
 
-/// Ranges of a log, as they were when a read was requested. It holds the bytes that were in memory, which may be gone
-/// by the time another thread gets to them. The others are read from the file one range at a time.
+/// A snapshot of byte ranges of a journal log, taken when a read is requested so that another thread can perform the
+/// read. It retains the bytes that were in memory, because the log may free them meanwhile. The other bytes are read
+/// from the log's file, one range at a time.
 struct LogExcerpt: Sendable {
   private struct Part: Sendable {
     let inFile: Range<Int>
@@ -24,10 +25,11 @@ struct LogExcerpt: Sendable {
     self.parts = parts
   }
 
-  /// Whether it needs no disk.
+  /// Whether all ranges can be read without disk access.
   var isInMemory: Bool { parts.allSatisfy(\.inFile.isEmpty) }
 
-  /// The bytes of the range with this offset. Only for an excerpt that is in memory.
+  /// Returns the bytes of the range at this index in the list of ranges. Valid only if that range is entirely in
+  /// memory.
   func bytes(of offset: Int) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(parts[offset].inMemory.reduce(0) { $0 + $1.count })
@@ -35,9 +37,9 @@ struct LogExcerpt: Sendable {
     return bytes
   }
 
-  /// Blocks.
+  /// Reads the ranges and passes them to `look`. Blocks on file I/O.
   ///
-  /// - Returns: what `look` made of the bytes, and whether a range could not be read.
+  /// - Returns: the result of `look`, and whether any range could not be read.
   func read<Found>(from path: @autoclosure () -> String, _ look: (LogRanges) -> Found) -> (Found, isUnreadable: Bool) {
     guard !isInMemory else { return (look(bytes), false) }
     let file = try? File(path())

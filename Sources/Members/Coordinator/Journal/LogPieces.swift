@@ -1,25 +1,27 @@
-/// The bytes of a log from some place on, in pieces: neither growing nor letting go of the oldest copies what is there,
-/// and a record of 60 MiB is taken as it comes.
+/// An in-memory buffer for the end of a journal log, addressed by log offset. The bytes are stored in separate pieces,
+/// so that appending or freeing the oldest bytes does not copy the whole buffer, and a large record (even 60 MiB) is
+/// stored without a copy.
 struct LogPieces {
   private struct Piece {
     let start: Int
     var bytes: [UInt8]
-    /// Whether short records are still appended to it.
+    /// Whether short records may still be appended to this piece.
     var isOpen = true
 
     var end: Int { start + bytes.count }
   }
 
-  /// Short records share a piece of up to so many bytes.
+  /// The maximum size of a piece that short records share.
   static let pieceBytes = 256 << 10
 
-  /// Records of so many bytes are a piece of their own, and are never copied.
+  /// An append of at least this size becomes a separate piece, without a copy.
   private static let ownPieceBytes = 96 << 10
-  /// The same for records whose buffer has little spare capacity.
+  /// A lower threshold for a separate piece. It applies if the appended array has little spare capacity and does not
+  /// fit in the last piece's capacity.
   private static let ownFittedPieceBytes = 8 << 10
 
   private var pieces: [Piece] = []
-  /// The offset in the log of the first byte that is here.
+  /// The log offset of the first buffered byte.
   private(set) var start: Int
   private(set) var end: Int
 
@@ -27,7 +29,7 @@ struct LogPieces {
 
   mutating func append(_ bytes: [UInt8]) {
     guard !bytes.isEmpty else { return }
-    // By its place: a copy of the last piece would be a second owner, and cost a copy of its bytes.
+    // Access the last piece by index. A local copy would add a reference, and the append would then copy its bytes.
     let last = pieces.count - 1
     let isFitted = bytes.capacity <= bytes.count + bytes.count / 2
     let hasSpace =
@@ -38,13 +40,13 @@ struct LogPieces {
       pieces[last].bytes += bytes
     } else {
       pieces.append(Piece(start: end, bytes: bytes))
-      // A small log stays small.
+      // Reserve full capacity only after a shared piece has filled up, so that a small log uses little memory.
       if last >= 0, pieces[last].isOpen { pieces[last + 1].bytes.reserveCapacity(Self.pieceBytes) }
     }
     end += bytes.count
   }
 
-  /// Up to `count` bytes, fewer only where the log ends.
+  /// Returns `count` bytes from `offset`, or fewer if the log ends first.
   func read(from offset: Int, count wanted: Int) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(max(0, min(wanted, end - offset)))
@@ -52,7 +54,8 @@ struct LogPieces {
     return bytes
   }
 
-  /// The same in slices. Only a piece that still grows is copied: a slice would make its next append copy all of it.
+  /// Like `read`, but returns slices. Only a piece that can still grow is copied, because a slice of it would make the
+  /// next append copy the whole piece.
   func slices(from offset: Int, count: Int) -> [ArraySlice<UInt8>] {
     var slices: [ArraySlice<UInt8>] = []
     visit(from: offset, count: count) { slice, grows in
@@ -61,7 +64,7 @@ struct LogPieces {
     return slices
   }
 
-  /// Whether all of these ranges are here, and so short that the event loop may search them itself.
+  /// Whether all of these ranges are buffered, and are small enough to process on the event loop.
   func isQuick(toRead ranges: [Range<Int>]) -> Bool {
     ranges.allSatisfy { $0.lowerBound >= start }
       && ranges.reduce(0) { $0 + $1.clamped(to: start..<end).count } <= JournalLimits.lookedAtOnce
@@ -76,7 +79,7 @@ struct LogPieces {
     }
   }
 
-  /// Takes away what stands behind an offset, which may lie before all that is here.
+  /// Removes all bytes from `offset` on. The offset may precede the buffered bytes.
   mutating func cut(at offset: Int) {
     guard offset < end else { return }
     pieces.removeAll { $0.start >= offset }
@@ -86,7 +89,8 @@ struct LogPieces {
     (start, end) = (min(start, offset), offset)
   }
 
-  /// Lets go of what stands before an offset, or of most of it: a long piece goes once little of it is still wanted.
+  /// Frees the bytes before `offset`. A large piece that spans the offset is retained until only a small part of it is
+  /// still needed.
   mutating func forget(before offset: Int) {
     pieces.removeFirst(pieces.prefix { $0.end <= offset }.count)
     if let first = pieces.first, first.start < offset, first.end - offset <= Self.pieceBytes {
@@ -95,6 +99,7 @@ struct LogPieces {
     start = pieces.first?.start ?? end
   }
 
+  /// Returns the index of the piece that contains `offset`, by binary search.
   private func piece(of offset: Int) -> Int {
     var (low, high) = (0, pieces.count)
     while low < high {

@@ -1,8 +1,8 @@
 import Batch
 
-/// Walks through all records of a log.
+/// Reads a journal log from start to end, and calls `visit` with each valid record and its offset.
 ///
-/// Guarded by: the loop's thread. The engine's read keeps it alive.
+/// Guarded by: the loop's thread. The pending read retains this object, so the caller need not.
 final class LogWalk {
   private let engine: any JournalEngine
   private let log: LogID
@@ -14,7 +14,7 @@ final class LogWalk {
     (self.engine, self.log, self.visit) = (engine, log, visit)
   }
 
-  /// - Parameter then: gets whether the whole log could be read.
+  /// - Parameter then: receives whether the whole log could be read.
   func start(_ then: @escaping (_ isWhole: Bool) -> Void) {
     engine.read(log, from: offset, count: JournalLimits.scanBytes) { [self] bytes in
       guard let bytes else { return then(false) }
@@ -24,7 +24,7 @@ final class LogWalk {
         return true
       }
       guard bytes.isEmpty else { return start(then) }
-      // Records may follow a corrupt length.
+      // A corrupt length field may hide valid records after it, so search the remaining bytes.
       _ = scanner.finish { offset, payload in
         if let record = JournalRecord(payload) { visit(record, offset) }
         return true

@@ -2,14 +2,15 @@ import Batch
 import Clockwork
 import Loop
 
-/// Logs that last as long as their process.
+/// A journal engine that keeps its logs only in memory, so they are lost when the process exits.
 ///
 /// Guarded by: the loop's thread.
 final class MemoryEngine: JournalEngine {
   private let loop: EventLoop
+  /// Processes large reads off the event loop.
   private let looker: BackgroundThread
   private var logs: [LogID: LogPieces] = [:]
-  /// Reads whose bytes are being looked through, by log: those that come later end later.
+  /// The number of background reads in progress for each log. Later reads queue up after them, to complete in order.
   private var reads: [LogID: Int] = [:]
   private(set) var byteCount = 0
 
@@ -18,7 +19,7 @@ final class MemoryEngine: JournalEngine {
   let trouble: JournalTrouble? = nil
   var onTrouble: () -> Void = {}
 
-  /// - Throws: `exhausted` where no thread is to be had.
+  /// - Throws: `exhausted` if the background thread cannot be created.
   init(on loop: EventLoop) throws(LoopError) {
     self.loop = loop
     looker = try BackgroundThread("journal-look")
@@ -29,7 +30,7 @@ final class MemoryEngine: JournalEngine {
     logs[log] = LogPieces()
   }
 
-  /// What an earlier process had in memory is gone with it.
+  /// Must not be called, because no log survives from an earlier process.
   func adopt(_ log: LogID, bytes: Int) { preconditionFailure("nothing of \(log) outlives a process") }
 
   func append(_ records: [UInt8], to log: LogID) -> Int {
@@ -68,7 +69,7 @@ final class MemoryEngine: JournalEngine {
 
   func close(_ then: @escaping () -> Void) { looker.run(on: loop, {}, then: then) }
 
-  // Nothing is anywhere else, and nobody comes later.
+  // These do nothing, because there is no disk to evict logs to and no later process to read saved state.
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { nil }
   func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { then(nil) }
   func keep(workedTime: Int64) {}

@@ -1,11 +1,12 @@
 import Batch
 
-/// The shell of a `RecordSearch`: each of its steps is one job of the engine.
+/// Reads selected records from a journal log by their numbers. A `RecordSearch` decides which byte ranges to read in
+/// each step, and this class performs each step as one read of the storage engine.
 ///
-/// Guarded by: the current holder. The loop hands it to the engine's thread for a step, and continues when that has
-/// ended. The engine's read keeps it alive.
+/// Guarded by: its current owner. The event loop hands this object to the engine's thread for one step, and continues
+/// after that step has ended. The pending read retains this object.
 final class RecordFetch<Value: Sendable>: @unchecked Sendable {
-  /// They are cut short once they are more than the limit's bytes.
+  /// The records found. `isCutShort` is true if the search stopped early because they exceeded the byte limit.
   typealias Records = (records: [JournalRecord], isCutShort: Bool)
 
   private enum Step: Sendable {
@@ -19,9 +20,10 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
   @exclusivity(unchecked) private var search: RecordSearch
 
   /// - Parameters:
-  ///   - wanted: ascending.
+  ///   - wanted: the numbers of the records to read, in ascending order.
+  ///   - places: the log's sparse index of record offsets.
   ///   - known: where the previous fetch ended.
-  ///   - make: turns the records into the result; called off the event loop if there is much to read.
+  ///   - make: turns the records into the result. It runs off the event loop if the read is large.
   init(
     _ engine: any JournalEngine, _ log: LogID, _ kind: RecordSearch.Kind, _ wanted: [Int], byteLimit: Int = .max,
     in places: SparsePlaces, from known: SparsePlaces.Place? = nil, make: @escaping @Sendable (Records) -> Value

@@ -1,27 +1,31 @@
 import Batch
 
-/// Fetches consecutive results until they are so many bytes.
+/// Reads consecutive results from a batch's results log until their total size reaches a limit. Results are identified
+/// by `seq`, their sequence number in the log.
 ///
-/// Guarded by: as `RecordFetch`.
+/// Guarded by: its current owner. The event loop hands this object to the engine's thread for one read, and continues
+/// after that read has ended.
 final class ResultFetch: @unchecked Sendable {
   private enum Step: Sendable { case readOn, end, fail }
 
   private let engine: any JournalEngine
   private let log: LogID
   private let wantedBytes: Int
-  /// Results ascend through the log, so a lower one is a duplicate.
+  /// The highest `seq` seen so far. Sequence numbers ascend through the log, so a result with a lower one is a
+  /// duplicate.
   private var newest: Int
   private let last: Int
   private var scanner: RecordScanner
   private var offset: Int
   private var found: [ResultLine] = []
   private var foundBytes = 0
-  /// Where the record after the last found one begins.
+  /// The position of the record after the last result found.
   private(set) var end: SparsePlaces.Place?
 
   /// - Parameters:
-  ///   - start: an offset before the first wanted result.
-  ///   - seq: they begin after it, and end with `last`.
+  ///   - start: a log offset at or before the first wanted result.
+  ///   - seq: the fetch begins after this sequence number.
+  ///   - last: the last sequence number to include.
   init(
     _ engine: any JournalEngine, _ log: LogID, from start: Int, after seq: Int, through last: Int, bytes: Int
   ) {
@@ -30,7 +34,8 @@ final class ResultFetch: @unchecked Sendable {
     scanner = RecordScanner(from: start)
   }
 
-  /// - Parameter then: gets those before a failure, if there are any.
+  /// - Parameter then: receives the results. If a read fails after some were found, it receives those instead of the
+  ///   error.
   func start(_ then: @escaping (Result<[ResultLine], UnreadableLog>) -> Void) {
     let count = min(max(wantedBytes + wantedBytes / 4, JournalLimits.resultReadBytes), JournalLimits.scanBytes)
     engine.read(log, from: offset, count: count) { [self] in
@@ -49,12 +54,12 @@ final class ResultFetch: @unchecked Sendable {
     offset += bytes.count
     let wantsMore = scanner.take(bytes) { take($1, at: $0) }
     if wantsMore, !bytes.isEmpty { return .readOn }
-    // Records may follow a corrupt length.
+    // A corrupt length field may hide valid records after it, so search the remaining bytes.
     if wantsMore { _ = scanner.finish { take($1, at: $0) } }
     return .end
   }
 
-  /// - Returns: whether more is wanted.
+  /// - Returns: whether to continue scanning.
   private func take(_ payload: ArraySlice<UInt8>, at offset: Int) -> Bool {
     guard case .result(let result)? = JournalRecord(payload), result.seq > newest else { return true }
     guard result.seq <= last else { return false }

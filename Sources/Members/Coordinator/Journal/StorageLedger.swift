@@ -1,6 +1,7 @@
 import Batch
 
-/// The running total of some batches and pools, such as those that retention may not delete.
+/// The total journal storage of a set of batches and pools (named collections of task inputs), such as those that
+/// retention may not delete. A `Footprint` is the bytes already stored plus the bytes reserved for future writes.
 ///
 /// Guarded by: the loop's thread.
 final class StorageLedger {
@@ -12,7 +13,7 @@ final class StorageLedger {
   }
 }
 
-/// The share of one batch or pool in a `StorageLedger`.
+/// The storage of one batch or pool. Changes to `footprint` update the total of its `StorageLedger`.
 ///
 /// Guarded by: the loop's thread.
 final class StorageAccount {
@@ -22,6 +23,6 @@ final class StorageAccount {
     didSet { ledger?.total += footprint - oldValue }
   }
 
-  /// Leaves its ledger.
+  /// Removes this account from its ledger.
   func close() { ledger.take()?.total -= footprint }
 }

@@ -2,13 +2,13 @@ import Clockwork
 import Glibc
 import Loop
 
-/// How the calendar's clock stood against the kernel's own since the machine came up. Somebody may set the first one
-/// while no coordinator runs, and nobody the second: so a batch of before is as old as it is, not as the calendar has
-/// it, and its tasks neither begin nor end early. All times are milliseconds.
+/// Records the offset between the wall clock (`calendar`) and the kernel's boot clock since the host booted. The wall
+/// clock can be stepped while no coordinator runs, but the boot clock cannot. This history therefore gives the true age
+/// of a restored batch, so that its delays and deadlines do not expire early. All times are in milliseconds.
 struct ClockHistory: Sendable, Equatable {
-  /// Both clocks at one moment.
+  /// A simultaneous reading of both clocks.
   struct Reading: Sendable, Equatable {
-    /// Another one each time the machine comes up.
+    /// The kernel's boot ID, which changes with each boot.
     var boot: String
     var sinceBoot: Int64
     var calendar: Int64
@@ -16,14 +16,15 @@ struct ClockHistory: Sendable, Equatable {
     var offset: Int64 { calendar - sinceBoot }
   }
 
-  /// A time in which nobody set the clock, from its first to its last reading since the machine came up.
+  /// A period during which the wall clock was not stepped. `first` and `last` are its first and last boot clock
+  /// readings.
   private struct Span: Sendable, Equatable {
     let first: Int64
     var last: Int64
     let offset: Int64
   }
 
-  /// Clocks that are this near to each other were not set.
+  /// A change in the offset up to this size is treated as drift, not as a step of the wall clock.
   private static let tolerance: Int64 = 5_000
   private static let spansKept = 100
 
@@ -32,7 +33,10 @@ struct ClockHistory: Sendable, Equatable {
 
   init() {}
 
-  /// - Returns: by how much the clock was set since the last reading; nil where it was not, or nobody can know.
+  /// Records a reading.
+  ///
+  /// - Returns: how far the wall clock was stepped since the last reading; nil if it was not, or if there is no earlier
+  ///   reading from this boot.
   @discardableResult mutating func note(_ reading: Reading) -> Int64? {
     if reading.boot != boot { (boot, spans) = (reading.boot, []) }
     let change = spans.last.map { reading.offset - $0.offset }
@@ -45,13 +49,13 @@ struct ClockHistory: Sendable, Equatable {
     return change
   }
 
-  /// How old is now what was born at that time of the calendar. What is older than the machine's start is as old as the
-  /// calendar says: no other clock has run since.
+  /// Returns the time elapsed since the wall clock timestamp `birth`, corrected for clock steps. A timestamp from
+  /// before the current boot cannot be corrected, because the boot clock does not reach back that far.
   func age(of birth: Int64, at now: Reading) -> Int64 {
     guard now.boot == boot else { return max(0, now.calendar - birth) }
     for place in spans.indices.reversed() {
       let sinceBoot = birth - spans[place].offset
-      // The clock was set at some moment between two readings.
+      // A step happened at an unknown time between two readings, so a span may extend to its neighbors' readings.
       let earliest = place > 0 ? spans[place - 1].last : 0
       let latest = place + 1 < spans.count ? spans[place + 1].first : now.sinceBoot
       if sinceBoot >= earliest - Self.tolerance, sinceBoot <= latest + Self.tolerance {
@@ -61,14 +65,14 @@ struct ClockHistory: Sendable, Equatable {
     return max(0, now.calendar - birth)
   }
 
-  // MARK: In a file
+  // MARK: File format
 
-  /// `boot ID`, then a line for each time: its first and last reading, and what the calendar was ahead.
+  /// A `boot ID` line, followed by one line per span with its first reading, its last reading and its offset.
   var text: String {
     spans.reduce(into: "boot \(boot)\n") { $0 += "\($1.first) \($1.last) \($1.offset)\n" }
   }
 
-  /// What is no such line is left out.
+  /// Parses the lines of `text`, and ignores malformed ones.
   init(_ lines: some Sequence<Substring>) {
     for line in lines {
       let words = line.split(separator: " ")
@@ -81,7 +85,7 @@ struct ClockHistory: Sendable, Equatable {
 }
 
 extension ClockHistory.Reading {
-  /// Nil where the kernel does not tell one start of the machine from another. Blocks.
+  /// The current reading; nil if the kernel provides no boot ID or boot clock. Blocks on file I/O.
   static var now: ClockHistory.Reading? {
     let boot = String(File.text(at: "/proc/sys/kernel/random/boot_id").prefix { !$0.isWhitespace })
     var time = timespec()

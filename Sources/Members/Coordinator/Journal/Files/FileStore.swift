@@ -2,7 +2,8 @@ import Batch
 import Clockwork
 import Loop
 
-/// Stores logs as files: `DIR/batches/ID/tasks.log` and so on, with one writing thread for each lane.
+/// Stores the journal's logs as files, such as `DIR/batches/ID/tasks.log`. Each of the two commit lanes has its own
+/// writer thread: `quick` for small writes, and `bulk` for large ones.
 ///
 /// Guarded by: the loop's thread.
 final class FileStore: JournalStore, @unchecked Sendable {
@@ -15,12 +16,13 @@ final class FileStore: JournalStore, @unchecked Sendable {
   private let log: Log
   private let quick: BackgroundThread
   private let bulk: BackgroundThread
-  /// Deleting many batches takes long, and results must not wait for it.
+  /// A separate thread for deletions, because deleting many batches is slow and must not delay results.
   private let remover: BackgroundThread
+  /// The thread for periodic disk health checks.
   private let monitor: BackgroundThread
   /// Nil once the store is closed.
   private var monitorTimer: LoopTimer?
-  /// Dropped, but still on the disk, which bounds their number.
+  /// The batches and pools whose deletion failed. The set is bounded, because each entry still has files on disk.
   private var undeleted: Set<UUIDv7> = []
 
   init(_ directory: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
@@ -36,7 +38,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
       let isFailing = trouble != nil
       monitor.run(on: loop, { [directory] in isFailing ? directory.probe() : directory.trouble }) { [weak self] found in
         guard let self, monitorTimer != nil else { return }
-        // Only a successful write ends a failure, including one that a commit found meanwhile.
+        // Only a successful probe (a test write) clears a failure. Do not overwrite a failure that a commit found
+        // meanwhile.
         if isFailing || trouble == nil { trouble = found }
         onTrouble()
         monitorDisk()
@@ -48,7 +51,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
     let wasFailing = trouble != nil
     (lane == .quick ? quick : bulk).run(on: loop) { [directory] in
       let failures = directory.write(group)
-      // The rejected batch is dropped, so its own failure does not last. The probe shows whether the next would fail.
+      // A batch whose write failed is rejected and dropped, which clears its own failure. So probe the disk to learn
+      // whether the next write would fail too.
       let probes = wasFailing || failures.contains { $0 != nil }
       return (failures: failures, didProbe: probes, lasting: probes ? directory.probe() : nil)
     } then: { [weak self] outcome in
@@ -64,7 +68,8 @@ final class FileStore: JournalStore, @unchecked Sendable {
   func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
     let remove: @Sendable () -> Bool = { [directory, log] in
       do throws(FileError) {
-        // If not even that record fits on the disk, free space matters more than the key.
+        // If even the tombstone cannot be written, delete everything. Free space matters more than remembering the
+        // batch's idempotency key.
         if leavesEnd, (try? directory.empty(owner)) != nil { return true }
         try directory.remove(owner)
         return true
