@@ -2,19 +2,24 @@ import HTTP
 import JSON
 import Messages
 
-/// The state of a path through dated pages of one subject. A calendar generates such pages without end, and they lead
-/// to nothing else, whereas each page of an archive has links of its own.
+/// Detects the crawler trap of an endless calendar. This is the state of a chain: a path of links through pages whose
+/// URLs differ only in their dates. A calendar generates such pages without end, and they lead to nothing else, whereas
+/// each page of an archive has links of its own.
+///
+/// A URL's `subject` is a hash of the URL without its dates. "Other links" are links that leave the chain. A `present`
+/// parameter is the current year.
 struct CalendarChain: Equatable, Sendable {
-  /// The pages so far, up to `CrawlLimits.calendarPages`.
+  /// The number of pages in the chain so far, capped at `CrawlLimits.calendarPages`.
   var length = 0
-  /// The year of the last one with other links than the pages before it.
+  /// The year of the last page whose other links differed from those of the pages before it.
   var lastNews = 0
-  /// A byte for each of the last four sets of other links, because the views of a calendar take turns.
+  /// A one-byte digest for each of the last four sets of other links. Several are kept because a calendar's views, such
+  /// as day and month, alternate.
   var digests: UInt32 = 0
 
-  /// The chain after a page.
+  /// Returns the chain with this page added.
   ///
-  /// - Parameter links: those in the scope.
+  /// - Parameter links: the page's links that are in the crawl's scope.
   func extended(by page: URLDate, at url: CrawlURL, links: [FoundLink], in present: Int) -> CalendarChain {
     let digest = UInt32(Self.digest(of: links, on: page, at: url, in: present) % 255 + 1)
     let isKnown = (0..<4).contains { digests >> (8 * $0) & 0xff == digest }
@@ -53,13 +58,14 @@ struct CalendarChain: Equatable, Sendable {
         details.insert(link.key.hash)
       }
     }
-    // A calendar has a grid of all its days. If they have content, they say so themselves: see `withheldLink`.
+    // A calendar's grid links to all its days, even empty ones, so a grid is ignored. A day that turns out to have
+    // content resumes the chain: see `CrawlStep.withheldLink`.
     return others.union(details.count < CrawlLimits.gridCells ? details : []).reduce(0, ^)
   }
 }
 
 extension CrawlURL {
-  /// As in `/login?next=/events/2031/5`.
+  /// Whether the query contains the page's path, as in `/login?next=/events/2031/5`.
   fileprivate func leadsBack(to page: CrawlURL) -> Bool {
     let target = PercentEncoding.decoded(page.pathAndQuery, plusIsSpace: false)
     return PercentEncoding.decoded(query, plusIsSpace: false)[...].firstMatch(of: target) != nil

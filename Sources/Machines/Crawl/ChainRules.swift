@@ -1,9 +1,14 @@
 import Messages
 
-/// Follows the chains that a page is part of, and ends those that are traps: pages that lead only to more of their
-/// kind.
+/// Detects crawler traps that consist of a chain of pages that lead only to more pages of the same kind: endless
+/// pagination and endless calendars.
+///
+/// Each task of a crawl carries the state of its chains in a `CrawlStep`. A URL's `shape` is the same for URLs that
+/// differ only in counters and ids, and its `subject` is the same for URLs that differ only in dates. Items are the
+/// records that the task's `each` selector extracts.
 struct ChainRules {
-  /// Gives all links of the page that are in the scope. Most pages continue no chain, and so never resolve them all.
+  /// Returns all links of the page that are in the crawl's scope. This is lazy, because most pages continue no chain
+  /// and need not resolve them all.
   typealias Links = () -> [FoundLink]
 
   private let plan: CrawlPlan
@@ -15,9 +20,11 @@ struct ChainRules {
   private var cachedDigest: Int?
   private var cachedCalendar: (chain: CalendarChain, end: CrawlURL?)?
 
-  /// An explicit depth ends every chain, and so lets the user through what only looks like a trap.
+  /// An explicit depth limit already ends every chain, so it disables these rules. That lets the user crawl pages that
+  /// only look like a trap.
   ///
-  /// - Parameter itemsHash: for a page with items whose links the user has chosen. It is a trap only if they repeat.
+  /// - Parameter itemsHash: a hash of the page's items, if it has any and the user has chosen the links to follow. Such
+  ///   a page is a trap only if its items repeat.
   init(_ plan: CrawlPlan, at url: CrawlURL, step: CrawlStep, itemsHash: UInt64?) {
     (self.plan, self.url, self.step, hasItems) = (plan, url, step, itemsHash != nil)
     (shape, date) = plan.options.depth == nil ? (url.shape, hasItems ? nil : URLDate(url)) : (nil, nil)
@@ -47,7 +54,8 @@ struct ChainRules {
     return chain.ends(before: target, from: date, in: plan.year) ? .calendar : nil
   }
 
-  /// The link that an earlier page has withheld, if this one has content, which shows that the chain is an archive.
+  /// Returns the link that an earlier page withheld as a likely calendar trap, if this page has content, which shows
+  /// that the chain is an archive.
   mutating func releasedLink(links: Links) -> (url: CrawlURL, step: CrawlStep)? {
     guard let link = step.withheldLink, let date else { return nil }
     var next = CrawlStep(.page, crawl: plan.id, depth: step.depth)
@@ -55,7 +63,8 @@ struct ChainRules {
     return next.calendar.lastNews == step.calendar.lastNews ? nil : (link, next)
   }
 
-  /// The chain after this page, and the page's first link to one of its own kind at which that ends.
+  /// Returns the chain with this page added, and the page's first link to a page of the same kind at which the chain
+  /// ends.
   private mutating func calendar(at date: URLDate, _ links: Links) -> (chain: CalendarChain, end: CrawlURL?) {
     if let cachedCalendar { return cachedCalendar }
     let all = links()

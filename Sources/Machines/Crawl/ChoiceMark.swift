@@ -1,8 +1,10 @@
 package import JSON
 
-/// The `meta.choice` of a page to which only a `LocaleChoice` has led, such as `store=ca` or `lang=fr; region=ca`.
+/// Marks a crawl task whose page was linked only from a page that set a `LocaleChoice` (a cookie that selects a
+/// language, region or currency). The mark holds those cookies, such as `store=ca` or `lang=fr; region=ca`.
 ///
-/// It is in `meta`, which added tasks inherit and which a node that does not know it ignores.
+/// It is stored as the task's `meta.choice`, because added tasks inherit `meta`, and nodes that do not know the mark
+/// ignore it.
 package struct ChoiceMark: Equatable, Sendable {
   private static let name = "choice"
   /// Follows a cookie that is not for the whole site, as in RFC 2109: `lang=fr; $Path=/shop`.
@@ -17,7 +19,7 @@ package struct ChoiceMark: Equatable, Sendable {
     self.choices = Array(choices.prefix(Self.choiceLimit))
   }
 
-  /// Nil also if the user has given the member a meaning of their own.
+  /// Returns nil if `meta` has no mark, or if the user uses `meta.choice` for something else.
   package init?(meta: JSONValue?) {
     guard let text = meta?[Self.name]?.string else { return nil }
     self.init(text: text)

@@ -1,10 +1,10 @@
 package import JSON
 
-/// The start URLs of a crawl that have set cookies. A node requests these again to fill its jar, so a site without
-/// cookies gets no extra request, and no cookie is stored in the batch.
+/// The start URLs of a crawl that have set cookies. A node requests these again to fill its cookie jar, so a site
+/// without cookies gets no extra request, and no cookie is stored in the batch.
 ///
-/// Each is a member of the batch's context, `"cookies REDIRECTS ORIGIN": URL`. An origin thus has at most one for each
-/// position in a chain of redirects.
+/// Each URL is a member of the batch's context (a JSON object that all its tasks share), in the form
+/// `"cookies REDIRECTS ORIGIN": URL`. An origin thus has at most one URL for each position in a chain of redirects.
 package struct CookieSources: Sendable {
   private struct Source {
     let redirects: Int
@@ -13,12 +13,12 @@ package struct CookieSources: Sendable {
   }
 
   private static let prefix = "cookies "
-  /// In place of the redirects, for a start URL that has not responded yet.
+  /// The `redirects` value for a start URL that has not responded yet.
   private static let pending = -1
-  /// The same for one that sets cookies, but whose 304 has not.
+  /// The `redirects` value for a start URL that normally sets cookies, but responded with a 304 without them.
   private static let revalidated = -2
 
-  /// By their redirects.
+  /// Sorted by `redirects`.
   private var sources: [Source] = []
 
   package init() {}
@@ -33,7 +33,8 @@ package struct CookieSources: Sendable {
     sources.sort { $0.redirects < $1.redirects }
   }
 
-  /// The context members for start URLs that other pages do not wait for, as those of a sitemap.
+  /// Returns the context members that mark start URLs as pending. They are needed when other pages, such as those of a
+  /// sitemap, do not wait for the start URLs.
   package static func announcing(_ starts: [CrawlURL]) -> JSONValue {
     var origins: Set<String> = []
     return .object { members in
@@ -46,12 +47,12 @@ package struct CookieSources: Sendable {
     urls(for: site, redirects: 0..<(step.kind == .start ? step.redirects : .max))
   }
 
-  /// The same for the start URLs that may yet set cookies.
+  /// Like `urls(for:before:)`, but for the start URLs that may still set cookies.
   package func pendingURLs(for site: CrawlSite, before step: CrawlStep) -> [JSONValue] {
     step.kind == .start ? [] : urls(for: site, redirects: Self.pending..<0)
   }
 
-  /// The same for the start URLs whose 304 has omitted their cookies.
+  /// Like `urls(for:before:)`, but for the start URLs whose 304 has omitted their cookies.
   package func revalidatedURLs(for site: CrawlSite, before step: CrawlStep) -> [JSONValue] {
     step.kind == .start ? [] : urls(for: site, redirects: Self.revalidated..<Self.pending)
   }
@@ -65,8 +66,8 @@ package struct CookieSources: Sendable {
   /// The context members that a task sets; nil if there are none.
   ///
   /// - Parameters:
-  ///   - hasCookies: whether its response has set a cookie.
-  ///   - lacksCookies: its response was a 304 without the cookies of the full one.
+  ///   - hasCookies: whether the task's response has set a cookie.
+  ///   - lacksCookies: whether the response was a 304 without the cookies of the full response.
   package func changes(after step: CrawlStep, at url: CrawlURL, hasCookies: Bool, lacksCookies: Bool = false)
     -> JSONValue?
   {

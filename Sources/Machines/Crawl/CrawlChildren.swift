@@ -2,7 +2,11 @@ import Clockwork
 import JSON
 package import Messages
 
-/// The tasks that one task of a crawl adds, and the URLs that it skips.
+/// The tasks that one task of a crawl (the parent) adds, and the URLs that it skips.
+///
+/// The parent offers links to the batch, which drops those whose deduplication key it already has, and those beyond a
+/// quota (`max_pages` or `max_pages_per_site`). An action link is a link that may log out or change data. An alias is
+/// another origin of the same site, such as its `www` variant.
 package struct CrawlChildren: Sendable {
   package private(set) var tasks: [ChildTask] = []
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
@@ -14,22 +18,23 @@ package struct CrawlChildren: Sendable {
   package private(set) var mustWait = false
   /// These children alone exhaust the quota of a site.
   package private(set) var exhaustsQuota = false
-  /// Nil unless `isOmitted` has kept a site from pages for its quota.
+  /// The sites that have links that `isOmitted` kept out of their quota. Nil if there are none.
   package private(set) var omissions: OmittedLinks?
-  /// The links that must not use up one of the user's bounds. They count as skipped for that bound.
+  /// Selects the links that must not count toward one of the user's page quotas. They are reported as skipped because
+  /// of that quota.
   var isOmitted: (@Sendable (CrawlURL, CrawlStep.Kind) -> Bool)?
-  /// The first link that would be crawled, but `isDoubtfulDuplicate`.
+  /// The first link that would be crawled, but is treated as a duplicate only because of a guessed session id.
   private var doubtfulMerge: CrawlURL?
   /// The first few of the skipped action links.
   private var actions: [String] = []
   private var actionCount = 0
 
   private let plan: CrawlPlan
-  /// The children inherit the parent's limit.
+  /// The parent's rate limit in requests per second, which the children inherit.
   private let inheritedRate: Double?
   /// False if the parent may have been added before the `Crawl-delay` of its site was known.
   private let isInheritedRateKnown: Bool
-  /// The parent has the key and the limit of another site, which no child may inherit.
+  /// Whether the parent has the rate limit and the limit key of an external site, which no child may inherit.
   private let isParentAtOtherSite: Bool
   /// For a start URL in a crawl with a quota for each site: its `CrawlSite.key`, and a key of the URL itself.
   private let parentSlot: (site: OnceKey, holder: OnceKey)?
@@ -63,7 +68,7 @@ package struct CrawlChildren: Sendable {
     if skipped.count < TaskAdditions.maxCount - CrawlLimits.links { skipped.append((link.key, reason)) }
   }
 
-  /// Reports the link like one that the batch has dropped at its bound.
+  /// Reports the link as if the batch had dropped it because of a quota.
   private mutating func omit(_ link: FoundLink, isPage: Bool, hasSiteQuota: Bool) {
     count(link, as: hasSiteQuota ? .maxPagesPerSite : .maxPages)
     if isPage { recordOffer(of: link) }
@@ -72,7 +77,7 @@ package struct CrawlChildren: Sendable {
     omissions?.add(site)
   }
 
-  /// For a link with the key of the page that has it.
+  /// Records a link that has the same deduplication key as the page that contains it.
   mutating func recordDuplicate(_ link: FoundLink) { recordOffer(of: link) }
 
   private mutating func recordOffer(of link: FoundLink) {
@@ -89,7 +94,8 @@ package struct CrawlChildren: Sendable {
   /// Nil if no action link was skipped.
   package var actionWarning: String? { actions.isEmpty ? nil : ActionLink.warning(count: actionCount, naming: actions) }
 
-  /// Nil unless different pages may have been taken for one. It omits the values, which may be credentials.
+  /// A warning that different pages may have been treated as one, or nil. It omits the parameter's values, which may be
+  /// credentials.
   package var mergeWarning: String? {
     guard let url = doubtfulMerge, let name = url.guessedSessionID?.prefix(while: { $0 != .equals }) else { return nil }
     let (path, parameter) = (url.path.prefix { $0 != UInt8(ascii: ";") }, String(decoding: name, as: UTF8.self))
@@ -127,7 +133,8 @@ package struct CrawlChildren: Sendable {
   private func siteQuota(for url: CrawlURL, _ step: CrawlStep) -> SiteQuota? {
     guard let limit = plan.options.maxPagesPerSite, step.kind != .moved else { return nil }
     guard step.kind != .sitemap else {
-      // They have a quota of their own, or a few pages could cost the thousands of sitemaps of an index.
+      // Sitemaps have their own quota. Without it, a crawl of a few pages could fetch the thousands of sitemaps of an
+      // index.
       let site = plan.row == nil ? url.siteKey : plan.sites.first?.key ?? url.siteKey
       return SiteQuota(site: OnceKey(hash: TaskKey.mix(site.hash)), limit: limit + CrawlLimits.sitemapsPerOrigin)
     }
@@ -139,8 +146,8 @@ package struct CrawlChildren: Sendable {
     return site.map { SiteQuota(site: $0, limit: limit) }
   }
 
-  /// Spares the site's pages the search for links, which is much of what a page costs. The first one is still searched,
-  /// because another start URL of the site may yet free a slot.
+  /// Marks the site's new tasks so that they skip link extraction, which is much of a page's cost. The first task still
+  /// extracts links, because another start URL of the site may yet free a slot in the quota.
   private mutating func markExhausted(_ quota: SiteQuota) {
     exhaustsQuota = true
     for index in tasks.indices.filter({ tasks[$0].siteQuota?.site == quota.site }).dropFirst() {
@@ -174,8 +181,9 @@ package struct CrawlChildren: Sendable {
     return JSONValue(trusted: writer.bytes[...])
   }
 
-  /// Another site gets a fixed concurrency, because an adaptive limit would wait for it after a 429 or an outage. Its
-  /// key is its origin, which may share a host with the crawl's own.
+  /// Writes the task's limit and its limit key. An external site gets a fixed concurrency, because an adaptive limit
+  /// would wait for that site after a 429 or an outage. Its key is its origin, because it may share a host with the
+  /// crawled site.
   private func replaceLimit(in task: inout JSONWriter, rate: Double?, otherOrigin: String?) {
     var limit = plan.pace.limit
     limit.ratePerSecond = rate

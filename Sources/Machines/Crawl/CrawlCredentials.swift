@@ -4,7 +4,7 @@ import Messages
 
 /// Decides whether a crawl acts as a logged-in user. The command, the coordinator and the node must agree on that.
 package enum CrawlCredentials {
-  /// - Parameter arguments: of an `http` task with `crawl`.
+  /// - Parameter arguments: the arguments of an `http` task with `crawl`.
   package static func are(in arguments: JSONValue) -> Bool {
     var found = false
     arguments.forEachMember { key, value in
@@ -19,7 +19,7 @@ package enum CrawlCredentials {
     return found
   }
 
-  /// Whether the crawl relies on its nodes to skip action links.
+  /// Whether the crawl relies on its nodes to skip action links (links that may log out or change data).
   package static func forbidActions(in arguments: JSONValue) -> Bool {
     guard let crawl = arguments["crawl"], crawl.kind == .object else { return false }
     return crawl["follow_actions"]?.bool.map(!) ?? (are(in: arguments) || Secrets.areUsed(in: arguments.bytes))

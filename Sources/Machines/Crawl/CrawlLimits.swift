@@ -1,42 +1,45 @@
-/// The bounds of a crawl. Cluster/docs/reference/crawl.md states each.
+/// The limits of a crawl. Cluster/docs/reference/crawl.md documents each of them.
 package enum CrawlLimits {
-  /// Without `max_pages` and `max_pages_per_site`.
+  /// The page limit if neither `max_pages` nor `max_pages_per_site` is set.
   package static let defaultPages = 1_000_000
   /// The largest value of `max_pages`, `max_pages_per_site` and `depth`.
   package static let largestBound = 1_000_000_000
-  /// Without `depth`.
+  /// The depth limit if `depth` is not set.
   package static let defaultDepth = 10_000
-  /// Of the start URLs and the `within` prefixes together. One task fetches the robots.txt of each.
+  /// The maximum number of origins among the start URLs and the `within` prefixes together. One task fetches the
+  /// robots.txt of each.
   package static let origins = 100
-  /// Of each: start URLs, prefixes and patterns.
+  /// The maximum length of each list: start URLs, prefixes and patterns.
   package static let listed = 1_000
   /// RFC 9309, section 2.5, asks for at least 500 KiB.
   package static let robotsBytes = 512 << 10
   package static let robotsRedirects = 5
   package static let crawlDelaySeconds = 300.0
-  /// Without `max_body_bytes`: how much of a page is parsed.
+  /// How much of a page is parsed if `max_body_bytes` is not set.
   package static let pageBytes = 16 << 20
-  /// As sitemaps.org has it, after decompression.
+  /// The maximum size of a sitemap after decompression, as specified by sitemaps.org.
   package static let sitemapBytes = 50 << 20
-  /// Sitemaps that one robots.txt names, and how many indexes may lead to a sitemap.
+  /// How many sitemaps one robots.txt may name, and how many nested indexes may lead to a sitemap.
   static let sitemapsPerOrigin = 100
   static let sitemapIndexes = 2
-  /// Different URLs of one page or sitemap, and the JSON of their tasks.
+  /// The maximum number of distinct URLs from one page or sitemap, and the maximum total size of their tasks as JSON.
   static let links = 50_000
   static let childBytes = 30 << 20
   package static let redirects = 10
-  /// Skipped action links that a page's warning names.
+  /// How many skipped action links (links that may log out or change data) a page's warning names.
   static let namedActions = 5
 
   /// The total size of the URLs in one task's `LinkReport`.
   package static let reportBytes = 16 << 20
 
-  /// With separate sites: for a `Retry-After` before the first page, and by default for the end of an outage.
+  /// In a crawl where each input row is a separate site: the longest wait for a `Retry-After` before the first page,
+  /// and the default wait for the end of an outage.
   package static let longestWaitForSite = Duration.seconds(60)
 
-  /// For a request to another site in a crawl that checks links.
+  /// The timeout of a request to an external site in a crawl that checks links.
   package static let otherSiteTimeout = Duration.seconds(10)
-  /// The requests in flight to such a site, and the timeouts after which it gets no more.
+  /// The maximum number of requests in flight to an external site, and also the number of timeouts after which the site
+  /// gets no more requests.
   static let otherSiteRequests = 3
   static let abandonedOrigins = 256
   /// The size limit for the links in one task's `LinkEvidence`, and the same for its ids.
@@ -46,23 +49,26 @@ package enum CrawlLimits {
   static let includedURLBytes = 32 << 10
   static let pathSegments = 20
   static let segmentRepeats = 3
-  /// Pages in a row that differ only in a number and lead nowhere new.
+  /// The maximum number of consecutive pages whose URLs differ only in a number and that have no new links.
   static let emptyRun = 1_000
+  /// Links to dates before `firstYear`, or more than `yearsAhead` years in the future, may belong to an endless
+  /// calendar.
   static let firstYear = 1990
   static let yearsAhead = 5
-  /// A chain of dated pages is a calendar only with so many pages, and so many years without other links.
+  /// A chain of pages with dates in their URLs counts as an endless calendar only after this many pages, and this many
+  /// years without new links to other pages.
   static let calendarPages = 5
   static let emptyYears = 5
-  /// Other links prolong a chain only from this year on, and up to so many years ahead. `URLDate` must still know the
-  /// year at which the chain then ends.
+  /// New links extend such a chain only on pages dated from `firstArchiveYear` to `plannedYears` years in the future.
+  /// `URLDate` must still recognize the year at which the chain then ends.
   static let firstArchiveYear = 1810
   static let plannedYears = 20
-  /// In years. Ids that only look like dates are further apart than a calendar's links lead.
+  /// The largest jump in years between linked pages of a calendar. Ids that only look like dates are further apart.
   static let calendarJump = 20
-  /// From so many links to its own days or months on, a dated page shows a grid.
+  /// A dated page with at least this many links to its own days or months counts as a calendar grid.
   static let gridCells = 7
 
-  /// For matching robots.txt rules and the user's patterns: about one for each byte compared.
+  /// Work budgets for matching robots.txt rules and the user's patterns. A step is about one byte compared.
   static let stepsPerURL = 1 << 20
   static let actionStepsPerByte = 16
   package static let stepsPerPage = 1 << 28

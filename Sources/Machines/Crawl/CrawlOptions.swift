@@ -1,12 +1,12 @@
 package import Pattern
 
-/// What the user has chosen for a crawl.
+/// The user's options for a crawl.
 package struct CrawlOptions: Sendable {
   /// URLs that start with one of these are in scope.
   package var within: [CrawlURL] = []
-  /// Whether each of the batch's first tasks has a site of its own, which its steps carry as a `RowSite`.
+  /// Whether each row of the input is crawled as a separate site. Each task then carries its site as a `RowSite`.
   package var hasSeparateSites = false
-  /// With separate sites: the paths that `within` consists of at each.
+  /// With separate sites, the path prefixes that make up `within` at each site.
   package var paths: [String] = []
   package var exclude: [Pattern] = []
   /// URLs that match one of these are exempt from the rules for traps and duplicates.
@@ -16,13 +16,14 @@ package struct CrawlOptions: Sendable {
   package var maxPagesPerSite: Int?
   package var readsSitemaps = false
   package var checksExternal = false
-  /// Whether assets are requested too, and each value has its `LinkEvidence`. Links to other origins are checked only
-  /// with `checksExternal`.
+  /// Whether assets are requested too, and each result includes the data for a link check (`LinkEvidence`). Links to
+  /// other origins are checked only with `checksExternal`.
   package var checksLinks = false
   package var ignoresRobots = false
-  /// Whether each value has a `LinkReport`.
+  /// Whether each result lists the URLs that its task has found (`LinkReport`).
   package var listsLinks = false
-  /// Whether links that match `ActionLink` are followed. Nil in a crawl that an older release began.
+  /// Whether to follow links that may log out or change data (`ActionLink`). Nil in a crawl that an older release
+  /// began.
   package var followsActions: Bool?
   /// Whether the tasks have `cookies`, which any of the crawl's origins may receive.
   package var hasLogin = false
@@ -34,7 +35,8 @@ package struct CrawlOptions: Sendable {
   /// Whether `maxPages` is the user's bound, and not a default.
   package var hasMaxPages: Bool { maxPages != CrawlLimits.defaultPages && maxPages != CrawlLimits.largestBound }
 
-  /// Whether tasks may have a `ChoiceMark`. Marked tasks wait for all others: with a depth that would put them on the
-  /// wrong level, and with separate sites one slow site would hold up the rest. A link check reads no values.
+  /// Whether tasks may have a `ChoiceMark`, which passes a language or region cookie on to linked pages. Marked tasks
+  /// wait for all others. With a depth limit they would then get the wrong depth, and with separate sites one slow site
+  /// would delay the others. A link check extracts no content, so it needs no marks.
   package var marksChoices: Bool { depth == nil && !checksLinks && !hasSeparateSites }
 }

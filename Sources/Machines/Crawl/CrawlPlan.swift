@@ -3,11 +3,13 @@ package import JSON
 package import Messages
 import Pattern
 
-/// What all tasks of a crawl share. Its first task makes it, and the batch carries it as its context.
+/// The options and sites that all tasks of a crawl share. The crawl's first task creates the plan, and the batch
+/// carries it as its context (a JSON object that is sent with every shard).
 ///
-/// With separate sites, the context has no `sites`, and a node derives a plan for each row from it.
+/// An alias is another origin of a site, such as its `www` variant, to which a start URL redirects. With separate sites
+/// (one for each input row), the context has no `sites`, and a node derives a plan for each row from it.
 package final class CrawlPlan: Sendable {
-  /// The limit of the first task, which `Crawl-delay` may only tighten.
+  /// The rate and concurrency limit of the crawl's first task, which `Crawl-delay` may only tighten.
   package struct Pace: Sendable {
     let limit: TaskLimit
     let hasCustomKey: Bool
@@ -18,13 +20,13 @@ package final class CrawlPlan: Sendable {
     }
   }
 
-  /// Begins the names of the context's members for the aliases that later tasks have found.
+  /// The name prefix of the context members for aliases that later tasks have found.
   private static let aliasPrefix = "alias "
 
-  /// The same for the other sites whose links are no longer requested.
+  /// The name prefix of the context members for external sites whose links are no longer requested.
   private static let abandonedPrefix = "abandoned "
 
-  /// A batch has one context, so a task must notice if that is another crawl's.
+  /// Identifies the crawl. A batch has only one context, so a task must detect if the context belongs to another crawl.
   package let id: Int
   package let options: CrawlOptions
   package let sites: [CrawlSite]
@@ -32,7 +34,7 @@ package final class CrawlPlan: Sendable {
   /// Set in a plan that was derived for one row.
   package let row: RowSite?
   let pace: Pace
-  /// In which it began.
+  /// The year in which the crawl began.
   let year: Int
   let revision: CrawlRevision
   /// How many of `sites` are aliases.
@@ -58,7 +60,7 @@ package final class CrawlPlan: Sendable {
     }
   }
 
-  /// Nil for the context of anything else.
+  /// Returns nil if the context does not describe a crawl.
   package convenience init?(json: JSONValue) {
     let fields = json.fields
     guard let id = fields["crawl"]?.int, let year = fields["year"]?.int, (0...9_999).contains(year),
@@ -129,7 +131,7 @@ package final class CrawlPlan: Sendable {
 
   /// The plan for one row of a crawl with separate sites.
   ///
-  /// - Parameter sites: the row's, with their rules.
+  /// - Parameter sites: the row's sites, with their robots.txt rules.
   package func derived(for row: RowSite, sites: [CrawlSite]) -> CrawlPlan {
     var options = options
     let origin = sites.first?.name ?? ""
@@ -173,8 +175,9 @@ package final class CrawlPlan: Sendable {
   /// Whether the crawl checks links, and this one leaves its origins.
   package func isAtOtherSite(_ url: CrawlURL) -> Bool { options.checksLinks && siteIndex(of: url) == nil }
 
-  /// Whether a public page's links to other sites may not lead to private addresses. A crawl of URLs that only checks
-  /// external links requests them, as released.
+  /// Whether a public page's links to other sites may not lead to private addresses (SSRF protection). For
+  /// compatibility with earlier releases, this is off in a crawl that has `checksExternal` without separate sites or
+  /// `checksLinks`.
   package var guardsAddresses: Bool { options.checksLinks || options.checksExternal && options.hasSeparateSites }
 
   /// Whether a link outside the scope is requested.
@@ -202,14 +205,15 @@ package final class CrawlPlan: Sendable {
     }
   }
 
-  /// The context member that keeps all nodes, and a resumed crawl, from an origin. Nil if the context has enough of
-  /// these, since each shard repeats it.
+  /// Returns the context member that stops all nodes, and a resumed crawl, from requesting an origin. Returns nil if
+  /// the context already has the maximum number of these, since each shard repeats the context.
   package func contextMembers(abandoning origin: String, because cause: String) -> JSONValue? {
     guard abandonedOrigins.count < CrawlLimits.abandonedOrigins else { return nil }
     return .object { $0.member(Self.abandonedPrefix + origin, cause) }
   }
 
-  /// What a queued task is under the current filters; nil if they forbid its URL.
+  /// Returns the kind of a queued task under the current filters, which a rerun may have changed. Returns nil if they
+  /// forbid its URL.
   package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {
     guard options.isAmended, [.page, .external, .check, .probe].contains(step.kind) else { return step.kind }
     var steps = CrawlLimits.stepsPerURL
@@ -237,7 +241,7 @@ package final class CrawlPlan: Sendable {
     return sites[index].rules.allow(url, steps: &steps) ? nil : .robots
   }
 
-  /// A URL that exhausts the steps counts as excluded.
+  /// Whether the URL is excluded from the crawl. A URL that exhausts the work budget (`steps`) counts as excluded.
   func excludes(_ url: CrawlURL, decoder: CharsetDecoder?, steps: inout Int) -> Bool {
     if options.checksLinks, url.isCloudflarePath { return true }
     return url.matches(options.exclude, decoder: decoder, steps: &steps) ?? true

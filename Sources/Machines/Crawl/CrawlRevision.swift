@@ -1,17 +1,19 @@
 import Messages
 
-/// The edition of the rules that a crawl keeps from its first task to its last. The batch stores the keys of its URLs,
-/// so other duplicate rules would request pages twice, and each task must be one that its node can read.
+/// The version of the crawl rules, which stays fixed from a crawl's first task to its last. The batch stores the
+/// deduplication keys of its URLs, so changing the duplicate rules would request pages twice. Each task must also be in
+/// a format that its node can read.
 package enum CrawlRevision: Int, Sendable {
   /// Guesses session ids by name and calendars by date, and never leaves the origins that it began with.
   case first = 1
   case second = 2
-  /// The rules of the second, in a crawl that checks links. Only newer nodes get its tasks.
+  /// The rules of `second`, in a crawl that checks links. Only newer nodes get its tasks.
   case checkingLinks = 3
-  /// The same in a crawl with separate sites, or with a quota for each site. It may check links too.
+  /// The rules of `second`, in a crawl with a separate site for each input row, or with a page quota for each site. It
+  /// may check links too.
   case perSite = 4
 
-  /// The oldest one that has all these options, for a coordinator of this version.
+  /// Chooses the oldest revision that supports all these options, for a coordinator of this version.
   package init(_ options: CrawlOptions, coordinatorVersion: Int) {
     if options.hasSeparateSites || options.maxPagesPerSite != nil {
       self = .perSite
@@ -23,7 +25,7 @@ package enum CrawlRevision: Int, Sendable {
     }
   }
 
-  /// That of the oldest node that can run its steps.
+  /// The oldest `MessageVersion` with which a node can run this revision's tasks.
   package var messageVersion: Int {
     switch self {
     case .first: MessageVersion.scraping

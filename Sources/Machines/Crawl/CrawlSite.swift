@@ -2,10 +2,12 @@ import HTTP
 import JSON
 package import Messages
 
-/// An origin of a start URL or of the scope, with what its robots.txt says.
+/// An origin that a crawl visits, with the rules from its robots.txt. It is the origin of a start URL or of a URL
+/// prefix in the crawl's scope, or an alias of one (see `alias(at:)`).
 package struct CrawlSite: Sendable {
   package let origin: [UInt8]
-  /// It gets the task's credentials: a start URL has this origin, or has moved to it from `http`.
+  /// Whether a start URL has this origin, or has redirected to it from `http`. Only such a site gets the task's
+  /// credentials.
   package let isStart: Bool
   /// For an alias, the origin of the start URL that has redirected to it. It has the scope of that origin.
   package private(set) var aliasOf: [UInt8]?
@@ -29,7 +31,8 @@ package struct CrawlSite: Sendable {
   /// The same for all origins that share a `max_pages_per_site`.
   package var key: OnceKey { CrawlURL.siteKey(ofOrigin: (aliasOf ?? origin)[...]) }
 
-  /// The same site under another origin: with or without `www`, or over `https`. Nil if the URL is not there.
+  /// Returns the alias at `url`: the same site under another origin, with or without `www`, or over `https`. Returns
+  /// nil if the URL's origin is not such an alias.
   package func alias(at url: CrawlURL) -> CrawlSite? {
     guard isStart, aliasOf == nil, !url.originBytes.elementsEqual(origin), let source = ParsedURL(origin),
       let target = ParsedURL(url.bytes), source.host.trimmingPrefix("www.") == target.host.trimmingPrefix("www."),

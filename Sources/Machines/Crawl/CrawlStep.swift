@@ -1,10 +1,12 @@
 package import JSON
 package import Messages
 
-/// The `crawl` argument of a task that a crawl has added. Every such task carries one, so it is a short list:
-/// `[REVISION,"page",CRAWL,DEPTH,…]`, without the last numbers if they are zero, and then any `withheldLink` and
-/// `site`. The first
-/// `CrawlRevision` does not name itself, and has only the first seven numbers.
+/// The per-task state of a crawl: the `crawl` argument of a task that a crawl has added. Every such task carries one,
+/// so it is encoded as a short list: `[REVISION,"page",CRAWL,DEPTH,…]`, without trailing zeros, followed by any
+/// `withheldLink` and `site`. The first `CrawlRevision` (version of the crawl rules) omits REVISION, and has only the
+/// first seven numbers.
+///
+/// A URL's key is the hash by which the batch deduplicates tasks.
 package struct CrawlStep: Equatable, Sendable {
   package enum Kind: String, Sendable {
     /// A start URL, or where one redirects to.
@@ -15,10 +17,11 @@ package struct CrawlStep: Equatable, Sendable {
     /// In the scope, but only checked, because `follow` or `nofollow` keeps the crawl from reading it.
     case check
     case sitemap
-    /// The target of a redirect to a possible alias. It is not requested, but judged again once the start URLs have
-    /// shown whether that origin joins the scope.
+    /// The target of a redirect to a possible alias (another origin of the same site). It is not requested, but
+    /// evaluated again once the start URLs have shown whether that origin joins the scope.
     case moved
-    /// See `Probe`. Only a crawl with `cache` has these, so every node that gets one knows the kind.
+    /// Checks whether a page was removed, after a link to it has disappeared. Only a crawl with `cache` has probes, so
+    /// every node that gets one knows this kind.
     case probe
   }
 
@@ -30,25 +33,27 @@ package struct CrawlStep: Equatable, Sendable {
   package var kind: Kind
   /// `CrawlPlan.id`.
   package let crawl: Int
-  /// Links from a start URL; for a sitemap, the indexes that led to it.
+  /// The number of links followed from a start URL. For a sitemap, the number of indexes that led to it.
   package internal(set) var depth = 0
   package internal(set) var redirects = 0
-  /// How many pages of this URL's shape in a row had the same other links, and the digest of those.
+  /// Detects endless pagination. `run` counts consecutive pages whose URLs differ only in numbers and whose remaining
+  /// links were identical. `digest` is a hash of those links.
   var run = 0
   var digest = 0
-  /// After a redirect, 32-bit hashes of the chain's first URL: of its key, and as it was requested.
+  /// After a redirect, 32-bit hashes of the first URL in the redirect chain: one of its key, and one of the exact URL.
   var firstKey = 0
   var firstURL = 0
-  /// The same of the URL that redirected here.
+  /// The 32-bit hash of the exact URL that redirected here.
   var previousURL = 0
   var calendar = CalendarChain()
-  /// For a sitemap, or a link that is checked at another site: a site with a public address has led to it.
+  /// For a sitemap, or a link that is checked at an external site: whether a site with a public address has led to it.
   package internal(set) var isOfPublicSite = false
-  /// For a day of what looks like a calendar: the link at which the chain of its months was ended.
+  /// For a day page of a suspected endless calendar: the link to a further month that was not followed. It is followed
+  /// after all if this page has content.
   var withheldLink: CrawlURL?
-  /// The `max_pages_per_site` that was exhausted by the links among which this page was found; otherwise 0.
+  /// The value of `max_pages_per_site` if the links found together with this page exhausted that quota, or else 0.
   var exhaustedQuota = 0
-  /// Set in a crawl with separate sites.
+  /// The site of the task's input row, in a crawl with a separate site for each row.
   package var site: RowSite?
 
   init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
@@ -90,8 +95,9 @@ package struct CrawlStep: Equatable, Sendable {
     return CrawlRevision(rawValue: Int(digit - UInt8(ascii: "0"))) ?? .second
   }
 
-  /// Tells a node that the batch has a task for exactly this URL, and would drop a link to it. Nil for sitemaps,
-  /// probes, checks and redirect targets, whose tasks may have been added under another key than a link's.
+  /// Returns a key from which a node knows that the batch has a task for exactly this URL, and would drop a link to it.
+  /// Returns nil for sitemaps, probes, checks and redirect targets, whose tasks may have been added under a different
+  /// key than a link's.
   package func onceKey(at url: CrawlURL) -> OnceKey? {
     let isCheck = kind == .check || kind == .external && site != nil
     return kind == .sitemap || kind == .probe || isCheck || redirects > 0 ? nil : url.exactKey
@@ -123,10 +129,10 @@ package struct CrawlStep: Equatable, Sendable {
 }
 
 extension ChildTask {
-  /// Nil unless a crawl has added it.
+  /// The task's crawl step, or nil if the task was not added by a crawl.
   var step: CrawlStep? { json["args"]?["crawl"].flatMap(CrawlStep.init(json:)) }
 
-  /// Does nothing unless a crawl has added it.
+  /// Changes the task's crawl step. Does nothing if the task was not added by a crawl.
   package mutating func changeStep(_ change: (inout CrawlStep) -> Void) {
     guard let args = json["args"], let crawl = args["crawl"], var step = CrawlStep(json: crawl) else { return }
     change(&step)

@@ -3,12 +3,17 @@ import HTTP
 import JSON
 package import Messages
 
-/// Decides, for one task of a crawl, which of the URLs that it has found become tasks.
+/// Decides, for one task of a crawl, which of the URLs that it has found become tasks (its children).
+///
+/// A `CrawlStep` is a task's crawl state, whereas `steps` is a work budget. The batch accepts one task for each key (a
+/// hash of the normalized URL), and a link is "taken" if the batch already has its task. An alias is another origin of
+/// a site, such as its `www` variant. A `ChoiceMark` passes language or region cookies (choices) on to a child.
 package struct LinkFilter: Sendable {
   package private(set) var children: CrawlChildren
   /// Whether the response came from a public address. If so, its links to other sites may not lead to private ones.
   package var isAtPublicAddress = true
-  /// The cookies that the task has kept from the crawl's jar, and with which it may mark its children.
+  /// The language or region cookies that the task has kept out of the crawl's cookie jar, and with which it may mark
+  /// its children.
   package var choices: [LocaleChoice] = []
   /// Whether the task has a `ChoiceMark`, which its children inherit.
   package var isMarked = false
@@ -30,7 +35,7 @@ package struct LinkFilter: Sendable {
 
   package var isOutOfSteps: Bool { resolver.stepsLeft <= 0 }
 
-  /// Keeps such links from the quotas of `max_pages` and `max_pages_per_site`. Start URLs are exempt.
+  /// Prevents matching links from counting toward `max_pages` and `max_pages_per_site`. Start URLs are exempt.
   package mutating func omit(where isOmitted: @escaping @Sendable (CrawlURL, CrawlStep.Kind) -> Bool) {
     children.isOmitted = isOmitted
   }
@@ -42,7 +47,7 @@ package struct LinkFilter: Sendable {
     children.add(resolver.link(to: url), step, meta: CrawlChildren.meta(depth: 0, referrer: nil))
   }
 
-  /// The sitemaps that a site's robots.txt names, or else the usual one.
+  /// Adds the sitemaps that a site's robots.txt names, or else `/sitemap.xml`.
   ///
   /// - Parameter isPublic: whether the site has a public address.
   package mutating func start(sitemaps: [String], of origin: String, isPublic: Bool) {
@@ -57,10 +62,12 @@ package struct LinkFilter: Sendable {
 
   // MARK: Responses
 
+  /// Adds tasks for a page's links.
+  ///
   /// - Parameters:
-  ///   - selection: nil follows all links. The others still show whether the page continues a trap.
-  ///   - decoder: for the page's charset, unless that is UTF-8.
-  ///   - isTaken: true only for a `CrawlStep.onceKey` of one of the batch's tasks. Such a link is left out.
+  ///   - selection: the links to follow; nil follows all. Unselected links are still used to detect crawler traps.
+  ///   - decoder: the decoder for the page's charset; nil for UTF-8.
+  ///   - isTaken: returns true only for the `CrawlStep.onceKey` of one of the batch's tasks. Such a link is left out.
   package mutating func follow(
     _ page: PageLinks, only selection: LinkSelection? = nil, isNofollow: Bool, decoder: CharsetDecoder? = nil,
     isTaken: (OnceKey) -> Bool
@@ -89,7 +96,7 @@ package struct LinkFilter: Sendable {
       }
       var next = CrawlStep(.page, crawl: plan.id, depth: step.depth + 1)
       let trap = chains.extend(to: link.url, &next, links: linksInScope)
-      // A link that is released later must be among the chosen ones too.
+      // A link that is withheld as a suspected trap may be followed later, so it must be among the selected links too.
       if selection != nil, let withheld = next.withheldLink, !links.contains(where: { $0.url == withheld }) {
         next.withheldLink = step.withheldLink
       }
@@ -104,15 +111,17 @@ package struct LinkFilter: Sendable {
       meta = meta ?? CrawlChildren.meta(depth: next.depth, referrer: url)
       add(page: link, next, meta: meta, objection: objection)
     }
-    // It keeps this page's depth and referrer, since the page that has withheld it links to both.
+    // The released link keeps this page's depth and referrer, because the page that withheld it links to both.
     guard let (released, next) = chains.releasedLink(links: linksInScope) else { return }
     add(page: resolver.link(to: released), next, meta: nil, objection: nil)
   }
 
-  /// In a crawl that checks links, call it after `follow` for the URLs that this has left out.
+  /// Adds tasks for the URLs that `follow` has left out, such as assets. Call it after `follow` in a crawl that checks
+  /// links.
   ///
   /// - Parameters:
-  ///   - isSelective: `follow` had a selection. The other links are checked too, but nothing is read except that.
+  ///   - isSelective: whether `follow` had a selection. Unselected links are then checked, but their pages are not
+  ///     read.
   ///   - isTaken: as for `follow`.
   package mutating func check(
     _ page: PageReferences, isSelective: Bool, isNofollow: Bool, decoder: CharsetDecoder? = nil,
@@ -156,7 +165,8 @@ package struct LinkFilter: Sendable {
     (onPage || link.isNofollow) && !plan.options.ignoresRobots && !plan.isAtOtherSite(link.url)
   }
 
-  /// The target stands in for this task's URL, so it keeps the depth and the referrer.
+  /// Adds a task for the target of a redirect. The target replaces this task's URL, so it keeps the depth and the
+  /// referrer.
   ///
   /// - Returns: why the target is not crawled, if it is not.
   @discardableResult
@@ -191,14 +201,14 @@ package struct LinkFilter: Sendable {
     return verdict ?? (plan.isInScope(target) ? nil : .scope)
   }
 
-  /// For a task of the kind `moved` or `probe`.
+  /// Evaluates the task's own URL again, as an ordinary page. Used by tasks of the kind `moved` or `probe`.
   package mutating func judgeAgain() {
     var next = step
     next.kind = .page
     add(page: resolver.link(to: url), next, meta: nil, objection: nil)
   }
 
-  /// A sitemap's pages have depth 0, like start URLs.
+  /// Adds tasks for a sitemap's entries. Its pages have depth 0, like start URLs.
   package mutating func list(_ sitemap: Sitemap) {
     let meta = CrawlChildren.meta(depth: 0, referrer: url)
     for (index, link) in resolver.resolve(sitemap.locations, against: ParsedURL(url.bytes)).enumerated() {
@@ -217,7 +227,8 @@ package struct LinkFilter: Sendable {
 
   // MARK: Deciding
 
-  /// A site whose URLs carry the code needs no cookie for it.
+  /// Sets the children's mark. A choice is left out if the site's URLs contain its value, such as `fr`, because the
+  /// site then needs no cookie for it.
   private mutating func markChildren(unlessSpelledBy urls: some Collection<CrawlURL>) {
     let unspelled = choices.filter { choice in
       !urls.contains { plan.siteIndex(of: $0) != nil && choice.isSpelled(by: $0) }
@@ -225,7 +236,8 @@ package struct LinkFilter: Sendable {
     childMark = ChoiceMark(unspelled)
   }
 
-  /// Marked children wait, so that a link from a page without a choice wins. A cookie stays on its site.
+  /// Marked children wait for the batch's other tasks, so that an unmarked link to the same page takes precedence. A
+  /// mark is never passed to another site.
   private mutating func addChild(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
     guard isMarked || childMark != nil else { return children.add(link, step, meta: meta) }
     if let site = plan.site(of: link.url), site.key != plan.site(of: url)?.key {
@@ -313,6 +325,7 @@ package struct LinkFilter: Sendable {
 }
 
 extension OnceKey {
-  /// For a task that requests a URL without reading it, so that the batch still takes one that reads it.
+  /// A separate key for a task that requests a URL without reading it, so that the batch still accepts a task that
+  /// reads it.
   fileprivate var forCheck: OnceKey { OnceKey(hash: TaskKey.mix(hash)) }
 }

@@ -1,12 +1,13 @@
 package import JSON
 
-/// The URLs that one task has found, by what became of them: the member `crawl_links` of its value, if the crawl has
-/// `list_links`.
+/// The URLs that one task of a crawl has found, grouped by what happened to them. If the crawl has `list_links`, this
+/// is the `crawl_links` member of the task's result value.
 package struct LinkReport: Sendable {
   package static let field = "crawl_links"
-  /// The group of URLs that the batch takes, unless it has one with the same key or has reached `max_pages`.
+  /// The group of URLs that were offered to the batch. The batch accepts each, unless it is a duplicate or `max_pages`
+  /// is reached.
   package static let offered = "offered"
-  /// The same for URLs that an `include` pattern exempts from the duplicate rules.
+  /// Like `offered`, but for URLs that an `include` pattern exempts from the duplicate rules.
   package static let included = "included"
 
   package private(set) var isTruncated = false

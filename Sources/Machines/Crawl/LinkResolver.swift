@@ -6,17 +6,20 @@ import Pattern
 /// A URL that a task has found.
 struct FoundLink {
   let url: CrawlURL
-  /// The batch takes one task for each key.
+  /// The deduplication key. The batch accepts one task for each key.
   var key: OnceKey
+  /// A hash of the URL as it is, without the duplicate rules applied.
   let exactKey: OnceKey
-  /// An `include` pattern exempts it from the rules for traps and duplicates.
+  /// Whether an `include` pattern exempts the URL from the rules for crawler traps and duplicates.
   let isIncluded: Bool
   var isNofollow = false
-  /// An earlier link of its page differs only in what was taken for a session id, although a page has one session.
+  /// Whether an earlier link on the same page differs only in a guessed session id. A page has only one session, so the
+  /// guess may be wrong.
   var isDoubtfulDuplicate = false
 }
 
-/// Turns the texts of links into URLs, and matches those against the user's patterns, within a budget of steps.
+/// Resolves a page's links into URLs, and matches them against the user's `include` patterns. Matching has a work
+/// budget, counted in steps.
 struct LinkResolver: Sendable {
   var stepsLeft: Int
   var decoder: CharsetDecoder?
@@ -41,7 +44,7 @@ struct LinkResolver: Sendable {
     resolve(texts.map { PageLinks.Link(href: $0, isNofollow: false) }, against: base)
   }
 
-  /// Each `http` or `https` URL once, in order.
+  /// Returns each `http` or `https` URL once, in order.
   mutating func resolve(_ links: [PageLinks.Link], against base: ParsedURL?) -> [FoundLink] {
     var resolved: [FoundLink] = []
     resolved.reserveCapacity(min(links.count, 1_024))
@@ -82,7 +85,7 @@ struct LinkResolver: Sendable {
     return resolved
   }
 
-  /// The same for links that differ only in their fragments.
+  /// Returns a hash of the link's text that is the same for links that differ only in their fragments.
   private static func spelling(of href: String) -> UInt64 {
     var href = href
     return href.withUTF8 { bytes in

@@ -1,12 +1,13 @@
 package import JSON
 package import Messages
 
-/// The sites to which a page of an offline crawl has links that are not in the cache.
+/// The sites to which a page links with URLs that are not in the response cache. Used by an offline crawl, which reads
+/// only from the cache.
 package struct OmittedLinks: Sendable {
-  /// The member of the value, which only the command reads.
+  /// The name of the member in the task's result value. Only the command-line tool reads it.
   package static let field = "crawl.omitted"
 
-  /// At most the crawl's own.
+  /// Contains only origins that belong to the crawl.
   private var origins: [String] = []
 
   init() {}
@@ -15,7 +16,7 @@ package struct OmittedLinks: Sendable {
 
   package var json: JSONValue { .object { $0.member("origins", origins) } }
 
-  /// As `CrawlURL.siteKey`.
+  /// The `CrawlURL.siteKey` of each origin.
   package var sites: [OnceKey] { origins.map { CrawlURL.siteKey(ofOrigin: ArraySlice($0.utf8)) } }
 
   mutating func add(_ site: CrawlSite) { if !origins.contains(site.name) { origins.append(site.name) } }

@@ -1,13 +1,15 @@
 package import JSON
 
-/// The site of one row in a crawl with separate sites: its origin, the aliases of that, and its `CookieSources`.
+/// The site of one input row, in a crawl that treats each row as a separate site. It holds the origin, its aliases
+/// (other origins of the same site, such as the `www` variant), and the start URLs that set cookies (`CookieSources`).
 ///
-/// The batch's context travels with every shard, so it cannot describe each site. Instead, the start URL's tasks
-/// collect these facts, and every later step of the site carries them.
+/// The batch's context (data that all its tasks share) is sent with every shard, so it cannot describe each site.
+/// Instead, the start URL's tasks collect these facts, and every later task of the site carries them.
 package struct RowSite: Equatable, Sendable {
   let json: JSONValue
 
-  /// - Parameter followsActions: depends on the row, whose URL may have a key.
+  /// - Parameter followsActions: whether to follow links that may log out or change data. This depends on the row,
+  ///   whose URL may contain an API key.
   package init(origin: String, followsActions: Bool) {
     json = .object {
       $0.member("origins", [origin])
@@ -19,7 +21,7 @@ package struct RowSite: Equatable, Sendable {
 
   var followsActions: Bool { json["follow_actions"]?.bool != false }
 
-  /// The row's origin, and then its aliases. None has rules yet.
+  /// The row's origin, followed by its aliases. None has robots.txt rules yet.
   package var sites: [CrawlSite] {
     let urls = origins.prefix(CrawlLimits.redirects + 2).compactMap { CrawlURL($0) }
     guard let first = urls.first.map({ CrawlSite(origin: $0.origin, isStart: true) }) else { return [] }

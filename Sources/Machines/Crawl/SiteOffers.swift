@@ -1,6 +1,7 @@
 import Messages
 
-/// Counts the different URLs that one task offers for each site, so that it sends no more than a quota can take.
+/// Counts the distinct URLs that one crawl task offers to the batch as new tasks for each site, so that the task sends
+/// no more than the site's page quota can accept.
 struct SiteOffers: Sendable {
   enum Verdict {
     case offered

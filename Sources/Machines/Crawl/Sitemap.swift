@@ -5,7 +5,7 @@ import XML
 package struct Sitemap: Sendable {
   package struct Invalid: Error { package let message: String }
 
-  /// It lists sitemaps, not pages.
+  /// Whether the file lists sitemaps instead of pages.
   package let isIndex: Bool
   package let locations: [String]
 

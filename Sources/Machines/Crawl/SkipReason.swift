@@ -11,13 +11,13 @@ package enum SkipReason: String, Error, Sendable, CaseIterable {
   case tooManyLinks = "too_many_links"
   case maxPages = "max_pages"
   case maxPagesPerSite = "max_pages_per_site"
-  /// It would carry a secret to another origin.
+  /// The URL would send a secret to another origin.
   case secret
-  /// It may log out or change data, and the crawl has credentials.
+  /// The URL may log out or change data, and the crawl has credentials.
   case action
-  /// A public site has chosen it.
+  /// The URL came from a public site, but leads to a private address.
   case privateAddress = "private_address"
 
-  /// Whether it is a guess that an `include` pattern overrules.
+  /// Whether the reason is a crawler trap heuristic, which an `include` pattern overrides.
   package var isTrap: Bool { [.longURL, .deepPath, .repeatingPath, .calendar, .emptyPages].contains(self) }
 }

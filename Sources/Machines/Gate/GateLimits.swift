@@ -1,31 +1,39 @@
-/// The times and bounds of the host gate and its leases.
+/// Timeouts and limits of the host gate, which enforces rate and concurrency limits on a node for each key (a host or a
+/// custom name).
+///
+/// The coordinator grants each key's lease (the right to use its limit) to one node at a time, over a long poll. Debt
+/// is the wait that recent starts still impose under a rate limit.
 package enum GateLimits {
   /// How long a node delays its response to a lease poll when it has nothing to report.
   package static let poll = Duration.seconds(5)
-  /// A lease outlives a lost channel by 60 s; its last renewal may be one poll older than the loss.
+  /// How long a lease is valid. It outlives a lost channel by 60 s, and its last renewal may be one poll older than the
+  /// loss.
   package static let term = Duration.seconds(60) + poll
   /// When the coordinator regrants the leases of a silent node. The extra second covers clock drift.
   package static let expiry = term + .seconds(1)
-  /// A node that owes a response for so long is reported as silent.
+  /// A node whose response is overdue by this long is reported as silent.
   static let silence = Duration.seconds(2)
-  /// Reports or orders in one message.
+  /// The maximum number of lease reports (from a node) or lease orders (from the coordinator) in one message.
   static let itemsPerMessage = 2_000
 
   /// How long a node uses a lease that another node is waiting for.
   static let slice = Duration.milliseconds(500)
   /// How much longer it keeps the lease for admitted requests that are still connecting.
   static let connectGrace = Duration.milliseconds(250)
-  /// A node asks for a lease between one and two of these before its rate limit allows the next start.
+  /// A node asks for a lease between one and two times this long before its rate limit allows the next start.
   static let lead = Duration.milliseconds(125)
-  /// How long a node stays away from a lease whose task slots are all in use on other nodes.
+  /// How long a node waits before it asks again for a lease whose task slots are all in use on other nodes.
   static let retry = Duration.milliseconds(100)
 
-  /// If more URLs wait or fail in a row, a host gets no health check: one working page must not fail a large job.
+  /// If more URLs than this are waiting or fail in a row, the host gets no health check (a request for a URL that has
+  /// worked). One working page must not cause a large job's tasks to fail.
   static let brokenURLs = 30
-  /// Nor does it during a longer `Retry-After`, because the check delays the end of an attempt.
+  /// A host also gets no health check during a `Retry-After` longer than this, because the check delays the end of an
+  /// attempt.
   static let healthCheckPause = Duration.seconds(10)
 
-  /// A rate that could have been charged this long ago has no debt left. It exceeds every tolerance.
+  /// Once a rate limit has allowed the next start for this long, it has no debt left. This exceeds every `Pace`
+  /// tolerance.
   static let settling = Duration.milliseconds(250)
   /// How long an unused key keeps its lease.
   static let idle = Duration.seconds(2)

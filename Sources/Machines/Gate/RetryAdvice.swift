@@ -3,7 +3,7 @@ package import HTTP
 
 /// What an error response says about sending its request again (RFC 9110, section 15; RFC 6585).
 package struct RetryAdvice: Equatable, Sendable {
-  /// GitHub asks for this wait if its 403 names none.
+  /// The wait that GitHub asks for if its 403 does not specify one.
   private static let defaultRateLimitDelay = Duration.seconds(60)
 
   /// A `delay` with one of these statuses applies to all requests to the host.
@@ -20,7 +20,8 @@ package struct RetryAdvice: Equatable, Sendable {
   /// How long the server asks the client to wait.
   package let delay: Duration?
 
-  /// - Parameter body: its start, if that is known. Some APIs say only there which kind of 403 or 429 it is.
+  /// - Parameter body: the start of the response body, if available. Some APIs say only there which kind of 403 or 429
+  ///   it is.
   package init(status: Int, headers: HTTPHeaders, body: [UInt8] = [], now: Timestamp) {
     let asked = RetryAfter.delay(headers, now: now)
     let isLimitable = status == 403 || status == 429
@@ -32,7 +33,7 @@ package struct RetryAdvice: Equatable, Sendable {
       status == 429
       ? !says("insufficientquota") : status == 403 && (asked != nil || !exhausted.isEmpty || says("ratelimit"))
     isRetryable = isRateLimit || [408, 425, 500, 502, 503, 504, 529].contains(status)
-    // These refuse the request's content, so a corrected request repeats nothing.
+    // These statuses reject the request's content, so sending a corrected request repeats no effect.
     mayHaveExecuted = Self.mayHaveExecuted(status: status) && ![400, 413, 415, 422].contains(status)
     isAccessDenied = !Self.mayHaveExecuted(status: status) && !isRateLimit
     let implied = exhausted.compactMap(\.reset).max() ?? (status == 403 ? Self.defaultRateLimitDelay : nil)

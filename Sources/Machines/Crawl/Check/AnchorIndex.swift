@@ -2,17 +2,19 @@ import HTTP
 import JSON
 import Messages
 
-/// The ids of all pages of a link check, at four bytes each.
+/// The element ids of all pages in a link check, used to verify the fragments of links. Each id is stored as a
+/// four-byte hash.
 struct AnchorIndex {
   /// The ids of one page.
   struct Page {
     fileprivate let hashes: Range<Int32>
+    /// Why the page's ids may be incomplete. A missing anchor is then reported as unchecked instead of dead.
     fileprivate let doubt: LinkEvidence.Doubt?
   }
 
-  /// 128 MiB. The anchors of further pages are unchecked.
+  /// The maximum number of hashes (128 MiB). The anchors of further pages are unchecked.
   private static let capacity = 32 << 20
-  /// Code forges put this before the ids in a rendered file, and a script adds it to the fragment.
+  /// Code hosts such as GitHub put this prefix before the ids in a rendered file, and a script adds it to the fragment.
   private static let forgePrefix = Array("user-content-".utf8)
   private static let textDirective = Array(":~:".utf8)
 

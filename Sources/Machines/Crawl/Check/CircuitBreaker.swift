@@ -22,8 +22,8 @@ package struct CircuitBreaker: Equatable, Sendable {
     return timeouts < CrawlLimits.otherSiteRequests ? nil : "\(timeouts) other links to the site got no response"
   }
 
-  /// Each request in flight may be a timeout too. Counting it as one keeps a request from starting just before the
-  /// last timeout, which would double the delay.
+  /// Decides whether a request may start. Each request in flight counts as a possible timeout. That keeps a request
+  /// from starting just before the last timeout, which would double the delay.
   package mutating func admit() -> Admission {
     if let cause { return .refused(cause: cause) }
     guard inFlight + timeouts < CrawlLimits.otherSiteRequests else { return .busy }

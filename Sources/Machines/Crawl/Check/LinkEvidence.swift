@@ -1,33 +1,37 @@
 package import JSON
 import Messages
 
-/// The facts that one task contributes to a link check. `LinkJudge` joins those of all tasks.
+/// The facts that one crawl task contributes to a link check (a search for dead links), such as its page's links and
+/// element ids. `LinkJudge` combines the evidence of all tasks.
 package struct LinkEvidence: Equatable, Sendable {
   /// Why a page may have more ids than were found.
   package enum Doubt: String, Sendable { case truncated, scripts, forwarding }
 
-  /// A page's lists are long, and each of the two passes over it needs only one.
+  /// Which list to parse: the page's ids (`target`) or its `links`. The lists are long, and each of the two passes over
+  /// the results needs only one.
   package enum Reading: Sendable { case target, links }
 
-  /// The last member of a value. No extracted field can have a dot in its name.
+  /// The name of the last member of the task's result value. It cannot collide with an extracted field, whose name
+  /// cannot contain a dot.
   package static let field = "crawl.links"
 
   /// The absolute URL that `links` are relative to.
   package private(set) var base: String?
-  /// As written, each spelling once.
+  /// The links as the page wrote them, without exact duplicates.
   package private(set) var links: [String] = []
-  /// Set if `links` lacks this one and the later ones.
+  /// The first link that did not fit in `links`, if that list was truncated.
   private(set) var firstOmittedLink: String?
   /// Nil unless the response is HTML, and was read.
   package private(set) var ids: [String]?
   package var doubt: Doubt?
   /// A `LinkReport` of the URLs that the task has not offered to the batch.
   package var skipped: JSONValue?
-  /// Why another site has not shown whether the task's URL exists.
+  /// Why an external site has not shown whether the task's URL exists.
   package var obstacle: String?
-  /// For a redirect of another site. A browser would return the cookie, and so may leave a loop.
+  /// Whether an external site's redirect sets a cookie. A browser would send the cookie back, and so may escape a
+  /// redirect loop.
   package var setsCookie = false
-  /// For a redirect whose target has a fragment, which replaces that of a link.
+  /// Whether the task got a redirect whose target has a fragment, which replaces the fragment of a link.
   package var replacesFragment = false
 
   package init() {}
@@ -65,7 +69,7 @@ package struct LinkEvidence: Equatable, Sendable {
   }
 
   package mutating func setLinks(_ all: [String], base: String?) {
-    // By bytes, because equal strings may differ in their Unicode form, which a server does not ignore.
+    // Compares bytes, because Swift treats different Unicode forms as equal, but a server does not.
     var seen = Set<OnceKey>(minimumCapacity: min(all.count, 1_024))
     let distinct = all.filter { seen.insert(OnceKey($0.utf8)).inserted }
     links = Self.fitting(distinct)
@@ -78,12 +82,12 @@ package struct LinkEvidence: Equatable, Sendable {
     if ids?.count != all.count { doubt = .truncated }
   }
 
-  /// By `CrawlURL.exactKey`.
+  /// The reason for each skipped URL, by `CrawlURL.exactKey`.
   var skipReasons: [OnceKey: SkipReason] {
     var reasons: [OnceKey: SkipReason] = [:]
     skipped?.forEachMember { group, urls in
       guard let reason = SkipReason(rawValue: group.string) else { return }
-      // Parsing spells the mask of a secret as it does in a link.
+      // Parses the URL again, so that a masked secret in it is encoded the same way as in a link.
       urls.forEachElement { if let url = $0.string.flatMap({ CrawlURL($0) }) { reasons[url.exactKey] = reason } }
     }
     return reasons

@@ -3,10 +3,10 @@ package import JSON
 import Messages
 package import Pattern
 
-/// Joins the links of a crawl's pages with the results for their URLs.
+/// Finds dead links by matching the links of a crawl's pages with the results for their URLs.
 ///
 /// A node sees one page, and the batch requests each URL once, so only all results together show every page that has a
-/// dead link. It keeps no links: the caller passes each page again after the last result.
+/// dead link. This type stores no links, so the caller passes each page again after the last result.
 package struct LinkJudge {
   package struct Finding: Equatable, Sendable {
     /// Absolute, unless it is not a valid URL.
@@ -14,7 +14,7 @@ package struct LinkJudge {
     package let problem: LinkProblem
   }
 
-  /// Each task follows `CrawlLimits.redirects` at most, but the chains of several may join.
+  /// Each task follows at most `CrawlLimits.redirects` redirects, but the chains of several tasks may connect.
   private static let longestChain = 20
 
   /// Whether the crawl has ended. Until then, a link without a result has no finding.
@@ -23,7 +23,7 @@ package struct LinkJudge {
   private let checksOtherSites: Bool
   private var targets = LinkTargets()
 
-  /// The filters are the command's, which may have changed since a resumed crawl read its first pages.
+  /// Takes the command's current filters, which may have changed since a resumed crawl read its first pages.
   package init(exclude: [Pattern], checksOtherSites: Bool) {
     self.exclude = exclude
     self.checksOtherSites = checksOtherSites
@@ -31,7 +31,7 @@ package struct LinkJudge {
 
   package mutating func add(_ result: JSONValue, _ evidence: LinkEvidence) { targets.add(result, evidence) }
 
-  /// One for each different link of the page that is not fine.
+  /// Returns one finding for each distinct link of the page that is dead or could not be checked.
   package func findings(in page: LinkEvidence) -> [Finding] {
     let base = BaseURL(page: page.base ?? "", baseHref: nil)
     let skipReasons = page.skipReasons
@@ -79,7 +79,7 @@ package struct LinkJudge {
     return LinkProblem(verdict: problem.verdict, reason: reason)
   }
 
-  /// - Parameter chain: gets the redirects that lead to the problem.
+  /// - Parameter chain: receives the redirects that lead to the problem.
   private func follow(
     _ url: CrawlURL, skippedFor firstReason: SkipReason?, fragment: String?,
     _ chain: inout [LinkTargets.Redirect]
@@ -91,7 +91,8 @@ package struct LinkJudge {
       if skipReason == .excluded, isExcluded(chain.isEmpty ? url : chain.last?.location.flatMap { CrawlURL($0) }) {
         return nil
       }
-      // `/a?utm_source=x` may redirect to `/a`, which is no loop although both are one page to the duplicate rules.
+      // `/a?utm_source=x` may redirect to `/a`. That is not a loop, although the duplicate rules treat both as one
+      // page.
       guard let (key, outcome) = targets[address], key == address.exact || !visited.contains(key) else {
         if skipReason == .redirects { break }
         return problem(ofLinkSkippedFor: skipReason)

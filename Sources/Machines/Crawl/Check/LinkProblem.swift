@@ -1,4 +1,4 @@
-/// Why a link is not fine.
+/// Why a link check reports a link: the link is dead, or could not be checked.
 package struct LinkProblem: Hashable, Sendable {
   package enum Verdict: String, Sendable { case dead, unchecked }
 
@@ -10,7 +10,7 @@ package struct LinkProblem: Hashable, Sendable {
 }
 
 extension LinkProblem {
-  /// Nil for a link that the user has left out.
+  /// Returns nil for a link that the user's filters exclude.
   init?(skippedFor reason: SkipReason) {
     switch reason {
     case .scope, .excluded: return nil

@@ -2,19 +2,21 @@ import HTTP
 import JSON
 import Messages
 
-/// The outcome of each URL that a link check has requested, in some 40 bytes.
+/// The outcome of each URL that a link check (a crawl that looks for dead links) has requested, in about 40 bytes per
+/// URL. A URL's exact key hashes it as written. Its canonical key is shared by all URLs that count as the same page.
 struct LinkTargets {
   enum Outcome {
     case fine
     case page(AnchorIndex.Page)
-    /// An index of `problems`.
+    /// An index into `problems`.
     case problem(Int32)
-    /// An index of `redirects`.
+    /// An index into `redirects`.
     case redirect(Int32)
     /// The task has requested nothing.
     case skipped(SkipReason)
 
-    /// A URL may have been judged again, checked and read. The task that did most counts.
+    /// Several tasks may report on one URL, by skipping, checking or reading it. The outcome with the highest rank
+    /// wins.
     fileprivate var rank: Int {
       switch self {
       case .skipped: 0
@@ -37,14 +39,14 @@ struct LinkTargets {
 
   struct Redirect {
     let target: Address
-    /// Nil beyond `textBytes`.
+    /// Nil once the `textBytes` budget is used up.
     let location: String?
     let skipReason: SkipReason?
     let setsCookie: Bool
     let replacesFragment: Bool
   }
 
-  /// For messages and the targets of redirects. Beyond that, reasons are less specific.
+  /// The memory budget for messages and redirect targets. Once it is used up, reasons are less specific.
   private static let textBytes = 16 << 20
 
   private(set) var anchors = AnchorIndex()
@@ -56,7 +58,8 @@ struct LinkTargets {
   private var problemIndexes: [LinkProblem: Int32] = [:]
   private var textBytesLeft = textBytes
 
-  /// The outcome of the URL, or else of one that the duplicate rules take for the same page, with that one's key.
+  /// Returns the outcome of the URL, or else of a URL that counts as the same page, and the key under which it was
+  /// found.
   subscript(address: Address) -> (key: OnceKey, outcome: Outcome)? {
     for case let key? in [address.exact, address.canonical, spellings[address.canonical]] {
       if let outcome = outcomes[key] { return (key, outcome) }
@@ -98,7 +101,7 @@ struct LinkTargets {
       return intern(status == 429 ? .unchecked("status 429") : .dead("status \(status)"))
     }
     let message = error["message"]?.string.map { Array($0.utf8.prefix(400))[...] } ?? []
-    // Without the request, all links to a host that is down share one text.
+    // Removes the request from the message, so that all links to a host that is down share one string.
     let cause = String(
       decoding: message[..<(message.firstMatch(of: Array(" (GET ".utf8)) ?? message.endIndex)], as: UTF8.self)
     let isDead = ["http_status", "dns", "connect", "tls", "timeout"].contains(code)
@@ -116,7 +119,7 @@ struct LinkTargets {
     return .redirect(Int32(redirects.count - 1))
   }
 
-  /// - Parameter general: replaces a reason of which there may be any number, once those have used up their space.
+  /// - Parameter general: a generic reason that replaces the specific one once the `textBytes` budget is used up.
   private mutating func intern(_ problem: LinkProblem, orElse general: String? = nil) -> Outcome {
     if let index = problemIndexes[problem] { return .problem(index) }
     if let general, !reserve(problem.reason) { return intern(LinkProblem(verdict: problem.verdict, reason: general)) }
@@ -126,7 +129,7 @@ struct LinkTargets {
   }
 
   private mutating func reserve(_ text: String) -> Bool {
-    // A string's header and its entry in a table take this much too.
+    // The 64 bytes account for the string's header and its table entry.
     textBytesLeft = max(-1, textBytesLeft - text.utf8.count - 64)
     return textBytesLeft >= 0
   }

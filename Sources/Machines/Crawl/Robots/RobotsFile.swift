@@ -3,16 +3,16 @@ package struct RobotsFile: Sendable {
   package let rules: RobotsRules
   /// `Crawl-delay`, in seconds.
   package let delay: Double?
-  /// Not resolved.
+  /// The sitemap URLs as written, not resolved against the file's URL.
   package let sitemaps: [String]
 
   /// The groups of one agent, merged.
   private struct Group {
     let agent: String
     var exists = false
-    /// The current group names it.
+    /// Whether the group that is being parsed names this agent.
     var isCurrent = false
-    /// No other record has come since the `User-agent` lines that name it.
+    /// Whether a `Crawl-delay` line would apply to this agent, because the latest run of `User-agent` lines names it.
     var takesDelay = false
     var rules: [RobotsRules.Rule] = []
     var delay: Double?

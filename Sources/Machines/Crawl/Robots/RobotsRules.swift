@@ -24,9 +24,10 @@ package struct RobotsRules: Sendable {
     let length: UInt32
   }
 
-  /// As in `text`. A node keeps the rules of thousands of sites, so each has only one buffer and an index.
+  /// The rules in the format of `text`. A node keeps the rules of thousands of sites, so each site has only one buffer
+  /// and an index.
   private let bytes: [UInt8]
-  /// Sorted by `prefixHash`, so that a URL meets only the rules that it starts like.
+  /// Sorted by `prefixHash`, so that a URL is compared only with the rules whose literal prefix it starts with.
   private let entries: [Entry]
   private let hasPrefixOfLength: [Bool]
 
@@ -49,7 +50,7 @@ package struct RobotsRules: Sendable {
     hasPrefixOfLength = lengths.max().map { (0...$0).map(lengths.contains) } ?? []
   }
 
-  /// - Parameter text: as `text` gives it.
+  /// - Parameter text: rules in the format of the `text` property.
   package init(text: String) {
     let lines = Array(text.utf8).split(separator: 0x20)
     self.init(lines.map { Rule($0.dropFirst(), allows: $0.first == UInt8(ascii: "+")) })
@@ -58,12 +59,12 @@ package struct RobotsRules: Sendable {
   /// Such as `-/private +/private/faq`.
   package var text: String { String(decoding: bytes.dropLast(), as: UTF8.self) }
 
-  /// Of `text`.
+  /// The size of `text`.
   package var byteCount: Int { bytes.count }
 
   package var memoryBytes: Int { bytes.count + entries.count * MemoryLayout<Entry>.stride + hasPrefixOfLength.count }
 
-  /// - Parameter steps: the budget for wildcards. A URL that exhausts it is not allowed.
+  /// - Parameter steps: the work budget for matching wildcards. A URL that exhausts it is not allowed.
   package func allow(_ url: CrawlURL, steps: inout Int) -> Bool {
     guard !entries.isEmpty, !url.pathAndQuery.elementsEqual("/robots.txt".utf8) else { return true }
     let target = Self.comparable(url.pathAndQuery, escapingStars: true)

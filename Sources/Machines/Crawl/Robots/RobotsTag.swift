@@ -1,6 +1,6 @@
 /// The response header `X-Robots-Tag`, such as `noindex, nofollow` or `otherbot: none`.
 package enum RobotsTag {
-  /// Their colon comes before a value, and not after a crawler's name.
+  /// Directives in which a colon precedes a value. Any other colon follows a crawler's name.
   private static let directivesWithValues = [
     "max-snippet", "max-image-preview", "max-video-preview", "unavailable_after",
   ]

@@ -18,7 +18,8 @@ package enum ActionLink {
   private static let nonces: Set<String> = ["token", "sesskey", "formkey", "formhash", "authenticitytoken", "atltoken"]
   private static let scriptExtensions: Set<String> = ["php", "asp", "aspx", "jsp", "cgi", "pl", "do", "action", "json"]
 
-  /// - Parameter page: the page that has the link. Its own parameters were harmless, as a key in every link is.
+  /// - Parameter page: the page that contains the link. A token that is also in the page's own URL is ignored, because
+  ///   it was harmless there, like an API key that is in every link.
   package static func matches(_ url: CrawlURL, on page: CrawlURL? = nil) -> Bool {
     let ownSegments = page?.path.split(separator: .slash).dropLast() ?? []
     if url.path.split(separator: .slash).contains(where: { !ownSegments.contains($0) && isAction(segment: $0) }) {
@@ -28,7 +29,8 @@ package enum ActionLink {
     return parameters(of: url).contains { isOperation($0) || isNonce($0) && !ownParameters.contains($0) }
   }
 
-  /// The path, and the parameters that name the operation. Other values may be credentials.
+  /// Describes the link for a warning, by its path and the parameters that name the operation. Other values are
+  /// omitted, because they may be credentials.
   package static func name(of url: CrawlURL) -> String {
     let shown = parameters(of: url).compactMap { parameter -> String? in
       if isNonce(parameter) { return "\(text(split(parameter).name))=…" }
@@ -66,7 +68,7 @@ package enum ActionLink {
       || name.contains("xsrf")
   }
 
-  /// A longer name is the title of an article.
+  /// Whether the words form a short command with one of the `verbs`. A longer name is probably the title of an article.
   private static func isCommand(_ words: [String]) -> Bool {
     if verbs.contains(words.joined()) { return true }
     return words.count <= 4 && (words.prefix(2) + words.suffix(1)).contains(where: verbs.contains)

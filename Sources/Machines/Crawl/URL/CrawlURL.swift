@@ -21,7 +21,7 @@ package struct CrawlURL: Equatable, Sendable {
     self.init(url)
   }
 
-  /// The start URL of the row that a task or a result of `crawl FILE` belongs to.
+  /// Reads `meta.site`: the start URL of the input row that a task or a result of `crawl FILE` belongs to.
   package init?(siteOf meta: JSONValue?) {
     guard let text = meta?["site"]?.string, let url = Self(text) ?? Self("http://" + text.drop(while: \.isWhitespace))
     else { return nil }

@@ -30,7 +30,7 @@ package struct LocaleChoice: Equatable, Sendable {
     xdr xof xpd xpf xpt xsu xts xua yer zar zmw zwl
     """)
   private static let scripts = words("arab cyrl hans hant latn")
-  /// Codes that a consent link may have as its answer.
+  /// Valid codes that may also be the reply in a consent link, such as `no` or `si`.
   private static let answers = words("all da ja ne no si")
   private static let switches = words("off ok on yes")
   private static let labelParts = ["lang", "lng", "locale", "i18n", "culture", "country", "region", "curr"]
@@ -62,7 +62,7 @@ package struct LocaleChoice: Equatable, Sendable {
     url.path.starts(with: path) && (path.last == .slash || url.path.dropFirst(path.count).first ?? .slash == .slash)
   }
 
-  /// Whether that URL makes the choice without a cookie.
+  /// Whether the URL contains the code, and so makes the choice without a cookie.
   func isSpelled(by url: CrawlURL) -> Bool { !Self.labels(of: code, in: url).isEmpty }
 
   /// Whether the cookie's value is a language, country or currency code that the URL has as a query value or a path
@@ -73,7 +73,8 @@ package struct LocaleChoice: Equatable, Sendable {
     return labels(of: code, in: url).contains { isCode(code, isLabeled: isLabel($0) || isLabel(name)) }
   }
 
-  /// For each place where the URL has the code, the parameter's name or the segment before it.
+  /// Returns a label for each occurrence of the code in the URL: the query parameter's name, or the preceding path
+  /// segment.
   private static func labels(of code: String, in url: CrawlURL) -> [ArraySlice<UInt8>] {
     let segments = url.path.split(separator: .slash)
     let parameters = url.query.split(separator: UInt8(ascii: "&")).map {
@@ -83,7 +84,8 @@ package struct LocaleChoice: Equatable, Sendable {
     return spellings.filter { normalized($0.value) == code }.map(\.label)
   }
 
-  /// - Parameter isLabeled: a name says that it is a code, so it may be an answer too, or one such as `deu` or `USA`.
+  /// - Parameter isLabeled: whether a name such as `lang` indicates a code. If so, words such as `no` and unlisted
+  ///   codes such as `deu` or `USA` count too.
   private static func isCode(_ text: String, isLabeled: Bool) -> Bool {
     let tags = text.split(separator: "-", omittingEmptySubsequences: false)
     let (first, subtags) = (tags[0], tags.dropFirst())

@@ -1,6 +1,7 @@
 import HTTP
 
-/// Whether a URL's `name=value` identifies the page or the visit.
+/// Whether a URL's `name=value` parameter identifies the page's content, or only the visit (a session or tracking id).
+/// A crawl ignores the latter when it detects duplicate URLs.
 package enum ParameterRole {
   case content
   /// Its name belongs to a tracker, or to the sessions of a web framework.
@@ -33,14 +34,14 @@ package enum ParameterRole {
   /// Whether a value looks like a session id.
   package static func isRandom(_ value: ArraySlice<UInt8>) -> Bool { isLongEnough(value) && looksRandom(value) }
 
-  /// Unlike `10000001` or `2026-spring`.
+  /// Whether the value is long enough for a session id, unlike `10000001` or `2026-spring`.
   private static func isLongEnough(_ value: ArraySlice<UInt8>) -> Bool {
     guard value.count < tokenLength else { return true }
     let (letters, digits) = (value.count(where: \.isLetter), value.count(where: \.isDigit))
     return letters + digits == value.count && digits > 0 && value.count >= (letters > 0 ? 8 : 10)
   }
 
-  /// Unlike `spring2026`, `day1-opening-keynote` or `2026-03-14-0930`.
+  /// Whether the value looks random, unlike `spring2026`, `day1-opening-keynote` or `2026-03-14-0930`.
   private static func looksRandom(_ encoded: ArraySlice<UInt8>) -> Bool {
     let value = PercentEncoding.decoded(encoded, plusIsSpace: false)
     guard value.allSatisfy({ $0 < 0x80 }) else { return false }
@@ -52,7 +53,8 @@ package enum ParameterRole {
     return words.reduce(0) { $0 + changesOfKind(in: $1) } >= max(2, characters.count / 4)
   }
 
-  /// Between digits, capitals and small letters. A capital that begins a word is none.
+  /// Counts the transitions between digits, uppercase and lowercase characters. A capital at the start of a word does
+  /// not count.
   private static func changesOfKind(in word: ArraySlice<UInt8>) -> Int {
     func kind(_ byte: UInt8) -> UInt8 { byte >> 5 }
     let rest = word.dropFirst(word.prefix(2).allSatisfy(\.isLetter) ? 1 : 0)

@@ -1,9 +1,10 @@
 import Messages
 
-/// Computes the exact keys of a page's usual links, `next.html#top` and `/docs/`, without resolving them.
+/// A fast path that computes the exact keys (`CrawlURL.exactKey`, a hash of the absolute URL) of simple links such as
+/// `next.html#top` and `/docs/`, without resolving them.
 struct PlainLinks {
   private let origin: TaskKey.Builder
-  /// Nil if a key would spell it differently.
+  /// The hash state for the base URL's directory. Nil if its path has characters that normalization may change.
   private let directory: TaskKey.Builder?
 
   init(base: CrawlURL) {

@@ -1,22 +1,23 @@
 import HTTP
 import Messages
 
-/// The first date in a URL, and what the URL says apart from dates.
+/// The first date in a URL, and a hash of the URL without its dates. A crawl uses these to detect endless calendars.
 struct URLDate {
-  /// Other numbers of four digits are more often ids.
+  /// Four-digit numbers outside this range are more often ids.
   private static let years = 1800...2199
-  /// They choose a calendar's view, and say nothing of its subject.
+  /// Words that select a calendar's view, and so are left out of `subject`.
   private static let viewWords: Set = [
     "y", "m", "d", "w", "year", "month", "week", "day", "date", "yearly", "monthly", "weekly", "daily", "view",
   ]
   private static let exportWords: Set = ["ics", "ical", "icalendar"]
 
   let year: Int
-  /// The same for URLs that differ only in dates and views: `/events/2031/5` and `/events/day/2031-05-12`.
+  /// A hash that is the same for URLs that differ only in dates and views, such as `/events/2031/5` and
+  /// `/events/day/2031-05-12`.
   let subject: UInt64
-  /// How many of its numbers may be parts of a date. A day has more than its month.
+  /// How many of the URL's numbers may be parts of a date. The URL of a day has more than that of its month.
   let precision: Int
-  /// It names an iCalendar file.
+  /// Whether the URL names an iCalendar file.
   private(set) var isExport = false
 
   /// Nil without a date such as `2031/5`, `2031-05`, `20310512`, `year=2031` or `y=2031`.

@@ -1,16 +1,19 @@
 import HTTP
 package import Messages
 
+/// The keys (hashes) by which a crawl deduplicates URLs. The duplicate rules decide which different URLs count as one
+/// page.
 extension CrawlURL {
-  /// The same for URLs that name one page: whatever their escapes, session ids, tracking parameters and query order.
+  /// A key that is the same for all URLs of one page, regardless of their escapes, session ids, tracking parameters and
+  /// query order.
   package func key(_ revision: CrawlRevision) -> OnceKey { OnceKey(isPlain ? bytes : canonical(revision)) }
 
-  /// For a URL that is exempt from the duplicate rules. Only its escapes do not count.
+  /// The key for a URL that is exempt from the duplicate rules. Only its percent-encoding is normalized.
   var literalKey: OnceKey { OnceKey(originBytes + PercentEncoding.normalized(pathAndQuery)) }
 
   var exactKey: OnceKey { OnceKey(bytes) }
 
-  /// The same for a host and port, with any scheme, and with or without `www.`.
+  /// A key for the host and port, which ignores the scheme and a leading `www.`.
   package var siteKey: OnceKey { Self.siteKey(ofOrigin: originBytes) }
 
   static func siteKey(ofOrigin origin: ArraySlice<UInt8>) -> OnceKey {
@@ -18,14 +21,14 @@ extension CrawlURL {
     return OnceKey(authority.dropFirst(authority.starts(with: "www.".utf8) ? 4 : 0))
   }
 
-  /// If so, all its keys are equal.
+  /// Whether the URL needs no normalization, so that `key`, `literalKey` and `exactKey` are equal.
   var isPlain: Bool { pathAndQuery.allSatisfy(Self.isPlain) }
 
-  /// Letters, digits and `-./_`, which neither parsing nor `key` changes.
+  /// Whether the byte is alphanumeric or one of `-./_`, which neither parsing nor `key` changes.
   @inline(__always)
   static func isPlain(_ byte: UInt8) -> Bool { byte.isLetter || byte &- 0x2d < 13 || byte == UInt8(ascii: "_") }
 
-  /// The first `name=value` of its query that only its looks make a session id.
+  /// The first `name=value` of the query that counts as a session id only because its value looks random.
   var guessedSessionID: ArraySlice<UInt8>? {
     query.split(separator: UInt8(ascii: "&")).first { ParameterRole($0, .second) == .guessedSession }
   }

@@ -5,11 +5,12 @@ import Pattern
 /// Converts bytes from a page's charset to UTF-8.
 package typealias CharsetDecoder = @Sendable ([UInt8]) -> [UInt8]
 
+/// Matches URLs against a crawl's patterns and scope prefixes.
 extension CrawlURL {
   /// Whether a pattern matches the URL as it is requested, or as a browser's address bar shows it.
   ///
-  /// - Parameter decoder: for the charset of the page that has the link, unless that is UTF-8.
-  /// - Returns: nil if the steps do not suffice.
+  /// - Parameter decoder: the decoder for the charset of the page that contains the link; nil for UTF-8.
+  /// - Returns: nil if the work budget (`steps`) runs out.
   func matches(_ patterns: [Pattern], decoder: CharsetDecoder?, steps: inout Int) -> Bool? {
     guard !patterns.isEmpty else { return false }
     for text in spellings(decoder) {

@@ -1,8 +1,8 @@
 import Messages
 
-/// What a URL's form says about traps: sites that make up links without end.
+/// Detects crawler traps (sites that generate endless links) from the form of a URL.
 extension CrawlURL {
-  /// The bound that this URL exceeds by itself.
+  /// The limit on length, path depth or repeated segments that this URL exceeds, if any.
   var excess: SkipReason? {
     guard bytes.count <= CrawlLimits.urlBytes else { return .longURL }
     guard path.count(where: { $0 == .slash }) > CrawlLimits.segmentRepeats else { return nil }
@@ -14,7 +14,8 @@ extension CrawlURL {
     return repeats ? .repeatingPath : nil
   }
 
-  /// The same for URLs that differ only in words with digits, such as counters and ids. Nil if it has none.
+  /// A hash that is the same for URLs that differ only in words with digits, such as counters and ids. Nil if the URL
+  /// has no digits.
   var shape: UInt64? {
     guard pathAndQuery.contains(where: \.isDigit) else { return nil }
     var shape: [UInt8] = []

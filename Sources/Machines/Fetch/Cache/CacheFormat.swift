@@ -3,18 +3,19 @@ import Clockwork
 import HTTP
 import JSON
 
-/// The file of a `CacheEntry`.
+/// The file format of a `CacheEntry`, which holds the latest cached response to one request and, optionally, the
+/// previous version.
 ///
-/// Its first line has the signature, the format's version, and the CRC-32C of the rest in hexadecimal. The second is a
-/// JSON array that describes the responses, from the newest. Their bodies follow in the same order.
+/// The first line has the signature, the format's version, and the CRC-32C of the remainder in hexadecimal. The second
+/// line is a JSON array that describes the responses, newest first. Their bodies follow in the same order.
 package enum CacheFormat {
-  /// Two bodies, and their headers with escapes.
+  /// The maximum file size: two bodies, plus 4 MiB for their JSON-escaped headers.
   package static let byteLimit = 2 * FetchLimits.bodyBytes + (4 << 20)
 
   private static let signature = "ignareo-cache 1"
   private static let lineFeed: UInt8 = 0x0a
 
-  /// The pieces of the file, so that no body is copied.
+  /// Returns the file in pieces, so that no body is copied.
   package static func encode(_ entry: CacheEntry) -> [ArraySlice<UInt8>] {
     var description = JSONWriter()
     description.array { list in for version in entry.versions { list.object { write(version, into: &$0) } } }

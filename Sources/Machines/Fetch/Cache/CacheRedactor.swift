@@ -4,16 +4,17 @@ package import Messages
 
 /// Keeps cookies and credentials out of the headers and URLs that the cache stores.
 ///
-/// A replay follows a stored `Location`, so a value that may be plain data, such as a workspace's name, stays.
+/// A replay (a response served from the cache) follows the stored `Location` header, so values that may be ordinary
+/// data, such as a workspace's name, are not redacted.
 package struct CacheRedactor: Sendable {
-  /// A shorter value would match ordinary paths.
+  /// Shorter values are not masked, because they would match ordinary paths.
   private static let shortestCredential = 8
-  /// As in `X-Next-Page-Token`, which is data.
+  /// Words that mark a header as pagination data rather than a credential, as in `X-Next-Page-Token`.
   private static let pagingWords = ["page", "next", "continuation", "cursor"].map { Array($0.utf8) }
 
   private let masks: [SecretMask]
 
-  /// - Parameter masks: of the secrets and tokens that the attempt has used.
+  /// - Parameter masks: the masks that redact the secrets and tokens that the attempt has used.
   package init(_ request: FetchRequest, masks: [SecretMask]) {
     let literals = Self.credentials(of: request).filter { $0.utf8.count >= Self.shortestCredential }
     self.masks = literals.isEmpty ? masks : masks + [SecretMask(literals)]
@@ -34,7 +35,7 @@ package struct CacheRedactor: Sendable {
 
   package func url(_ text: String) -> String { masked(ParsedURL(text)?.withoutCredentials.text ?? text) }
 
-  /// Also masks a token that the server has put into a URL.
+  /// Redacts the known secrets, and also any token that the server has put into a URL in the text.
   private func masked(_ text: String) -> String {
     let tokens = text.utf8.contains(UInt8(ascii: "?")) ? Self.tokens(inURLsOf: text) : []
     return (tokens.isEmpty ? masks : masks + [SecretMask(tokens)]).reduce(text) { $1.text($0) }
@@ -66,7 +67,7 @@ package struct CacheRedactor: Sendable {
         return LoginCookies.isToken(name: ArraySlice(parts[0].utf8), value: ArraySlice(parts[1].utf8))
           ? String(parts[1]) : nil
       }
-    // The token after a scheme.
+    // Takes the token that follows a scheme such as `Bearer`.
     case .credential: return value.split(separator: " ").suffix(1).map(String.init)
     }
   }

@@ -5,13 +5,14 @@ package import HTTP
 package struct CachedResponse: Equatable, Sendable {
   package enum Kind: Sendable {
     case content, redirect, missing
-    /// It says nothing about the resource, so it is no baseline, and replaces no other kind.
+    /// A response that says nothing about the resource. It is never the baseline for change detection, and never
+    /// replaces a cached response of another kind.
     case error
 
     package init(status: Int, headers: HTTPHeaders) {
       self =
         switch status {
-        // A receipt and a range are not the resource.
+        // Neither 202 Accepted nor 206 Partial Content contains the complete resource.
         case 202, 206: .error
         case 200..<300: .content
         case 301, 302, 303, 307, 308: headers.contains("location") ? .redirect : .error
@@ -20,7 +21,7 @@ package struct CachedResponse: Equatable, Sendable {
     }
   }
 
-  /// The start of the job that first received this version.
+  /// The start time of the job (a run of a resumable command) that first received this version.
   package var since: Timestamp
   package let status: Int
   package let httpVersion: String
@@ -29,11 +30,12 @@ package struct CachedResponse: Equatable, Sendable {
   /// Nil unless redirects were followed.
   package var finalURL: String?
   package var setsCookies = false
-  /// The `ChoiceMark.text` of those cookies that a crawl passes on to the page's links. A 304 may omit them.
+  /// The language or region cookies that a crawl passes on to the page's links, as `ChoiceMark.text`. They are stored
+  /// because a 304 may omit them.
   package var choice: String?
   /// How much of the body was received.
   package var bodyBytes = 0
-  /// How much of its start is stored.
+  /// How many bytes from the start of the body are stored.
   package internal(set) var storedBytes = 0
   /// Nil unless the whole body was received.
   package var sha256: String?
@@ -52,9 +54,11 @@ package struct CachedResponse: Equatable, Sendable {
   package var hasWholeBody: Bool { sha256 != nil && storedBytes == bodyBytes }
   package var validators: Validators? { kind == .content ? Validators(headers) : nil }
 
-  /// Whether both are known to be the same version. Without both hashes, only validators show that.
+  /// Whether both responses are known to be the same version. Unless both have a hash, only their validators (`ETag`
+  /// and `Last-Modified`) can show that.
   ///
-  /// - Parameter trustsDates: false for responses to different sources, which only a hash or an ETag shows to be equal.
+  /// - Parameter trustsDates: false if the requests used different secrets or proxies. Only a hash or an ETag can then
+  ///   show that the responses are equal.
   package func isSameVersion(as other: CachedResponse, trustsDates: Bool = true) -> Bool {
     guard kind == other.kind else { return false }
     switch kind {

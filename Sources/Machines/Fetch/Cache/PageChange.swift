@@ -1,15 +1,17 @@
 import HTTP
 
-/// `value.change`: how a response differs from its baseline.
+/// The `change` member of a task's result value: how a response differs from its baseline, which is the newest version
+/// that was cached before the job began.
 package enum PageChange: String, CaseIterable, Sendable {
   case new, changed, same, removed
 
-  /// The member of the value.
+  /// The name of the member in the task's result value.
   package static let field = "change"
 
-  /// Nil if the responses do not show it.
+  /// Returns nil if the responses do not show whether the page has changed.
   ///
-  /// - Parameter hasSameContent: whether the parts that the job reads are equal, if both bodies were there to compare.
+  /// - Parameter hasSameContent: whether the parts that the job reads are equal; nil unless both bodies were available
+  ///   to compare.
   package init?(of response: CachedResponse, since baseline: CachedResponse?, hasSameContent: Bool?) {
     guard let baseline, baseline.exists else {
       self = baseline == nil || response.exists ? .new : .same
@@ -26,7 +28,8 @@ package enum PageChange: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether there is evidence of other bytes. A file that was not downloaded has only its headers.
+  /// Whether there is evidence that the bodies differ. A file that was not downloaded can be compared only by its
+  /// headers.
   private static func differ(_ response: CachedResponse, _ baseline: CachedResponse) -> Bool {
     if response.sha256 != nil, baseline.sha256 != nil { return true }
     if response.validators?.agree(with: baseline.headers) == false { return true }

@@ -1,11 +1,12 @@
-/// The sources that have received or confirmed one version of a response.
+/// The sources that have received or revalidated one cached version of a response.
 ///
-/// A source stands for a request's secrets and proxy. Those are no part of an entry's key, because a watch with a new
-/// token each night must keep its baseline. But the server may send each source another body under the same date.
+/// A source identifies the secrets and the proxy that a request used. They are not part of the cache key, because a
+/// nightly job that gets a new token for each run must still find the previous version to compare with. But the server
+/// may send each source a different body with the same `Last-Modified` date.
 package struct SourceList: Equatable, Sendable {
   package static let capacity = 8
 
-  /// From the least recent. Empty for a version that release 0.6.0 has stored.
+  /// Ordered from least to most recent. Empty for a version that was stored by release 0.6.0.
   package private(set) var ids: [String]
   /// Whether the version has replaced one that another source received during the same job.
   package private(set) var isContested: Bool
@@ -15,7 +16,8 @@ package struct SourceList: Equatable, Sendable {
     self.isContested = isContested
   }
 
-  /// Whether a date may confirm the version for this source. The first source adopts a version without a list.
+  /// Whether the `Last-Modified` date is enough to revalidate the version for this source. An empty list admits any
+  /// source.
   package func admits(_ source: String) -> Bool { ids.isEmpty || ids.contains(source) }
 
   /// False if either list is empty, since that is no evidence.
@@ -27,7 +29,7 @@ package struct SourceList: Equatable, Sendable {
     SourceList(ids.filter { !sources.contains($0) } + sources, isContested: isContested)
   }
 
-  /// For a version that takes the place of one with the `replaced` sources.
+  /// Returns the list for a version that replaces another version, whose sources are `replaced`.
   func replacing(_ replaced: SourceList) -> SourceList {
     SourceList(ids, isContested: replaced.isContested || isDisjoint(with: replaced))
   }

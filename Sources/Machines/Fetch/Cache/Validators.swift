@@ -2,19 +2,21 @@ package import HTTP
 
 /// The `ETag` and `Last-Modified` of a response (RFC 9110, section 8.8), as the server wrote them.
 package struct Validators: Equatable, Sendable {
-  /// Apache adds these to the ETag of a compressed response, but compares a request with the plain one.
+  /// Apache adds these suffixes to the ETag of a compressed response, but compares a request's ETag with the unsuffixed
+  /// one.
   private static let codingSuffixes = ["-gzip\"", "-br\"", "-zstd\""]
   private static let conditions = [
     "if-none-match", "if-modified-since", "if-match", "if-unmodified-since", "if-range", "range",
   ]
 
-  /// 1991-01-01. Reproducible builds, as those of Nix, give every version of a file one earlier time.
+  /// 1991-01-01 in Unix seconds. Earlier dates are ignored, because reproducible builds, such as those of Nix, give
+  /// every version of a file the same early timestamp.
   private static let earliestModification: Int64 = 662_688_000
 
   private let tag: String?
   private let date: String?
 
-  /// Nil if there are none that can tell two versions apart.
+  /// Returns nil if the headers have no validator that can distinguish two versions.
   package init?(_ headers: HTTPHeaders) {
     let (tag, date) = (headers.values("etag").first, headers.values("last-modified").first)
     guard let seconds = date.flatMap(HTTPDate.unixSeconds), seconds < Self.earliestModification else {
@@ -53,10 +55,11 @@ package struct Validators: Equatable, Sendable {
     return nil
   }
 
-  /// For the weak comparison: nginx sends `W/"x"` with a compressed body, and `"x"` with its 304.
+  /// Normalizes an ETag for weak comparison, because nginx sends `W/"x"` with a compressed body, and `"x"` with its
+  /// 304.
   private static func opaque(_ tag: String) -> Substring { withoutCoding(tag).trimmingPrefix("W/") }
 
-  /// Whether it consists of only that time and a size, in hexadecimal.
+  /// Whether the ETag consists only of the modification time and a size, both in hexadecimal, as nginx generates it.
   private static func isNginxTag(_ tag: String, modifiedAt seconds: Int64) -> Bool {
     let (text, time) = (opaque(tag), "\"\(String(seconds, radix: 16))-")
     return text.hasPrefix(time) && UInt64(text.dropFirst(time.count).dropLast(), radix: 16) != nil

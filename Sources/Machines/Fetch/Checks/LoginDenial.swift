@@ -12,7 +12,8 @@ package struct LoginDenial: Equatable, Sendable {
     case suspicious
     /// A 403, which fails anyway, or a write that leads to the home page.
     case ordinary
-    /// A 404 that would count as a success. Most are dead links, but some sites respond so to a visitor.
+    /// A 404 that would count as a success. Most are dead links, but some sites send a 404 to a visitor who is not
+    /// logged in.
     case missing
   }
 
@@ -22,16 +23,16 @@ package struct LoginDenial: Equatable, Sendable {
   package let kind: Kind
   /// Whether a write was refused before it could act.
   package private(set) var hadNoEffect = false
-  /// Completes a sentence whose subject is the request.
+  /// A phrase such as "got status 404", for a message whose subject is the request.
   package let cause: String
 
   private init(_ kind: Kind, _ cause: String) { (self.kind, self.cause) = (kind, cause) }
 
-  /// Nil for any other response. Only the caller can look for a password field in its body.
+  /// Returns nil if the response is not such a denial. The caller must check the body for a password field itself.
   ///
   /// - Parameters:
   ///   - end: the URL after the redirects that were followed.
-  ///   - location: that of a redirect that was not followed.
+  ///   - location: the `Location` header of a redirect that was not followed.
   package init?(_ request: FetchRequest, status: Int, end: String, redirects: Int, location: String?) {
     if status == 401 || status == 403 {
       guard !request.expected.contains(status) else { return nil }
@@ -60,7 +61,8 @@ package struct LoginDenial: Equatable, Sendable {
     hadNoEffect = redirect?.leadsBack == true && redirects + (location == nil ? 0 : 1) == 1
   }
 
-  /// Where one script serves all pages, as `index.php?page=login`, a parameter tells them apart.
+  /// Whether the redirect from `source` to `target` leads to `page`. If one script serves all pages, as in
+  /// `index.php?page=login`, a query parameter distinguishes them.
   private static func leads(_ source: ParsedURL, to target: ParsedURL, page: ParsedURL) -> Bool {
     func parameters(_ url: ParsedURL) -> Set<Substring> { Set((url.query ?? "").split(separator: "&")) }
     guard (page.host, page.path) == (target.host, target.path) else { return false }

@@ -9,14 +9,16 @@ package struct LoginRedirect: Sendable {
   private static let pageExtensions: Set<Substring> = [
     "action", "asp", "aspx", "cfm", "cgi", "do", "htm", "html", "jsf", "json", "jsp", "php", "pl", "xhtml",
   ]
-  /// How the name of a parameter begins that says where to go, and not where the client came from.
+  /// Name prefixes of query parameters that hold the URL to continue at, as opposed to the URL that the client came
+  /// from.
   private static let destinations = [
     "next", "return", "redir", "continue", "goto", "dest", "callback", "service", "rd",
   ]
   private static let examinedBytes = 2_048
 
-  /// The login page would return to the request's URL, or the request had a JSON body. Otherwise it may have succeeded:
-  /// a sign-up form ends on a login page too.
+  /// Whether the server has clearly refused the request: the login page would return to the request's URL, or the
+  /// request had a JSON body. If false, the request may have succeeded, because a sign-up form ends on a login page
+  /// too.
   package let isRefusal: Bool
   /// The login page would return to the request's URL.
   let leadsBack: Bool
@@ -34,7 +36,7 @@ package struct LoginRedirect: Sendable {
       let target = ParsedURL(url.utf8.prefix(Self.examinedBytes))
     else { return nil }
     let (isNamed, returns) = (Self.isLoginPage(target), Self.parameters(of: target, naming: source))
-    // What a write has created is below its collection, and may well link back to that.
+    // A resource that a write has created is below its collection's path, and may well link back to the collection.
     let (parent, segments) = (source.path.split(separator: "/"), target.path.split(separator: "/"))
     let isChild = !parent.isEmpty && segments.starts(with: parent) && target.hasSameOrigin(as: source)
     leadsBack =
@@ -55,9 +57,10 @@ package struct LoginRedirect: Sendable {
     (self.url, self.status, isIgnored) = (url, status, request.ignoredChecks.has(.loginPage))
   }
 
-  /// Nil if it only warns.
+  /// Returns the failure for the task, or nil if the redirect causes only a warning.
   ///
-  /// - Parameter needsContent: otherwise, an anonymous read may only be checking the URL.
+  /// - Parameter needsContent: whether the task uses the response body. If not, an anonymous read may only be checking
+  ///   the URL.
   package func failure(needsContent: Bool) -> CheckFailure? {
     guard isRefusal, !isIgnored, !isRead || hasCredentials || needsContent else { return nil }
     return CheckFailure([.loginPage], "\(cause); check or renew the credentials")
@@ -74,7 +77,7 @@ package struct LoginRedirect: Sendable {
     }
   }
 
-  /// A guess from the words of a path, which alone fails no task.
+  /// Whether the words of the path contain one of the names. This is a heuristic, and never fails a task by itself.
   private static func mentions(_ names: [String], _ path: String) -> Bool {
     var text = ""
     return CredentialName.words(of: path.utf8).contains { bytes in

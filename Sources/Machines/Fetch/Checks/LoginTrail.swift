@@ -1,14 +1,15 @@
 package import HTTP
 package import Messages
 
-/// Follows the responses of a login flow, and decides whether the site has accepted the password.
+/// Tracks the responses of a login flow (a multi-step task that logs in), and decides whether the site has accepted the
+/// password.
 ///
 /// Most sites reject a password with status 200 and their form, so the status is no evidence.
 package struct LoginTrail: Sendable {
   package struct Step: Sendable {
     let method: String
     let url: ParsedURL
-    /// After redirects.
+    /// The final URL after redirects.
     let end: ParsedURL
     let wasRedirected: Bool
     let hasPasswordField: Bool
@@ -32,7 +33,8 @@ package struct LoginTrail: Sendable {
 
   static let formLimit = 8
 
-  /// The pages that the flow has requested or was sent to, up to the URL of its last write.
+  /// The pages that the flow has requested or was redirected to, up to the URL of its last write (a request with an
+  /// unsafe method, such as POST).
   package private(set) var forms: [ParsedURL] = []
   private var visited: [ParsedURL] = []
   /// The last write, which has sent the password or completed the login.
@@ -52,7 +54,7 @@ package struct LoginTrail: Sendable {
     if visited.count < Self.formLimit, !visited.contains(url) { visited.append(url) }
   }
 
-  /// Whether the flow has ended on a page with a password field, as one in the site's header.
+  /// Whether the flow has ended on a page with a password field, for example in the site's header.
   package var endsWithPasswordField: Bool { latest?.hasPasswordField == true }
 
   /// The URL of the latest response.

@@ -2,11 +2,13 @@ import HTTP
 package import JSON
 package import Messages
 
-/// Finds different writes of one job of which a server would keep only one, although each gets a successful status.
+/// Detects conflicting write requests within one job (a run of a command such as `ignareo run`): different files that
+/// are PUT to the same URL, or different requests with the same idempotency key. A server would keep only one of them,
+/// although each gets a successful status.
 package struct WriteCollisions {
   package struct Collision {
     package let failure: CheckFailure
-    /// Common servers handle such writes as the user wants, so it only warns.
+    /// Whether the collision causes only a warning, because common servers handle such writes as the user intends.
     package let isGuess: Bool
   }
 
@@ -15,29 +17,30 @@ package struct WriteCollisions {
   private static let cachedHeaders = 256
   private static let mostWrites = 1_000_000
   private static let keyHeaders = ["paypal-request-id", "repeatability-request-id"]
-  /// They describe a file, and do not choose where it is stored.
+  /// Headers that describe a file, and do not affect where it is stored.
   private static let contentHeaders = ["content-type", "content-md5", "content-digest", "content-length"]
   /// Tasks that have none of these in their JSON text cannot collide.
   package static let markers = ["body_file", "dempoten", "DEMPOTEN", "equest-I", "equest-i", "EQUEST-I"]
 
   private let generatedHeader: String?
   private let showsResponses: Bool
-  /// Hashes: the file of each destination, and the request of each idempotency key, in all and at each URL.
+  /// Tables from hash to hash. `files` maps each upload destination to its file. `requests` maps each idempotency key
+  /// to its request, and `requestsAtURL` does so separately for each URL.
   private var files: [UInt64: UInt64] = [:]
   private var requests: [UInt64: UInt64] = [:]
   private var requestsAtURL: [UInt64: UInt64] = [:]
-  /// Classifying a header costs more than the rest of a task.
+  /// A cache by header name, because classifying a header costs more than all other work for a task.
   private var roles: [String: Role] = [:]
 
   /// - Parameters:
-  ///   - generatedHeader: the job replaces its value with a key for each row.
-  ///   - showsResponses: the user has asked for the bodies of the responses.
+  ///   - generatedHeader: the header in which the job sends a generated idempotency key for each input row.
+  ///   - showsResponses: whether the user has asked for the bodies of the responses.
   package init(generatedHeader: String?, showsResponses: Bool = false) {
     self.generatedHeader = generatedHeader?.lowercased()
     self.showsResponses = showsResponses
   }
 
-  /// - Parameter args: of an `http` task.
+  /// - Parameter args: the arguments of an `http` task.
   package mutating func add(_ args: JSONValue) -> [Collision] {
     guard let method = args["method"]?.string?.uppercased(), !HTTPMethod.isSafe(method),
       let url = args["url"]?.string.flatMap({ ParsedURL($0) })
@@ -50,13 +53,13 @@ package struct WriteCollisions {
     let decoded = String(decoding: PercentEncoding.decoded(Array(url.path.utf8), plusIsSpace: false), as: UTF8.self)
     let appendsName = args["body_file"]?["append_name"]?.bool == true
     let isNamed = decoded.hasSuffix("/") && appendsName || decoded.hasSuffix("/" + name)
-    // A converter such as Apache Tika takes every file at one URL, and the job is after its responses.
+    // A converter such as Apache Tika accepts every file at one URL, and the job wants only its responses.
     guard isNamed || (args["save"] ?? args["extract"] ?? args["each"] ?? args["markdown"]) == nil else { return nil }
     let headers = args["headers"]?.mapChildren { Self.contentHeaders.contains($0.lowercased()) ? .null : $1 }
     let destination = [args["url"], args["query"], args["auth"], headers, isNamed ? .string(String(name)) : nil]
     guard Self.collides([.string(path)], at: destination, in: &files) else { return nil }
     let fix = appendsName && !isNamed ? "end the URL with / to append each file's name" : "give each row its own URL"
-    // Only `-T` says that the URL names a file. Any other body may be a chunk that the server appends.
+    // Only curl's `-T` option implies that the URL names a file. Any other body may be a chunk that the server appends.
     let isGuess = !isNamed && (!appendsName || showsResponses)
     let cause = "\(path) \(isGuess ? "may" : "would") replace another file that is PUT to the same URL; \(fix)"
     return Collision(failure: CheckFailure([.sharedUploadURL], cause), isGuess: isGuess)
@@ -66,7 +69,7 @@ package struct WriteCollisions {
     let headers = args["headers"]?.members ?? []
     guard let (name, value) = headers.first(where: { role(of: $0.key.string) == .key }), value.bytes.count > 2
     else { return nil }
-    // Providers keep the keys of each account apart.
+    // Providers scope idempotency keys to an account.
     let account = headers.filter { role(of: $0.key.string) == .credential }.map(\.value)
     let request = ([.method, .url, .query] + RequestContent.names).map { args[$0.text] }
     let key = [value, .string(url.origin), args["auth"]] + account
@@ -76,7 +79,7 @@ package struct WriteCollisions {
       "different requests have the \(name.string) \(value.text.prefix(100)), so the server "
       + "\(collidesAtURL ? "would" : "may") perform only the first; take the key from a unique column, or let "
       + "`run --idempotency-header \(name.string)` generate it"
-    // Many servers keep the keys of each URL apart.
+    // Many servers scope idempotency keys to a URL.
     return Collision(failure: CheckFailure([.sharedIdempotencyKey], cause), isGuess: !collidesAtURL)
   }
 

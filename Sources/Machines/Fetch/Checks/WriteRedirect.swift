@@ -36,7 +36,8 @@ package enum WriteRedirect: Equatable, Sendable {
     }
   }
 
-  /// Whether an HTML form without files could have sent it. Their handlers often respond 301 where they mean 303.
+  /// Whether an HTML form without files could have sent the request. Form handlers often respond 301 where they mean
+  /// 303.
   private static func isForm(_ request: FetchRequest) -> Bool {
     guard request.fileBody == nil else { return false }
     guard let body = request.body, !body.isEmpty else { return true }
@@ -44,7 +45,7 @@ package enum WriteRedirect: Equatable, Sendable {
     if type.hasPrefix("multipart/form-data") {
       return body.count <= examinedBytes && body.firstRange(of: "; filename=".utf8) == nil
     }
-    // `-d` labels JSON as a form.
+    // curl's `-d` option labels even JSON as a form.
     return ["application/x-www-form-urlencoded", "text/plain"].contains(where: type.hasPrefix)
       && !"{[".utf8.contains(body[0])
   }

@@ -26,7 +26,7 @@ package struct BashWords {
     return true
   }
 
-  /// False at the end.
+  /// Skips whitespace, comments and line continuations. Returns false at the end of the command.
   private mutating func skipToWord() -> Bool {
     while true {
       rest = rest.drop { $0 <= 0x20 }
@@ -80,7 +80,7 @@ package struct BashWords {
     append(byte)
   }
 
-  /// After a backslash in `$'…'`.
+  /// Reads the escape sequence that follows a backslash in `$'…'`.
   private mutating func readEscape() {
     if let first = rest.first, let byte = Self.escapes[Unicode.Scalar(first)] {
       rest.removeFirst()

@@ -2,7 +2,8 @@ import Digests
 import HTTP
 import JSON
 
-/// The body that curl's `--data` options and `--json` make. Cells are encoded for the body's format.
+/// The request body that curl's `--data` options and `--json` produce. It may contain `{{placeholders}}`, which are
+/// later filled with cells (values from a row of the input file), encoded for the body's format.
 struct CurlData {
   static let formType = "application/x-www-form-urlencoded"
 
@@ -54,7 +55,7 @@ struct CurlData {
     return ("body", .string(isForm ? Self.form(text) : text.text))
   }
 
-  /// For `--get`.
+  /// Returns the data as a query string, for `--get`.
   func query() throws(CurlError) -> String {
     guard file == nil, let text = String(validating: bytes, as: UTF8.self) else {
       throw CurlError("--get cannot put a file or binary data into the URL")
@@ -84,7 +85,8 @@ struct CurlData {
     }.joined(separator: "&")
   }
 
-  /// A placeholder outside a string becomes a typed value. Nil if the result is invalid, or has one in a key.
+  /// Parses the text as a JSON template, in which a placeholder outside a string becomes a typed value. Returns nil if
+  /// the result is invalid, or has a placeholder in a key.
   private static func json(_ text: OptionText) -> JSONValue? {
     var (json, isInString, isEscaped, stringHasPlaceholder) = ("", false, false, false)
     for token in text.tokens {

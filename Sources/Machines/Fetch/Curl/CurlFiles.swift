@@ -1,11 +1,12 @@
 import JSON
 
-/// The files that curl options name.
+/// The files that curl options refer to. A curl command becomes a task template, which is filled in once for each row
+/// of the input file.
 package struct CurlFiles {
   /// A file that every row sends as its body, or as a text or JSON part.
   package struct ConstantBody: Sendable {
     package let path: String
-    /// JSON or XML, by its media type or its name.
+    /// Whether the file is JSON or XML, judging by its media type or its name.
     package let isData: Bool
 
     init(_ path: String, type: String?) {
@@ -16,14 +17,15 @@ package struct CurlFiles {
     }
   }
 
-  /// Those that tasks upload.
+  /// The paths of the files that tasks upload.
   package private(set) var paths: [OptionText] = []
   package private(set) var constantBodies: [ConstantBody] = []
   /// Reads a file whose content becomes part of the template.
   let contents: (String) throws(CurlError) -> [UInt8]
   private let store: String?
 
-  /// - Parameter store: the readable store that has the uploads, if there is one.
+  /// - Parameter store: the name of the readable store (a directory that nodes may read) that contains the files to
+  ///   upload, if there is one.
   package init(store: String?, contents: @escaping (String) throws(CurlError) -> [UInt8]) {
     (self.store, self.contents) = (store, contents)
   }

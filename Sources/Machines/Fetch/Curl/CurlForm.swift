@@ -1,6 +1,6 @@
 import JSON
 
-/// The arguments `form` and `files` that curl's `--form` options make.
+/// Translates curl's `--form` options into the `form` and `files` arguments of an `http` task.
 struct CurlForm {
   private static let attributes = ["type", "filename", "headers", "encoder"]
 
@@ -55,7 +55,7 @@ struct CurlForm {
     }
   }
 
-  /// `value;type=…;filename=…`
+  /// Splits text of the form `value;type=…;filename=…` into the value and its attributes.
   private static func split(_ text: OptionText) throws(CurlError) -> (OptionText, [String: String]) {
     var rest = text.trimmed.tokens
     let value = word(&rest)
@@ -73,7 +73,7 @@ struct CurlForm {
     return attributes.lazy.compactMap { name in text.after(name + "=").map { (name, $0) } }.first
   }
 
-  /// Up to the next attribute, and without the double quotes around it.
+  /// Consumes the text up to the next attribute, and returns it without surrounding double quotes.
   private static func word(_ rest: inout ArraySlice<OptionText.Token>) -> OptionText {
     let (quote, backslash) = (OptionText.Token.scalar("\""), OptionText.Token.scalar("\\"))
     var (inside, tail) = ([OptionText.Token](), rest.first == quote ? rest.dropFirst() : [])

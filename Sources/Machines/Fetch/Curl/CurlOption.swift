@@ -14,7 +14,7 @@ package struct CurlOption {
   private static let toggles: Set = [
     "digest", "get", "globoff", "head", "http1.1", "http2", "http2-prior-knowledge", "insecure",
   ]
-  /// They concern curl's terminal output, or ask for what every task does.
+  /// Options that only affect curl's terminal output, or that request behavior that every task has anyway.
   private static let ignored: Set = [
     "basic", "compressed", "fail", "fail-with-body", "include", "location", "no-buffer", "no-progress-meter",
     "show-error", "silent", "verbose",

@@ -3,7 +3,8 @@ package import JSON
 
 /// Translates curl options into a partial `http` task with placeholders.
 package struct CurlRequest {
-  /// They describe the browser's cache, and would make other rows succeed with an empty 304.
+  /// These conditional headers describe the browser's cache, and would make the requests for other input rows succeed
+  /// with an empty 304.
   private static let validators = ["if-none-match", "if-modified-since"]
 
   /// The arguments that the options state, without the headers.
@@ -15,7 +16,7 @@ package struct CurlRequest {
   private var timeout: Double?
   private let options: [CurlOption]
 
-  /// - Parameter contentType: one that is set elsewhere, and wins.
+  /// - Parameter contentType: a content type that is set outside the curl options, and overrides theirs.
   package init(_ options: [CurlOption], contentType: String?, files: inout CurlFiles) throws(CurlError) {
     self.options = options
     try readURL()
@@ -77,7 +78,7 @@ package struct CurlRequest {
     set("url", .string(url.prefix { $0 != "?" }.contains("://") || url.hasPrefix("{{") ? url : "http://" + url))
   }
 
-  /// `Name;` is an empty header, and `Name:` is none.
+  /// As in curl, `Name;` sends an empty header, and `Name:` suppresses the header.
   private mutating func add(header text: String) throws(CurlError) {
     guard !text.hasPrefix(":") else { return }
     let name = String(text.prefix { $0 != ":" && $0 != ";" })

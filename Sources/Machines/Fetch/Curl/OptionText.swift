@@ -1,12 +1,13 @@
 /// The value of a curl option, in which each `{{placeholder}}` is one token.
 ///
-/// Options are parsed before cells are filled in, so neither a cell nor a heading can act as curl's syntax.
+/// Placeholders are later filled with cells from a row of the input file. Options are parsed before that, so neither a
+/// cell nor a column name can act as curl's syntax.
 package struct OptionText {
   enum Token: Equatable {
     case scalar(Unicode.Scalar)
-    /// `\{{`
+    /// Escaped literal braces: `\{{`.
     case braces
-    /// Without its braces.
+    /// The text between a placeholder's braces.
     case placeholder(String)
 
     var isPlaceholder: Bool { if case .placeholder = self { true } else { false } }
@@ -19,7 +20,8 @@ package struct OptionText {
       }
     }
 
-    /// Adds a function to a placeholder that does not end with it or with one of the `alternatives`.
+    /// Returns the token's text. A placeholder gets `|function` appended, unless it already ends with that function or
+    /// with one of the `alternatives`.
     func applying(_ function: String, unless alternatives: String...) -> String {
       guard case .placeholder(let inside) = self else { return text }
       let last = inside.split(separator: "|").dropFirst().last?.filter { $0 != " " }
@@ -53,19 +55,19 @@ package struct OptionText {
 
   var text: String { tokens.map(\.text).joined() }
   package var hasPlaceholders: Bool { tokens.contains(where: \.isPlaceholder) }
-  /// What precedes the first placeholder, and what follows the last, without escapes.
+  /// The unescaped text before the first placeholder, and after the last one.
   package var literalPrefix: String { Self.literal(tokens.prefix { !$0.isPlaceholder }) }
   package var literalSuffix: String { Self.literal(tokens.reversed().prefix { !$0.isPlaceholder }.reversed()) }
 
   var trimmed: OptionText { OptionText(tokens: tokens.drop { if case .scalar(..." ") = $0 { true } else { false } }) }
 
-  /// Nil unless it begins with `prefix`.
+  /// Returns the text after `prefix`, or nil if the text does not begin with `prefix`.
   func after(_ prefix: String) -> OptionText? {
     let prefix = prefix.unicodeScalars.map(Token.scalar)
     return tokens.starts(with: prefix) ? OptionText(tokens: tokens.dropFirst(prefix.count)) : nil
   }
 
-  /// At the first separator; nil if there is none.
+  /// Splits the text at the first separator. Returns nil if there is none.
   func cut(at separator: Unicode.Scalar) -> (before: OptionText, after: OptionText)? {
     tokens.firstIndex(of: .scalar(separator)).map {
       (OptionText(tokens: tokens[..<$0]), OptionText(tokens: tokens[($0 + 1)...]))

@@ -2,7 +2,8 @@ import HTML
 import JSON
 import Messages
 
-/// A page on which selectors exceed a limit.
+/// The error thrown when selectors exceed a limit on a page: the number of matches, the output size, or the work
+/// budget, which is counted in steps.
 package struct SelectionTooLarge: Error {
   package let message: String
 
@@ -13,11 +14,13 @@ package struct SelectionTooLarge: Error {
   init(outOfStepsAt pointer: String) { self.init(pointer, "takes too many steps on this page") }
 }
 
-/// One member of `extract`.
+/// One member of the `extract` argument of an `http` task: a field name, and the selector that finds the field's value
+/// on a page.
 struct ExtractedField<Compiled: Sendable>: Sendable {
   let name: String
   let isList: Bool
   let selector: Compiled
+  /// The JSON Pointer of this member in the task's arguments, for error messages.
   let pointer: String
 
   static func all(in argument: Argument, compile: (Argument) throws(ArgumentError) -> Compiled) throws(ArgumentError)
@@ -47,7 +50,7 @@ struct ExtractedField<Compiled: Sendable>: Sendable {
     Argument(.null, at: pointer).invalid("collides with another field of the value; use a name such as page_\(name)")
   }
 
-  /// How many values to look for. One more than a list may have shows that there are too many.
+  /// How many values to look for. A list looks for one more than its maximum, to detect that there are too many.
   var limit: Int { isList ? FetchLimits.extractedValues + 1 : 1 }
 
   /// - Parameters:

@@ -2,14 +2,15 @@ package import HTML
 import JSON
 import Messages
 
-/// The argument `extract` of `http`: fields of the value, selected from the page by CSS selectors.
+/// The `extract` argument of an `http` task: fields of the task's result value, selected from the page by CSS
+/// selectors. A `work` parameter is the remaining work budget, which bounds the CPU time per page.
 package struct FieldSelectors: Sendable {
   package static let reservedNames = [
     "status", "url", "http_version", "headers", "body", "body_base64", "json", "bytes", "timing_ms",
   ]
 
   private let fields: [ExtractedField<Selector>]
-  /// If false, the start of a page may decide all fields.
+  /// If false, parsing only the start of a page may be enough to find all fields.
   package let needsWholePage: Bool
   let hasURLs: Bool
 
@@ -27,7 +28,7 @@ package struct FieldSelectors: Sendable {
     if let field = fields.first(where: { names.contains($0.name) }) { throw field.collision }
   }
 
-  /// Whether each field has its match in the tree of a page's start.
+  /// Whether every field has a match in `start`, the tree of the first part of a page.
   package func areDecided(by start: HTMLDocument, work: inout Int) -> Bool {
     fields.allSatisfy { $0.selector.values(in: start, limit: 1, work: &work)?.isEmpty == false }
   }

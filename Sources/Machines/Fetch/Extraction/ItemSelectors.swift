@@ -2,11 +2,13 @@ import HTML
 import JSON
 import Messages
 
-/// The argument `each` of `http`, with an `extract` that is relative to each of its matches.
+/// The `each` argument of an `http` task, together with `extract`. Each element that `each` matches becomes an item,
+/// whose fields `extract` selects relative to that element. A `work` parameter is the remaining work budget, which
+/// bounds the CPU time per page.
 package struct ItemSelectors: Sendable {
-  /// The member of the value that lists the items.
+  /// The member of the task's result value that lists the items.
   package static let field = "items"
-  /// The one field of an item without `extract`.
+  /// The name of an item's only field if the task has no `extract`.
   private static let defaultField = "text"
   static let defaultFields = Argument(.object { $0.member(defaultField, "::text") }, at: FetchArgument.each.pointer)
 

@@ -2,9 +2,12 @@ import HTML
 import JSON
 import Messages
 
-/// The argument `each` with `::json()`: the items are the elements of an array, and their fields are JSON pointers.
+/// The `each` argument of an `http` task when its selector has `::json()`. The items to extract are then the elements
+/// of a JSON array in the page, and their fields are JSON pointers. A `work` parameter is the remaining work budget,
+/// which bounds the CPU time per page.
 ///
-/// JSON-LD writes a single value without its array. So any other value counts as an array of one, and null as empty.
+/// JSON-LD omits the array around a single value, so a value that is not an array counts as an array of one, and null
+/// as an empty array.
 package struct JSONItemSelectors: Sendable {
   /// Without `extract`, an item has the whole element.
   static let defaultFields = Argument(.object { $0.member("value", "/") }, at: FetchArgument.each.pointer)

@@ -2,9 +2,9 @@ package import HTML
 import JSON
 import Messages
 
-/// The argument `follow` of `http`: the only links that a crawl follows.
+/// The `follow` argument of an `http` task: CSS selectors for the only links that a crawl follows.
 package struct LinkSelectors: Sendable {
-  /// The member of a page's value that says for each selector whether it has a link to another page.
+  /// The member of a page's result value that says, for each selector, whether it matched a link to another page.
   package static let field = "follow_matches"
 
   private let selectors: [Selector]
@@ -21,7 +21,7 @@ package struct LinkSelectors: Sendable {
     }
   }
 
-  /// For each selector, its links.
+  /// Returns the links that each selector matches. `work` is the work budget, which bounds the CPU time.
   package func links(in document: HTMLDocument, work: Int) throws(SelectionTooLarge) -> [[PageLinks.Link]] {
     var work = work
     return try selectors.map { selector throws(SelectionTooLarge) in

@@ -4,9 +4,10 @@ import Messages
 
 /// The argument `markdown` of `http`: true for a page's main content, or a CSS selector that chooses the content.
 package final class MarkdownArgument: Sendable {
-  /// The member of the value.
+  /// The name of the member in the task's result value.
   package static let field = "markdown"
-  /// Each byte of the result is a step, so this also bounds its size.
+  /// The work budget for one conversion, in steps. Each byte of output costs a step, so this also bounds the output
+  /// size.
   package static let steps = 128 << 20
 
   private let selector: Selector?

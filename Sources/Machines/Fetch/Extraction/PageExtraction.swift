@@ -2,7 +2,8 @@ package import HTML
 package import JSON
 import Messages
 
-/// A task's compiled `extract` and `each`.
+/// The compiled `extract` and `each` arguments of an `http` task, which select data from a page for the task's result
+/// value. `extract` alone selects fields. With `each`, every match becomes an item that has those fields.
 package indirect enum PageExtraction: Sendable {
   case fields(FieldSelectors)
   case items(ItemSelectors)
@@ -13,7 +14,7 @@ package indirect enum PageExtraction: Sendable {
 
   package var hasItems: Bool { fields == nil }
 
-  /// The most steps on one page.
+  /// The work budget for one page, in steps, which bounds the CPU time.
   package var steps: Int { hasItems ? FetchLimits.itemSteps : FetchLimits.selectorSteps }
 
   package var hasURLs: Bool {
@@ -24,7 +25,7 @@ package indirect enum PageExtraction: Sendable {
     }
   }
 
-  /// An object with the members for the value.
+  /// Returns an object with the members to add to the task's result value.
   package func select(from trees: inout PageTrees, pageBytes: Int, work: Int, resolve: URLResolver)
     throws(SelectionTooLarge) -> JSONValue
   {

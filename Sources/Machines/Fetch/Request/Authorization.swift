@@ -2,7 +2,7 @@ import Digests
 import JSON
 import Messages
 
-/// `auth`: who asks. What it holds is never said in a message.
+/// The `auth` argument of an `http` task. Error messages never include its credentials.
 package enum Authorization: Sendable {
   /// The value of the `Authorization` header.
   case header(String)

@@ -1,17 +1,18 @@
 import JSON
 import Messages
 
-/// Which statuses of an answer are a success: `"<400"`, `200`, `"200-299"`, or a list of such.
+/// The response statuses that count as success: `"<400"`, `200`, `"200-299"`, or a list of these.
 package struct ExpectedStatus: Sendable, Equatable {
   private var ranges: [ClosedRange<Int>]
 
   package static let all = ExpectedStatus(ranges: [0...999])
   package static let belowErrors = ExpectedStatus(ranges: [0...399])
-  /// A dead link is something that a crawl finds, and no failure.
+  /// The default for crawls. A dead link is a finding of the crawl, not a failure.
   package static let crawled = ExpectedStatus(ranges: [0...399, 404...404, 410...410])
-  /// Any other status leaves open whether a resource exists, such as robots.txt.
+  /// The statuses that show whether a resource, such as robots.txt, exists.
   package static let definite = ExpectedStatus(ranges: [0...428, 430...499])
-  /// With these, another site refuses a program or a load, and leaves open whether a link is dead. 999 is LinkedIn's.
+  /// The statuses with which another site rejects a bot or sheds load, so they do not show whether a link is dead.
+  /// LinkedIn uses 999.
   package static let refusals = ExpectedStatus(ranges: [400...403, 405...409, 411...499, 503...504, 600...999])
 
   private init(ranges: [ClosedRange<Int>]) { self.ranges = ranges }

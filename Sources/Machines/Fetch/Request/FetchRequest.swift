@@ -12,21 +12,22 @@ package struct FetchRequest: Sendable {
   package var method = "GET"
   package var headers = HTTPHeaders()
   package var body: [UInt8]?
-  /// In place of `body`.
+  /// A body that is streamed from files, used instead of `body`.
   package var fileBody: FileBody?
   /// A scheme that takes more than a fixed header.
   package var authorization: Authorization?
-  /// Their own domains and paths decide where these cookies go, so `removeCredentials` leaves them.
+  /// The cookies of a login. Their own domains and paths decide where they are sent, so `removeCredentials` leaves
+  /// them.
   package var login: LoginCookies?
-  /// Whether a crawl or a listing keeps the cookies that its site sets.
+  /// Whether a crawl or a paginated listing keeps the cookies that its site sets.
   package var keepsCookies = true
   package var expected = ExpectedStatus.belowErrors
-  /// Nil leaves the limit to the attempt.
+  /// If nil, only the attempt's timeout applies.
   package var timeout: Duration?
   package var idleTimeout: Duration?
   package var followsRedirects = true
   package var maxRedirects = 10
-  /// Of the part of the decompressed body that is kept in memory.
+  /// The limit for the part of the decompressed body that is kept in memory.
   package var maxBodyBytes = FetchLimits.defaultBodyBytes
   package var proxy: String?
   package var verifiesTLS = true
@@ -34,26 +35,28 @@ package struct FetchRequest: Sendable {
   package var authorities: String?
   package var clientCertificate: String?
   package var version: Version?
-  /// Whether redirects use the strict `CredentialScope`.
+  /// Whether redirects use the strict `CredentialScope` (the policy for which origins may receive the request's
+  /// credentials).
   package var hasStrictScope = false
-  /// For a URL that a public site has chosen.
+  /// SSRF protection, set for a URL that came from a public site.
   package var forbidsPrivateAddresses = false
-  /// The same for the redirects that follow a public address.
+  /// Whether redirects may not lead to a private address once the request has reached a public one.
   package var staysPublic = false
-  /// A page of a listing, which may advance a cursor at the server although it is a GET.
+  /// Whether this requests a page of a paginated listing, which may advance a cursor at the server although it is a
+  /// GET.
   package var isPage = false
   package var ignoredChecks = CheckSet()
-  /// Nil also for a request that the cache cannot serve.
+  /// The response cache settings. Nil if the task has none, or if the cache cannot serve this request.
   package var cache: CacheArgument?
-  /// A 404 or 410 is a success if the cache shows that the resource has existed.
+  /// Whether a 404 or 410 counts as success if the cache shows that the resource once existed.
   package var acceptsRemoval = false
 
   package var url: String { target.url }
   package var host: String { target.host }
-  /// For messages.
+  /// The method and the URL without credentials, for messages.
   package var summary: String { "\(method) \(URLTarget.forPeople(url))" }
 
-  /// For a URL that a response chose, outside the `CredentialScope`.
+  /// Call this when the URL came from a response and is outside the `CredentialScope`.
   package mutating func removeCredentials() {
     CredentialScope(isStrict: true).removeCredentials(from: &headers, hasProxy: proxy != nil)
     (authorization, clientCertificate) = (nil, nil)

@@ -1,7 +1,8 @@
 import Digests
 package import HTTP
 
-/// A request body with stored files, which the node streams.
+/// A request body that includes files, which the node streams from its readable stores (directories that tasks may
+/// read).
 package indirect enum FileBody: Sendable {
   package enum Segment: Sendable {
     case bytes([UInt8])
@@ -14,7 +15,7 @@ package indirect enum FileBody: Sendable {
   case raw(StoredFile)
   case multipart(MultipartForm)
 
-  /// - Parameter boundary: random, because nothing has searched the files for it.
+  /// - Parameter boundary: the multipart boundary. It must be random, because the files are not searched for it.
   package func segments(boundary: String, headers: inout HTTPHeaders) -> [Segment] {
     switch self {
     case .raw(let file): [.file(file)]

@@ -3,9 +3,11 @@ import Messages
 
 /// `application/x-www-form-urlencoded`, as the URL Standard (WHATWG), section 5.2, writes it.
 package enum FormBody {
-  /// Names and values of an object of texts, numbers and booleans; a list gives its name several times.
+  /// Returns the names and values of an object of strings, numbers and booleans. A list repeats its name for each
+  /// element.
   ///
-  /// - Parameter isQuery: null stands for nothing there, and for an empty value in a form.
+  /// - Parameter isQuery: whether the pairs are for a URL's query, where null omits the pair. In a form, null is an
+  ///   empty value.
   static func pairs(
     _ argument: Argument, isQuery: Bool = false
   ) throws(ArgumentError) -> [(name: String, value: String)] {

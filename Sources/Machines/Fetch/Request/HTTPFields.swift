@@ -2,14 +2,16 @@ import HTTP
 import JSON
 import Messages
 
-/// Methods and header fields from arguments: what HTTP cannot carry is refused before anything is sent.
+/// Parses the method and the headers from a task's arguments. Anything that HTTP cannot carry is rejected before a
+/// request is sent.
 package enum HTTPFields {
-  /// What a field is to the client, which says itself how a message is framed, and whether the connection lives on.
+  /// How the HTTP client treats a header that the user sets: it sends the header, drops it as redundant, or rejects it,
+  /// because the client itself controls message framing and connection reuse.
   package enum Role { case sent, implied, theClients }
 
   package static func role(of name: String, _ value: String) -> Role {
     switch name.lowercased() {
-    // Browsers send it, and people copy what browsers send.
+    // `Connection: keep-alive` is accepted because users copy it from browsers.
     case "connection": value.lowercased() == "keep-alive" ? .implied : .theClients
     case "content-length", "transfer-encoding": .theClients
     default: .sent
@@ -27,7 +29,7 @@ package enum HTTPFields {
     return method.uppercased()
   }
 
-  /// An object of texts; a list of texts sends the field several times, and null does not send it.
+  /// Parses an object of strings. A list sends the header several times, and null omits it.
   static func headers(_ argument: Argument) throws(ArgumentError) -> HTTPHeaders {
     var headers = HTTPHeaders()
     for (name, argument) in try argument.members() where !argument.value.isNull {

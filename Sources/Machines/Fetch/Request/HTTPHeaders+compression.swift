@@ -1,8 +1,9 @@
 package import HTTP
 
 extension HTTPHeaders {
-  /// Whether the client may ask for compression and decompress the response: unless the request accepts only
-  /// `identity`. The client chooses the codings, because users copy this header from browsers.
+  /// Whether the client may ask for compression and decompress the response. False if the request has a range or
+  /// accepts only `identity`. The client chooses the codings itself, because users copy `Accept-Encoding` from
+  /// browsers.
   package var acceptCompression: Bool {
     if isEmpty { return true }
     // A range of a compressed body cannot be decompressed.

@@ -13,17 +13,18 @@ package final class LoginCookies: Sendable {
   private static let advice = "For name=value, use a Cookie header"
 
   package let cookies: [StoredCookie]
-  /// Keeps the saved files of different users apart.
+  /// Identifies the account, so that the saved files of different users stay separate.
   package let account: String?
   /// The pages that the login went through until it sent the password. A lost login leads back to one of them.
   package let formURLs: [String]
-  /// Whether a password field says nothing on this site, because a logged-in page has had one.
+  /// Whether a page had a password field even when logged in. On such a site, a password field does not indicate a lost
+  /// login.
   package let hasFormEverywhere: Bool
   /// A page that was requested with the login and had no password field. It shows whether the login still works.
   package let landingURL: String?
-  /// That page has opened a second time, right after the login.
+  /// Whether a second request for `landingURL`, right after the login, succeeded too.
   package let landingOpensAgain: Bool
-  /// Differs for each login.
+  /// A hash of the cookie values, which differs for each login.
   package let identity: OnceKey
 
   package init(
@@ -96,7 +97,8 @@ package final class LoginCookies: Sendable {
   /// The cookies whose values are to be masked. Masking `en`, `true` or a user's name would corrupt the results.
   package var tokens: [StoredCookie] { cookies.filter { Self.isToken(name: $0.name, value: $0.value) } }
 
-  /// The same for a value that the site has set since. A random value under a new name may be the id of a page.
+  /// Whether a cookie value that the site has set since the login must be masked too. A random value under a new name
+  /// is not enough, because it may be the id of a page.
   package func isRenewedToken(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
     guard !cookies.contains(where: { $0.value == value }) else { return false }
     let isKnown = cookies.contains { $0.name == name }
@@ -107,7 +109,7 @@ package final class LoginCookies: Sendable {
     isCredential(name: name, value: value) || value.first != UInt8(ascii: "/") && ParameterRole.isRandom(value)
   }
 
-  /// Judges by the name, as in `sessionid` or `csrftoken`.
+  /// Whether the cookie's name, such as `sessionid` or `csrftoken`, indicates a credential.
   package static func isCredential(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
     // `cookie_consent` and `cookietest` name no credential.
     value.count >= shortestNamedToken && CredentialName(name) != .unrelated

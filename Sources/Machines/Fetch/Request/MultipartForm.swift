@@ -2,8 +2,8 @@ import Digests
 import HTTP
 import Messages
 
-/// `multipart/form-data` (RFC 7578), its names written as browsers do (HTML standard, section 4.10.21.8): UTF-8 as it
-/// is, and of what would end a name its percent code.
+/// A `multipart/form-data` body (RFC 7578). Names are encoded as browsers do (HTML standard, section 4.10.21.8): UTF-8
+/// is left unchanged, and quotes and line breaks are percent-encoded.
 package struct MultipartForm: Sendable {
   private let fields: [(name: String, value: String)]
   private let files: [UploadedFile]
@@ -18,7 +18,7 @@ package struct MultipartForm: Sendable {
     }
     let form = MultipartForm(fields: fields, files: files, type: type)
     for case .file in files.map(\.content) { return request.fileBody = .multipart(form) }
-    // The content cannot contain its own hash.
+    // The content's hash is a safe boundary, because the content cannot contain its own hash.
     let hash = Digest.sha256(fields.flatMap { $0.value.utf8 } + files.flatMap(\.content.inlineBytes))
     request.body = form.segments(boundary: String(hash.prefix(32)), headers: &request.headers).first?.inlineBytes
   }
@@ -49,7 +49,8 @@ package struct MultipartForm: Sendable {
     return segments + [.bytes(bytes)]
   }
 
-  /// One in the headers wins. Users often set the media type by hand and leave the boundary out.
+  /// Returns the boundary in the `Content-Type` header, or else adds `proposed` to that header. Users often set the
+  /// media type by hand and leave the boundary out.
   private func boundary(_ proposed: String, _ headers: inout HTTPHeaders) -> String {
     if let own = type["boundary"], !own.isEmpty { return own }
     let parameters = type.parameters.filter { $0.name != "boundary" } + [Query.Item(name: "boundary", value: proposed)]
@@ -57,7 +58,8 @@ package struct MultipartForm: Sendable {
     return proposed
   }
 
-  /// - Parameter lineEnd: what every line end in it becomes first; a file's name keeps its own.
+  /// - Parameter lineEnd: if not nil, every line break is normalized to CRLF before it is percent-encoded. Nil for a
+  ///   file name, which keeps its line breaks.
   private static func quoted(_ name: String, lineEnd: String?) -> String {
     var quoted = ""
     for character in name {

@@ -21,7 +21,8 @@ package struct OAuthCredentials: Hashable, Sendable {
   /// All but `params`.
   package static let textFields = requiredFields + ["scope"]
   private static let maximumParameters = 64
-  /// Every node sends the grant again for each token, and a provider may revoke one of these when it is reused.
+  /// These grants are rejected, because every node sends the grant again for each token, and a provider may revoke them
+  /// when they are reused.
   private static let singleUseGrants = ["authorization_code", "refresh_token"]
 
   package let url: String
@@ -46,8 +47,8 @@ package struct OAuthCredentials: Hashable, Sendable {
     parameters = try member("params").map(Self.parameters) ?? []
   }
 
-  /// Whose data the tokens give access to, since a parameter may select a tenant or a user. It survives the rotation
-  /// of a secret.
+  /// Identifies whose data the tokens give access to. It includes the parameters, which may select a tenant or a user,
+  /// but no secrets, so it stays the same when a secret is rotated.
   package var account: String { id + parameters.filter { !$0.isSecret }.map { "\n\($0.name)=\($0.value)" }.joined() }
 
   private static func parameters(_ argument: Argument) throws(ArgumentError) -> [Parameter] {

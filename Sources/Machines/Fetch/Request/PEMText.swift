@@ -2,8 +2,9 @@ import Digests
 import HTTP
 import Messages
 
-/// Certificates and keys in an argument, as far as they can be checked before a connection needs them. They come out in
-/// the lines that OpenSSL wants, however the text has lost its own: in an environment's variable, or a folded document.
+/// Validates PEM certificates and keys in a task argument, as far as is possible before a connection uses them. It also
+/// restores the line breaks that OpenSSL requires, which the text may have lost in an environment variable or a folded
+/// document.
 enum PEMText {
   private struct Block {
     let label: String
@@ -55,7 +56,8 @@ enum PEMText {
       let (label, content) = (String(rest[..<labelEnd.lowerBound]), rest[labelEnd.upperBound..<end.lowerBound])
       if content.contains("ENCRYPTED") { throw encrypted(argument) }
       let block = Block(label: label, bytes: Base64Text.bytes(content.utf8) ?? [])
-      // A sequence, as both kinds are. Others stand beside them: what curve a key has, or how it may be used.
+      // Certificates and keys are DER sequences (tag 0x30). Other blocks, such as a key's curve parameters or usage,
+      // need not be.
       guard block.bytes.first == 0x30 || !(block.isCertificate || block.isKey) else {
         throw argument.invalid("has corrupt data in PEM block \(blocks.count + 1)")
       }

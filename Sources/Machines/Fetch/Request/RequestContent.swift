@@ -2,8 +2,8 @@ import HTTP
 import JSON
 import Messages
 
-/// What a request carries, from the arguments that say it: `body`, `body_base64`, `body_file`, `json`, `form`, or
-/// `files`, which a `form` may go with.
+/// Builds a request's body from the task argument that specifies it: `body`, `body_base64`, `body_file`, `json`, `form`
+/// or `files`. Only `form` and `files` can be combined.
 struct RequestContent {
   static let names: [FetchArgument] = [.body, .bodyBase64, .bodyFile, .json, .form, .files]
 
@@ -37,7 +37,7 @@ struct RequestContent {
     }
   }
 
-  /// A media type that the headers name wins.
+  /// Sets the request's body. A `Content-Type` that is already in the headers takes precedence.
   func write(into request: inout FetchRequest) throws(ArgumentError) {
     guard !given.isEmpty else { return }
     if given.contains(.files) { return try MultipartForm.write(fields, files, into: &request) }

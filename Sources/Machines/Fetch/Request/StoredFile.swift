@@ -2,12 +2,13 @@ import Flow
 package import JSON
 import Messages
 
-/// A file in one of a node's readable stores: `body_file`, or the `file` of one of `files`.
+/// A file to upload from one of a node's readable stores (named directories that tasks may read). It comes from the
+/// `body_file` argument, or from the `file` member of an element of `files`.
 package struct StoredFile: Sendable {
   package let store: String
   /// Validated by the store.
   package let path: String
-  /// That of its argument.
+  /// The JSON Pointer of the argument that names the file, for error messages.
   package let pointer: String
 
   /// - Parameter others: further members, which the caller reads.
@@ -26,13 +27,13 @@ package struct StoredFile: Sendable {
     (self.store, self.path, pointer) = (store, path, argument.pointer)
   }
 
-  /// The well-formed ones in the arguments of a request.
+  /// Returns the well-formed file references in the arguments of a request.
   package static func all(in request: JSONValue) -> [StoredFile] {
     let values = [request["body_file"]] + (request["files"]?.elements ?? []).map { $0["file"] }
     return values.compactMap { $0.flatMap { try? StoredFile(Argument($0), others: ["append_name"]) } }
   }
 
-  /// The well-formed ones in an `http` task, or in all requests of a flow.
+  /// Returns the well-formed file references in an `http` task, or in all requests of a flow (a multi-step task).
   package static func all(inTask task: JSONValue) -> [StoredFile] {
     guard task.bytes.firstMatch(of: keySuffix) != nil, let kind = FetchKind(task: task), let args = task["args"] else {
       return []

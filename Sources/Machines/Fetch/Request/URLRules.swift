@@ -23,7 +23,7 @@ package struct URLRules: Sendable {
     if let host = text.withUTF8({ PlainURL.authority(of: $0.span) }) { return URLTarget(url: text, host: host) }
     let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
     guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.invalid(Self.form) }
-    // Browsers take what follows for the host; here, a variable was empty.
+    // Browsers would treat the path of `http:///path` as the host, but here it means that a variable was empty.
     guard !rest.starts(with: ":///".utf8) else { throw argument.invalid("\(Self.form): the host is missing") }
     do { return try parseTarget(text) } catch { throw argument.invalid("\(Self.form): \(error.text)") }
   }

@@ -8,7 +8,7 @@ package struct URLTarget: Sendable {
 
   package init(url: String, host: String) { (self.url, self.host) = (url, host) }
 
-  /// The URL with more in its query, whose names and values are encoded whole.
+  /// Returns the URL with these parameters appended to its query. Their names and values are fully percent-encoded.
   package static func adding(_ query: [(name: String, value: String)], to url: String) -> String {
     guard !query.isEmpty else { return url }
     let end = url.firstIndex(of: "#") ?? url.endIndex
@@ -17,7 +17,7 @@ package struct URLTarget: Sendable {
     return url[..<end] + separator + added + url[end...]
   }
 
-  /// Changes nothing unless the path is empty or ends in a slash.
+  /// Appends `name` to the URL's path, but only if the path is empty or ends in a slash.
   mutating func appendToDirectory(_ name: String) {
     let base = url.prefix { $0 != "?" && $0 != "#" }
     let hasPath = base.count { $0 == "/" } > 2
@@ -25,7 +25,8 @@ package struct URLTarget: Sendable {
     url = "\(base)\(hasPath ? "" : "/")\(PercentEncoding.encoded(name))\(url[base.endIndex...])"
   }
 
-  /// The URL for messages: in front of an `@` may be a password, and a token behind a `?`.
+  /// Returns the URL for use in messages, without the user info, query and fragment, which may contain a password or a
+  /// token.
   package static func forPeople(_ url: String) -> String {
     let bare = url.prefix { $0 != "?" && $0 != "#" }
     guard let slashes = bare.firstRange(of: "://") else { return String(bare) }

@@ -3,7 +3,8 @@ import HTTP
 import JSON
 import Messages
 
-/// One of `files`: what a browser would send for a chosen file.
+/// One element of the `files` argument of an `http` task: a part of a multipart form, as a browser would send it for a
+/// chosen file.
 struct UploadedFile {
   static let names = ["name", "filename", "type", "text", "base64", "file"]
   /// The extensions that curl knows.
@@ -13,7 +14,7 @@ struct UploadedFile {
   ]
 
   let name: String
-  /// Empty for a part that is no file to the server, such as a JSON document among them.
+  /// Empty for a part that the server should not treat as a file, such as a JSON document sent along with the files.
   let filename: String
   /// Empty for a part without `Content-Type`.
   let type: String
@@ -44,7 +45,7 @@ struct UploadedFile {
       return
     }
     self.type = try type.string()
-    // A line end in it would begin a field of its own.
+    // A line break in the type would inject another header.
     guard self.type.isEmpty || MediaType(self.type) != nil, HTTPHeaders.isValidValue(self.type) else {
       throw type.invalid("must be a media type such as image/png")
     }
@@ -60,8 +61,8 @@ struct UploadedFile {
   }
 }
 
-/// Bytes in an argument, as people have them: with the line ends that `base64 FILE` puts in, without the padding that
-/// some leave off, or in the alphabet for URLs.
+/// A lenient Base64 decoder for task arguments. It accepts the line breaks that `base64 FILE` inserts, missing padding,
+/// and the URL-safe alphabet.
 enum Base64Text {
   static func bytes(_ argument: Argument) throws(ArgumentError) -> [UInt8] {
     guard let bytes = bytes(try argument.string().utf8) else { throw argument.invalid("must be Base64") }

@@ -1,5 +1,6 @@
+/// User documentation for each argument of the `http` task.
 extension FetchArgument {
-  /// For the schema, and for `ignareo help tasks http`.
+  /// The argument's description and an example value, for the JSON Schema and for `ignareo help tasks http`.
   var prose: (description: String, example: String) {
     switch self {
     case .url: ("the request URL, http:// or https://", #""https://shop.example/items/42""#)

@@ -24,7 +24,8 @@ package enum FetchSchema {
     }
   }
 
-  /// Two arguments, of which one excludes the other; null is a value for `json` alone.
+  /// Writes a schema that matches when both of these mutually exclusive arguments are set. Null counts as set only for
+  /// `json`.
   private static func write(together bodies: [FetchArgument], into schema: inout JSONWriter) {
     schema.member("required", bodies.map(\.text))
     schema.object("properties") { properties in
@@ -34,7 +35,8 @@ package enum FetchSchema {
     }
   }
 
-  /// Null counts as absent, but for `json`. Only `FetchCompiler` refuses the client's own headers.
+  /// Returns the schema of one argument. Null counts as absent, except for `json`. Headers that the HTTP client manages
+  /// are rejected only by `FetchCompiler`, not by the schema.
   private static func text(of name: FetchArgument) -> String {
     switch name {
     case .url: #"{"type":"string","pattern":"^[^!-~]*[Hh][Tt][Tt][Pp][Ss]?://[^/?#]"}"#
@@ -101,7 +103,7 @@ package enum FetchSchema {
     + #""additionalProperties":false,"anyOf":[{"type":"null"},{"oneOf":[{"required":["basic"]},"#
     + #"{"required":["digest"]},{"required":["bearer"]},{"required":["oauth2"]}]}]}"#
 
-  /// The last of its `properties`, and the rest of its schema.
+  /// A schema fragment for a stored file: the last entries of `properties`, and the keywords that follow it.
   private static let storedFile =
     #""store":{"type":"string"},"path":{"type":"string"}},"required":["store","path"],"additionalProperties":false"#
 

@@ -2,7 +2,8 @@ import Flow
 package import JSON
 import Messages
 
-/// JSON Schema (2020-12) of a flow's arguments.
+/// JSON Schema (2020-12) of the arguments of a flow, which is a task that runs a sequence of steps, such as HTTP
+/// requests.
 package enum FlowSchema {
   package static let value: JSONValue = .object { schema in
     schema.member("type", "object")
@@ -38,14 +39,15 @@ package enum FlowSchema {
     }
   }
 
-  /// Where the beginning is filled in, only the running flow knows it.
+  /// A URL with a placeholder is accepted without a scheme, because its beginning may be known only when the flow runs.
   private static let url = #"{"type":"string","pattern":"^([Hh][Tt][Tt][Pp][Ss]?://|.*\\{\\{)"}"#
 
   private static let name = #"{"type":"string","pattern":"^[A-Za-z_][A-Za-z0-9_-]*$"}"#
 
   private static let verbs = ["get", "post", "put", "patch", "delete", "head"]
 
-  /// A verb with the URL, the name of the answer, and the fields of `http`, each of which may be filled in.
+  /// Writes the schema of a request step: a verb with the URL, a variable name for the response, and the arguments of
+  /// `http`, each of which may be a placeholder.
   private static func writeRequest(into writer: inout JSONWriter) {
     writer.object { request in
       request.member("type", "object")
@@ -126,7 +128,7 @@ package enum FlowSchema {
 
   private static let conditions = ##"{"type":"array","minItems":1,"items":{"$ref":"#/$defs/condition"}}"##
 
-  /// A string that is one substitution, and becomes a value of any type.
+  /// A string that consists of a single placeholder, and so may become a value of any type.
   private static let filled = compact(
     ##"""
     {"type":"string","pattern":"^\\{\\{[^{}]+\\}\\}$",
@@ -136,7 +138,7 @@ package enum FlowSchema {
   private static let seconds =
     ##"{"anyOf":[{"type":"number","minimum":0,"maximum":2592000},{"$ref":"#/$defs/filled"}]}"##
 
-  /// On one line: it is shown in the lines of NDJSON too.
+  /// Removes line breaks, because the schema is also printed as a line of NDJSON.
   private static func compact(_ text: String) -> String {
     String(decoding: text.utf8.filter { $0 != 0x0a }, as: UTF8.self)
   }

@@ -6,19 +6,21 @@ package import Messages
 ///
 /// The bounds change only in `share`, `didSend` and `observe`. `notBefore` can move in either direction.
 package struct AdaptiveLimit: Sendable {
-  /// The circumstances under which a request was sent.
+  /// Records the conditions under which a request was sent. `didSend` returns it, and the caller passes it to
+  /// `observe`.
   package struct Ticket: Sendable {
     let sequence: Int
-    /// On all nodes, and including the request itself.
+    /// The requests in flight on all nodes, including this request.
     let inFlight: Int
     /// The part of `inFlight` that is certain. Other nodes report late that their requests have ended.
     let localInFlight: Int
     let sentAt: Instant
   }
 
-  /// Longer than the longest retry backoff.
+  /// How long the state of an idle host is kept. This is longer than the longest retry backoff.
   private static let retention = Duration.seconds(60)
 
+  /// The user's limit, which the adaptive bounds never exceed.
   package var ceiling: TaskLimit
   private var window = LatencyWindow()
   private var overload = OverloadLimit()
@@ -39,7 +41,7 @@ package struct AdaptiveLimit: Sendable {
     return min(ceiling.concurrency ?? .max, spacing.concurrency, max(learned, ramp.guess))
   }
 
-  /// When time alone raises `concurrency`.
+  /// The next time at which `concurrency` rises without any new event.
   var nextIncrease: Instant? { ramp.nextIncrease }
 
   @inline(__always)
@@ -59,7 +61,8 @@ package struct AdaptiveLimit: Sendable {
 
   func healthCheck(after url: UInt64) -> HealthCheck? { breaker.needsHealthCheck(after: url) ? check : nil }
 
-  /// Each node learns by itself, so it must not mistake the other nodes' share for a weaker host.
+  /// Updates whether this node holds the host's lease (the right to use its limit, which one node has at a time), and
+  /// the other nodes' load. Each node learns by itself, so it must not mistake that load for a weaker host.
   ///
   /// - Parameter elsewhere: requests in flight on other nodes.
   mutating func share(hasLease: Bool, elsewhere: Int, at now: Instant) {

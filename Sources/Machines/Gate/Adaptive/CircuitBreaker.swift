@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Detects that a host is down, paces the probes, and decides which failures do not count as attempts.
+/// Detects that a host is down, paces the probes (requests that test whether it is back), and decides which failures
+/// are excused, which means that they do not count as attempts. URLs are identified by their hashes.
 struct CircuitBreaker: Sendable {
   private enum State {
     /// The host never responded, or its outage timed out. Tasks fail without waiting.
@@ -30,14 +31,15 @@ struct CircuitBreaker: Sendable {
   private var healthyAt = Instant.zero
   /// The URL of the last probe, if that got an error status.
   private var refusedProbe: UInt64?
-  /// URLs that began to fail since anything but a health check got a response.
+  /// The number of URLs that began to fail since the last response, not counting responses to health checks (requests
+  /// for a URL that has worked before).
   private var newFailures = 0
 
   var isClosed: Bool { if case .closed = state { true } else { false } }
   var nextProbe: Instant? { if case .open(_, let next) = state { next } else { nil } }
 
-  /// Overrides the other concurrency bounds. The timeouts of a dead host overlap, or its tasks would take hours to
-  /// fail.
+  /// If not nil, overrides the other concurrency bounds. An unreachable host gets a growing concurrency so that its
+  /// timeouts overlap, or its tasks would take hours to fail.
   var concurrency: Int? {
     switch state {
     case .unreachable(let failures): Int(LatencyWindow.initialSize) << min(2 * failures, 9)
@@ -113,7 +115,8 @@ struct CircuitBreaker: Sendable {
     state = .open(since: since, nextProbe: min(now + delay, since + timeout))
   }
 
-  /// False if the URL is known or the table is full. Evicting instead would excuse the same URLs forever.
+  /// Records a URL's first failure. Returns false if the URL is known or the table is full. Evicting entries instead
+  /// would excuse the same URLs forever.
   private mutating func remember(_ url: UInt64, at now: Instant) -> Bool {
     guard firstFailures[url] == nil else { return false }
     if firstFailures.count >= Self.rememberedURLs {

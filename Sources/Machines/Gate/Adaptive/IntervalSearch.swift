@@ -1,7 +1,7 @@
 import Clockwork
 
-/// Searches for the shortest interval between requests that a host accepts. Probes get bolder while they succeed, and
-/// smaller and rarer while they fail. Times are in seconds.
+/// Searches for the shortest interval between requests that a host accepts, by probing (trying a shorter interval).
+/// Probes take larger steps while they succeed, and become smaller and rarer while they fail. Times are in seconds.
 struct IntervalSearch: Sendable {
   private static let firstInterval = 0.125
   private static let smallestStep = 0.04
@@ -10,14 +10,14 @@ struct IntervalSearch: Sendable {
   private static let timerLateness = 0.003
 
   private(set) var interval: Double
-  /// What a failed probe returns to.
+  /// The last interval that the host accepted. A failed probe returns to it.
   private var accepted: Double?
   private var shortestAccepted = Double.infinity
   /// Requests that were sent before this say nothing about `interval`.
   private var changedAt: Instant
   /// The fraction by which the next probe shortens the interval.
   private var step = 0.2
-  /// Successes between two probes.
+  /// The number of successes required between two probes.
   private var patience = 1
   private var successesSinceProbe = 0
   private var successesSinceRefusal = 0
@@ -30,7 +30,7 @@ struct IntervalSearch: Sendable {
   /// Longer intervals have not stopped the refusals, so they have another cause.
   var hasFailed: Bool { interval > 2 * shortestAccepted }
 
-  /// - Parameter gap: since the previous request, which was not refused.
+  /// - Parameter gap: the time since the previous request, which was not refused.
   mutating func recordSuccess(gap: Double, sentAt: Instant, at now: Instant) {
     successesSinceRefusal += 1
     guard sentAt >= changedAt, gap <= 1.2 * interval + Self.timerLateness else { return }
@@ -44,7 +44,7 @@ struct IntervalSearch: Sendable {
     shortestAccepted = min(shortestAccepted, gap)
   }
 
-  /// - Parameter gap: to the nearest request that was not refused.
+  /// - Parameter gap: the time to the nearest request that was not refused.
   mutating func recordRefusal(gap: Double, sentAt: Instant, at now: Instant) {
     guard sentAt >= changedAt else { return }
     let successes = exchange(&successesSinceRefusal, with: 0)

@@ -3,9 +3,10 @@ import Clockwork
 /// A concurrency limit that doubles every round trip until requests queue at the host, and then keeps latency within
 /// about twice its unloaded value.
 ///
-/// Latencies are compared as logarithms and less their standard error, so that outliers and noise do not look like
-/// a queue.
+/// Latencies are compared as logarithms, minus their standard error, so that outliers and noise do not look like a
+/// queue.
 struct LatencyWindow: Sendable {
+  /// Statistics of the latency samples between two adjustments of the window.
   private struct Round {
     var count = 0.0
     var sum = 0.0
@@ -32,7 +33,7 @@ struct LatencyWindow: Sendable {
   private static let toleranceMilliseconds = 20.0
 
   private var window = initialSize
-  /// What each response adds to the window.
+  /// How much each response adds to the window.
   private var growth = 1.0
   private var round = Round()
   private var variance: Double?
@@ -47,15 +48,15 @@ struct LatencyWindow: Sendable {
 
   mutating func restart() { (window, growth, round, congested) = (Self.initialSize, 1, Round(), nil) }
 
-  /// - Parameter inFlight: when the request was sent.
+  /// - Parameter inFlight: the number of requests that were in flight when this request was sent.
   mutating func record(_ latency: Duration, inFlight: Int, sequence: Int) {
     let load = Double(inFlight)
-    // An unused window proves nothing.
+    // The window grows to only about twice the load, because an unused window proves nothing about the host.
     window = min(window + growth, max(window, 2 * load + 2), Self.maximumSize)
-    // Sent before the last decrease.
+    // Ignores a request that was sent before the last decrease.
     guard load <= window + 1 else { return }
     let milliseconds = max(0, latency.inMilliseconds) + Self.toleranceMilliseconds
-    // Within 0.09 of the binary logarithm.
+    // Approximates the binary logarithm to within 0.09.
     let sample = Double(milliseconds.exponent) + milliseconds.significand - 1
     // The fastest responses arrive first. Without those that they overtook, the baseline would be too low.
     if latency >= SlowHostRamp.slowLatency, let base = baseline, sequence < base.lastSequence {

@@ -1,6 +1,6 @@
 /// Distinguishes overload from the errors that a host returns at any load, with a cumulative sum (CUSUM) test.
 struct OverloadDetector: Sendable {
-  /// After so many decreases in a row that did not stop the errors, load is not their cause.
+  /// After this many consecutive decreases of the limit that did not stop the errors, load is not their cause.
   private static let futileDecreases = 4
   private static let maximumBackground = 0.4
 
@@ -20,7 +20,7 @@ struct OverloadDetector: Sendable {
 
   /// Returns whether the host is overloaded.
   ///
-  /// - Parameter isExplicit: the host asked for less, so one error is enough.
+  /// - Parameter isExplicit: whether the host asked for fewer requests, in which case one error is enough.
   mutating func recordError(isExplicit: Bool, inFlight: Int) -> Bool {
     futile.errors += 1
     recentErrorRate = 0.998 * recentErrorRate + 0.002

@@ -1,7 +1,8 @@
 import Clockwork
 
-/// The bounds that overload errors impose. A bound drops to what the host was seen to accept, stays near that for a
-/// while, and then rises ever faster, like the window of CUBIC (RFC 9438).
+/// The concurrency and rate bounds that a host's overload errors impose. A bound drops to the load that the host was
+/// seen to accept, stays near that for a while, and then rises ever faster, like the window of CUBIC (RFC 9438). A
+/// probe is such a rise above the accepted load.
 struct OverloadLimit: Sendable {
   enum Signal {
     /// The host asks for fewer requests, usually because it limits their rate.
@@ -10,9 +11,9 @@ struct OverloadLimit: Sendable {
     case tooMany
   }
 
-  /// Successes between two probes above a bound. A failed probe costs about three errors, hence 1%.
+  /// The number of successes between two probes. A failed probe costs about three errors, so 1% of requests fail.
   private static let probeInterval = 300.0
-  /// At low rates, that many successes would take too long.
+  /// The maximum time between two probes. At low rates, `probeInterval` successes would take too long.
   private static let probeSeconds = 180.0
   private static let minimumRate = 0.2
   /// A host that refuses everything must not make its tasks last for days.
@@ -35,8 +36,10 @@ struct OverloadLimit: Sendable {
   private var refusals = RefusalClassifier()
   /// Whether the host's 429 responses come from a rate limiter.
   private var limitsRate = false
-  /// Since errors last began. A host's rate limiter is empty at both ends, so the quotient is its rate.
+  /// Counted since errors last began. The host's rate limiter is exhausted at both ends of a cycle, so successes
+  /// divided by seconds is its rate.
   private var cycle = (successes: 0.0, seconds: 0.0)
+  /// Successes per second in the last cycle.
   private var goodput = 0.0
   /// The successes on which `goodput` is based.
   private var evidence = 0.0
@@ -83,12 +86,13 @@ struct OverloadLimit: Sendable {
       (acceptedConcurrency, cycle, progress, hasRecovered) = (concurrency, (0, 0), 0, false)
       decreasedAt = now
     }
-    // One collapse may be a restart or a run of broken URLs. Errors soon after it suggest a rate limiter that says 503.
+    // One collapse may be a restart or a run of broken URLs. Errors soon after it suggest a rate limiter that responds
+    // with 503.
     if signal == .tooFast && limitsRate || hasCollapsed {
       if isCurrent || ratePerSecond == nil { decreaseRate(isOnset: isOnset, isExplicit: signal == .tooFast, at: now) }
       return false
     }
-    // Each refused request gives up its slot, which leaves as many as the host accepted.
+    // Each refused request removes one slot, which leaves as many slots as the host accepted requests.
     acceptedConcurrency = max(0, min(acceptedConcurrency ?? .max, inFlight) - 1)
     decreasedAt = now
     return acceptedConcurrency == 0

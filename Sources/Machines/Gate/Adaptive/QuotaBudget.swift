@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Spends the quotas that a host announces, and waits for the reset of one that is used up.
+/// Tracks the quotas that a host announces in its rate-limit headers, and delays requests until the reset of a quota
+/// that is used up. Requests are identified by their sequence numbers.
 struct QuotaBudget: Sendable {
   private struct Account {
     let id: UInt64
@@ -13,7 +14,7 @@ struct QuotaBudget: Sendable {
     var resetAt: Instant
     /// The first request after the reset, whose response says what is available.
     var probe: Int?
-    /// Decaying sums. Their quotient is the cost of a request, which for tokens no header states.
+    /// Exponentially decaying sums. Their quotient is the cost of a request, which no header states for a token quota.
     var spent = 0.0
     var requests = 0.0
 
@@ -34,7 +35,8 @@ struct QuotaBudget: Sendable {
 
   var isEmpty: Bool { accounts.isEmpty }
 
-  /// Another node may have spent what was left, so one request has to find out before the others follow.
+  /// Call when this node takes over the host from another node. That node may have spent the remaining quota, so one
+  /// request must learn the balance before the others follow.
   mutating func distrustBalances(_ traffic: Traffic, at now: Instant) {
     for index in accounts.indices where accounts[index].affordableRequests(traffic) >= 1 {
       (accounts[index].remaining, accounts[index].resetAt, accounts[index].concurrentThrough) = (0, now, traffic.sent)
@@ -70,7 +72,7 @@ struct QuotaBudget: Sendable {
         accounts.append(report)
       }
     }
-    // The host no longer announces these.
+    // Drops a quota that was missing from the response to its probe, because the host no longer announces it.
     if !accounts.isEmpty { accounts.removeAll { $0.probe.map { $0 <= sequence } ?? false } }
   }
 

@@ -1,7 +1,7 @@
 /// Decides whether a host's 429 responses limit the request rate or the concurrency.
 ///
-/// Concurrency is assumed first. No rate keeps a fixed number of workers busy without overrunning them, and a rate
-/// limiter soon reveals itself: it also refuses at loads that it has accepted.
+/// A concurrency limit is assumed first, because no fixed rate keeps a host's workers busy without overloading them. A
+/// rate limiter soon reveals itself, because it also refuses requests at a concurrency that it has accepted before.
 struct RefusalClassifier: Sendable {
   /// The most requests in flight at which one succeeded. Responses in transit make it a little too high.
   private var highestLoad = 0

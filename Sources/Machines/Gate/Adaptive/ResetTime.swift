@@ -3,7 +3,7 @@ import HTTP
 
 /// The formats in which servers say when a quota resets.
 enum ResetTime {
-  /// A later reset is read as this one, so that a wrong header cannot stop a host for longer than `Retry-After` can.
+  /// Later resets are capped at this, so that a wrong header cannot stop a host for longer than `Retry-After` can.
   static let maximumSeconds = 3_600.0
 
   /// Reads seconds from now, Unix seconds or milliseconds, `6m0s`, RFC 3339 and HTTP dates.

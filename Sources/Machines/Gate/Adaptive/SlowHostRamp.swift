@@ -20,7 +20,7 @@ struct SlowHostRamp: Sendable {
   /// The moving average of the time between responses, in seconds.
   private var responseGap = 0.0
   private var lastResponseAt: Instant?
-  /// The highest of the first responses. Load may explain any that is much higher.
+  /// The highest latency among the first responses. A much higher latency may be caused by load.
   private var earlyLatency = slowLatency
   private var isStopped = false
 

@@ -25,7 +25,7 @@ struct SpacingLimit: Sendable {
   /// The latest requests that are in flight or were accepted, oldest first.
   private var recent: [Request] = []
   private var lastSentAt = Instant.zero
-  /// Refusals that a host with a single worker would explain too; nil once it is known to be no such host.
+  /// Counts refusals that a host with a single worker would also explain. Nil once the host is known to have several.
   private var singleWorkerRefusals: Int? = 0
 
   var isPacing: Bool { if case .pacing = state { true } else { false } }
@@ -33,7 +33,8 @@ struct SpacingLimit: Sendable {
   /// Two requests are enough to find out whether the host has a single worker.
   var concurrency: Int { isPacing && singleWorkerRefusals != nil ? 2 : .max }
 
-  /// Unlike a `Pace`, this never makes up for a late start.
+  /// The earliest time for the next request. Unlike an ordinary rate limit (`Pace`), this never makes up for a late
+  /// start.
   var notBefore: Instant {
     if case .pacing(let search) = state { lastSentAt + Duration(secondsClamped: search.interval) } else { .zero }
   }
@@ -89,7 +90,8 @@ struct SpacingLimit: Sendable {
     return isPacing
   }
 
-  /// In either direction, because requests that are sent together arrive in any order.
+  /// The time to the nearest other request, earlier or later, because requests that are sent together arrive in any
+  /// order.
   private func distance(from ticket: AdaptiveLimit.Ticket, to others: some Sequence<Request>) -> Double {
     others.reduce(.infinity) { min($0, abs((ticket.sentAt - $1.sentAt).inSeconds)) }
   }

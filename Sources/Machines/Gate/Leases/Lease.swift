@@ -1,21 +1,25 @@
 import Clockwork
 import Messages
 
-/// The coordinator's side of one key's lease.
+/// The coordinator's state of one lease: the right to use the rate and concurrency limit of a key (a host or a custom
+/// name), which one node holds at a time.
+///
+/// A session is a node's channel to the coordinator. A recall asks the holder to give the lease back. Debt records
+/// recent starts, for which the next holder must wait under the rate limit, and is settled when that wait is over.
 struct Lease: Sendable {
   typealias Session = LeaseTable.Session
 
   private var holder: Session?
   private var recalledAt: Instant?
-  /// First come, first served.
+  /// The sessions that wait for the lease, in order of arrival.
   private var queue: [Session] = []
-  /// Slots that earlier holders still use.
+  /// Concurrency slots that earlier holders still use.
   private var residues: [(session: Session, usage: SlotUsage)] = []
-  /// What the holder knows of them; nil for a holder that was adopted.
+  /// The total of `residues` that was last sent to the holder. Nil for an adopted holder (see `adopt`).
   private var announced: SlotUsage?
   private var debt: [PaceMark] = []
   private var releasedAt = Instant.zero
-  /// The longest interval between starts that any node has named.
+  /// The longest interval between starts that any node has reported.
   private var interval = Duration.zero
   private var settled = Instant.zero
 
@@ -27,8 +31,8 @@ struct Lease: Sendable {
     (releasedAt, settled) = (rest.lastStart, rest.settled)
   }
 
-  /// An unused lease in a thirtieth of the memory. It treats every rate as charged by the last start, which can only
-  /// make the next holder wait longer.
+  /// A compact form of an unused lease, which takes a thirtieth of the memory. It assumes that the last start counted
+  /// against every rate, which can only make the next holder wait longer.
   struct Remainder: Sendable {
     let lastStart: Instant
     let settled: Instant
@@ -38,7 +42,7 @@ struct Lease: Sendable {
     Remainder(lastStart: releasedAt + (.zero - (debt.map(\.age).min() ?? .zero)), settled: settled)
   }
 
-  /// When the lease can be forgotten; nil while a node has anything to do with it.
+  /// When the lease can be forgotten; nil while a node holds it, waits for it or still uses its slots.
   var expiry: Instant? { holder == nil && queue.isEmpty && residues.isEmpty ? settled : nil }
 
   func involves(_ session: Session) -> Bool {
@@ -56,6 +60,8 @@ struct Lease: Sendable {
     if holder != session, !queue.contains(session) { queue.append(session) }
   }
 
+  /// Accepts a node's report that it already holds the lease, from an earlier session or coordinator.
+  ///
   /// - Returns: false if another node holds the lease.
   mutating func adopt(by session: Session, interval: Duration) -> Bool {
     guard holder == nil || holder?.node == session.node else { return false }
@@ -72,7 +78,7 @@ struct Lease: Sendable {
     add(debt, at: now)
   }
 
-  /// Adds to what the next holder has to wait for.
+  /// Adds to the debt that the next holder must wait for.
   mutating func add(_ debt: [PaceMark], at now: Instant) {
     (self.debt, releasedAt) = (agedDebt(at: now) + debt, now)
     for mark in debt {
@@ -86,7 +92,8 @@ struct Lease: Sendable {
     if !usage.isZero, holder != session { residues.append((session, usage)) }
   }
 
-  /// A holder that is lost may have started something at the last moment.
+  /// Removes a session that has ended. A lost holder may have started a request at the last moment, so it leaves the
+  /// maximum debt.
   mutating func remove(_ session: Session, at now: Instant) {
     queue.removeAll { $0 == session }
     setUsage(SlotUsage(), of: session)
@@ -95,7 +102,7 @@ struct Lease: Sendable {
     settled = now + interval
   }
 
-  /// Issues the orders that the current state calls for.
+  /// Sends nodes the orders (grant, recall or slot usage) that the current state requires.
   mutating func advance(_ key: TaskKey, at now: Instant, into effects: inout [LeaseTable.Effect]) {
     if holder == nil, !queue.isEmpty {
       let next = queue.removeFirst()

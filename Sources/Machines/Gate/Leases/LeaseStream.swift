@@ -1,7 +1,7 @@
 import Clockwork
 
-/// One end of a lease session: delivers items once and in order, over messages that may be lost, duplicated or
-/// overtaken.
+/// One end of a lease session, which is the channel over which a coordinator grants a node the use of rate limits. It
+/// delivers items exactly once and in order, over messages that may be lost, duplicated or reordered.
 package struct LeaseStream<Outgoing: Sendable>: Sendable {
   private var unacknowledged = FIFO<Outgoing>()
   /// How many outgoing items the peer has acknowledged.

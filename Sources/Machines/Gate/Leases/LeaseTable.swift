@@ -1,11 +1,14 @@
 package import Clockwork
 package import Messages
 
-/// Decides which node may spend each key's limit.
+/// The coordinator's table of leases. A lease is the right to use the rate and concurrency limit of a key (a host or a
+/// custom name). Nodes send reports, and the table responds with orders, such as a grant or a recall (a request to give
+/// the lease back).
 ///
-/// A lease is exclusive, and rotates among the nodes that want it. Its pacing debt and the slots that earlier holders
-/// still use pass to the next holder, so a handover waits for no running request and exceeds no limit. Splitting a rate
-/// instead would let every node add its own extra request to the same second.
+/// A lease is exclusive, and rotates among the nodes that want it. Its debt (the wait that recent starts still impose)
+/// and the slots that earlier holders still use pass to the next holder, so a handover waits for no running request and
+/// exceeds no limit. Splitting a rate among nodes instead would let every node add its own extra request to the same
+/// second.
 package struct LeaseTable: Sendable {
   /// An ordered, lossless exchange of reports and orders with one node.
   package struct Session: Hashable, Sendable {
@@ -16,7 +19,7 @@ package struct LeaseTable: Sendable {
   package enum Effect: Equatable, Sendable {
     /// For the node's `HostGate`, in order. Discard it if the session has been replaced.
     case order(Session, LeaseOrder)
-    /// The node was silent for the whole term, and its leases are free. It needs a new session.
+    /// The node was silent until its leases expired, so they are free. It needs a new session.
     case expired(Session)
     /// Call `wake` then. Replaces the previous wakeup.
     case wake(Instant)
@@ -27,7 +30,7 @@ package struct LeaseTable: Sendable {
     package let node: Int
     package let heardAt: Instant
 
-    /// When its leases are freed, unless it responds or is found to have ended before.
+    /// When the node's leases are freed, unless it responds or is found to have exited before then.
     package var expiry: Instant { heardAt + GateLimits.expiry }
   }
 
@@ -43,7 +46,7 @@ package struct LeaseTable: Sendable {
   }
 
   private var leases: [TaskKey: Lease] = [:]
-  /// Unused leases whose debt is not settled, once there are too many for a timer each.
+  /// Unused leases that still have debt, in compact form. Used once there are too many leases for a timer each.
   private var remainders: [TaskKey: Lease.Remainder] = [:]
   private var nextSweep = 0
   private var remaindersSettled = Instant.zero
@@ -88,7 +91,7 @@ package struct LeaseTable: Sendable {
     return session
   }
 
-  /// Ends the adoption of existing leases.
+  /// Ends the adoption phase, in which nodes report the leases that they already hold, and starts granting leases.
   package mutating func startGranting(at now: Instant, into effects: inout [Effect]) {
     guard !isGranting else { return }
     isGranting = true
@@ -109,7 +112,7 @@ package struct LeaseTable: Sendable {
         update(key, for: session, at: now, into: &effects) { $0.setUsage(usage, of: session) }
       case .release(let key, let usage, let debt):
         update(key, for: session, at: now, into: &effects) { [isGranting] in
-          // During adoption, earlier holders report the debt that the previous coordinator has taken with it.
+          // During adoption, earlier holders report the debt that was lost with the previous coordinator.
           if !isGranting { $0.add(debt, at: now) }
           $0.release(by: session, debt: debt, at: now)
           $0.setUsage(usage, of: session)

@@ -1,9 +1,11 @@
 import Clockwork
 import Messages
 
-/// Paces a host's requests by its `AdaptiveLimit`. It restricts nothing until it has a ceiling.
+/// Paces a host's requests by its `AdaptiveLimit`, which learns the load that the host can take. It restricts nothing
+/// until it has a ceiling (the user's limit). Both steps of a request are paced: its admission, which gives it a
+/// concurrency slot, and its start.
 struct AdaptivePacer: Sendable {
-  /// At most one. The value is large and most keys have none, so it is stored out of line.
+  /// Has at most one element. The array stores the limit out of line, because it is large and most hosts have none.
   private var limit: [AdaptiveLimit] = []
   private var admissions = Pace()
   private var starts = Pace()
@@ -56,7 +58,7 @@ struct AdaptivePacer: Sendable {
     admissions.charge(rate, earliest: waitingSince, at: now)
   }
 
-  /// A start that is repeated because it went stale keeps its ticket.
+  /// Records a start. A request whose earlier start expired unused keeps its ticket, so that it is not counted twice.
   mutating func start(_ ticket: inout AdaptiveLimit.Ticket?, timeoutSeconds: Float, at now: Instant) {
     if let rate = ratePerSecond { starts.charge(rate, earliest: .zero, at: now) } else { starts.advance(to: now) }
     if ticket == nil { ticket = update { $0.didSend(timeoutSeconds: Double(timeoutSeconds), at: now) } }

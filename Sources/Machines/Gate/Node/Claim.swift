@@ -1,14 +1,16 @@
 package import Messages
 
-/// One task or request at the gate. It passes in two steps: admission gives it a concurrency slot and lets it look for
-/// a connection or worker process; the start lets it act. Both are paced, so no delay in between causes a burst.
+/// One task or request at the `HostGate`, which enforces rate and concurrency limits for each key (a host or a custom
+/// name). A claim passes the gate in two steps. Admission gives it a concurrency slot and lets it look for a connection
+/// or worker process, and the start lets it act. Both steps are paced, so no delay in between causes a burst.
 package struct Claim: Hashable, Sendable {
   /// A key's tasks and its requests are counted separately.
   package enum Scope: Sendable { case task, request }
 
-  /// What a claim is subject to, and its position in the queue.
+  /// The limit that applies to a claim, and its position in the queue.
   package struct Terms: Equatable, Sendable {
-    /// An empty limit needs no lease, and obeys only pauses.
+    /// With an empty limit, the claim needs no lease (the coordinator's grant to use the key's limit), and waits only
+    /// for a `Retry-After`.
     package var limit: TaskLimit
     /// Higher goes first.
     package var priority: Int

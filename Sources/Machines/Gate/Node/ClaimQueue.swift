@@ -1,6 +1,7 @@
 import Clockwork
 
-/// Claims waiting for one step, by priority and then by arrival. Any of them can leave in amortized logarithmic time.
+/// A queue of claims (tasks or requests that wait for a rate or concurrency limit), ordered by priority and then by
+/// arrival. Any entry can be removed in amortized logarithmic time.
 struct ClaimQueue: Sendable {
   struct Entry: Comparable, Sendable {
     let priority: Int
@@ -14,10 +15,10 @@ struct ClaimQueue: Sendable {
     }
   }
 
-  /// Kept outside the heap, because most queues never hold more and then allocate nothing.
+  /// Kept outside the heap, because most queues never hold more than one entry and then allocate nothing.
   private(set) var first: Entry?
   private var rest = MinHeap<Entry>()
-  /// Entries of `rest` that have left.
+  /// Entries that were removed from the queue but are still in `rest`.
   private var removed = MinHeap<Entry>()
   private(set) var count = 0
 

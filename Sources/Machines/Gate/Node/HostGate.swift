@@ -1,7 +1,11 @@
 package import Clockwork
 package import Messages
 
-/// Enforces one coordinator's limits on one node.
+/// Enforces one coordinator's rate and concurrency limits on one node, for each key (a host or a custom name).
+///
+/// A claim is one task or request at the gate. The node may use a key's limit only while it holds the key's lease,
+/// which the coordinator grants to one node at a time. The lease carries debt: the wait that recent starts still
+/// impose.
 ///
 /// A task or request calls `enter`, waits for `.resume`, finds its connection or process, calls `start`, waits for
 /// `.resume` again, acts, and calls `leave`. A step that need not wait is resumed by the call that asked for it.
@@ -21,7 +25,7 @@ package struct HostGate: Sendable {
   /// Outside the dictionary, which would move these large values on every rehash and removal.
   private var gates: [KeyGate] = []
   private var vacancies: [Int] = []
-  /// The entry of `indices` that was used last: a task takes five steps at one key.
+  /// Caches the entry of `indices` that was used last, because a task makes five calls with the same key.
   private var latest: (key: TaskKey, index: Int)?
   private var timers = Timers<TaskKey>()
   private var lastID = 0
@@ -79,7 +83,7 @@ package struct HostGate: Sendable {
 
   package func pausedUntil(_ key: TaskKey) -> Instant { existingIndex(of: key).map { gates[$0].pausedUntil } ?? .zero }
 
-  /// Why the key's waiting claims wait.
+  /// Returns why the key's queued claims are waiting.
   package func holdReason(_ key: TaskKey, at now: Instant) -> HoldReason {
     indices[key].map { gates[$0].holdReason(at: now) } ?? .limit
   }
@@ -89,7 +93,8 @@ package struct HostGate: Sendable {
     existingIndex(of: key).flatMap { gates[$0].hostHold(under: limit, at: now) }
   }
 
-  /// What the task should request next, after its failure was excused.
+  /// Returns the URL that the task should request to test whether the host is up, after a failure that was attributed
+  /// to an outage.
   package func healthCheck(_ key: TaskKey, after url: UInt64, at now: Instant) -> HealthCheck? {
     indices[key].flatMap { gates[$0].healthCheck(after: url, at: now) }
   }
@@ -114,7 +119,8 @@ package struct HostGate: Sendable {
     for key in sortedKeys { update(key, at: now, into: &effects) { _ in } }
   }
 
-  /// Opens a session by reporting all state. The caller discards the reports of the previous session.
+  /// Opens a new lease session with the coordinator by reporting all state. The caller discards the reports of the
+  /// previous session.
   package mutating func resync(at now: Instant, into effects: inout [Effect]) {
     for key in sortedKeys {
       let index = index(of: key)

@@ -1,6 +1,7 @@
 import Clockwork
 
-/// A wait that the host itself has asked for, and that no limit of the user explains.
+/// A wait that the host itself has requested, by `Retry-After` or an exhausted quota, as opposed to one that the user's
+/// limit imposes.
 package struct HostHold: Equatable, Sendable {
   package enum Cause: String, Sendable {
     case retryAfter = "retry_after"

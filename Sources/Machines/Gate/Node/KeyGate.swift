@@ -1,14 +1,19 @@
 import Clockwork
 import Messages
 
-/// Everything a node knows about one host or custom key.
+/// A node's rate and concurrency limiting state for one key (a host or a custom name).
+///
+/// A claim is a task or request under the key's limit. The node may use the limit only while it holds the key's lease,
+/// which the coordinator grants to one node at a time. Debt is the wait that recent starts still impose under a rate
+/// limit. It passes to the next holder, and is settled when the wait is over.
 struct KeyGate: Sendable {
   private let key: TaskKey
   private var tasks = Meter(.task)
   private var requests = Meter(.request)
   private var tenure = Tenure()
+  /// The concurrency slots in use on other nodes.
   private var elsewhere = SlotUsage()
-  /// What the coordinator counts for this node while it does not hold the lease.
+  /// The slot usage that the coordinator counts for this node while the node does not hold the lease.
   private var reportedUsage = SlotUsage()
   /// Whether the node may know of debt that the coordinator does not. Known debt is not reported again: it does not
   /// age in transit, so it would never be settled while the lease circles among nodes that cannot use it.
@@ -31,7 +36,7 @@ struct KeyGate: Sendable {
   }
 
   func hostHold(under limit: TaskLimit, at now: Instant) -> HostHold? {
-    // Only an adaptive limit keeps to a quota.
+    // Only an adaptive limit obeys the host's quota.
     let quotaEnd = limit.isAuto ? requests.quotaAvailableAt : .zero
     let end = max(pausedUntil, quotaEnd)
     return end > now ? HostHold(cause: quotaEnd > pausedUntil ? .quota : .retryAfter, remaining: end - now) : nil
@@ -64,10 +69,10 @@ struct KeyGate: Sendable {
     }
   }
 
-  /// Serves the claims and settles the lease.
+  /// Resumes the claims that the limits allow, and requests or releases the lease as needed.
   ///
-  /// - Parameter isValid: whether the node's leases are within their term.
-  /// - Returns: when to do so again.
+  /// - Parameter isValid: whether the node's leases have not expired.
+  /// - Returns: when to call this again.
   mutating func advance(isValid: Bool, at now: Instant, into effects: inout [HostGate.Effect]) -> Instant {
     idleSince = tasks.isEmpty && requests.isEmpty ? idleSince ?? now : nil
     let (key, effectsBefore) = (key, effects.count)
@@ -97,8 +102,8 @@ struct KeyGate: Sendable {
     return wakeup
   }
 
-  /// When the key can be forgotten; nil while it is in use. A node that can afford it keeps a lease until its debt is
-  /// settled, because there the debt survives a restart of the coordinator.
+  /// When the key can be forgotten; nil while it is in use. Unless the node has too many keys (`isCrowded`), it keeps a
+  /// lease until its debt is settled, because debt on a node survives a restart of the coordinator.
   @inline(__always) func expiry(isCrowded: Bool) -> Instant? {
     guard let idleSince, !tenure.isAsked else { return nil }
     if isCrowded, !requests.isHostDown { return (idleSince + .milliseconds(1)).roundedUp(toNanoseconds: 100_000_000) }

@@ -1,9 +1,14 @@
 import Clockwork
 import Messages
 
-/// Queues and counts either the tasks or the requests of one key.
+/// Queues and counts either the tasks or the requests of one key (a host or a custom name), under their rate and
+/// concurrency limits.
+///
+/// Each is a claim, which passes two steps: admission gives it a concurrency slot, and the start lets it act. Limited
+/// claims need the key's lease, which the coordinator grants to one node at a time. Debt is the wait that recent starts
+/// still impose, and passes from node to node with the lease.
 struct Meter: Sendable {
-  /// What the meter cannot know by itself.
+  /// The state outside the meter that affects whether claims may proceed.
   struct Conditions {
     var hasLease: Bool
     /// Slots in use on other nodes.
@@ -13,9 +18,9 @@ struct Meter: Sendable {
 
   /// What the claims that could not be served are waiting for.
   struct Outlook {
-    /// When time alone lets one go.
+    /// The earliest time at which a claim can proceed without any other event.
     var wakeup = Instant.distantFuture
-    /// When the lease is next of use.
+    /// When a claim next needs the lease.
     var needsLeaseAt = Instant.distantFuture
     var waitsForRemoteSlot = false
   }
@@ -25,7 +30,7 @@ struct Meter: Sendable {
   private struct State {
     var terms: Claim.Terms
     var stage: Stage
-    /// Of its arrival, and later of its admission.
+    /// The time of the claim's arrival, and later of its admission.
     var since: Instant
     var ticket: AdaptiveLimit.Ticket?
   }
@@ -64,7 +69,7 @@ struct Meter: Sendable {
   var isHostDown: Bool { adaptive.isDown }
   var quotaAvailableAt: Instant { adaptive.quotaAvailableAt }
   var slowestRate: Double? { lanes.lazy.compactMap(\.limit.ratePerSecond).min() }
-  /// Until when forgetting the meter would lose something.
+  /// The meter must be kept until this time, or pacing state would be lost.
   var retainUntil: Instant { max(admissionPacer.settled, startPacer.settled, adaptive.retainUntil) }
 
   func healthCheck(after url: UInt64) -> HealthCheck? {
@@ -195,7 +200,7 @@ struct Meter: Sendable {
 
   private func freeSlots(in lane: Int) -> Int {
     let limit = lanes[lane].limit
-    // Claims that wait for their start hold connections; more of them would only hold more.
+    // Claims that wait for their start hold connections, so admitting more would only tie up more connections.
     if let rate = limit.ratePerSecond, lanes[lane].starts.count >= max(2, Int(rate / 4)) { return 0 }
     let adaptiveSlots = adapts(limit) ? adaptive.concurrency - slots : .max
     guard let own = limit.concurrency else { return adaptiveSlots }
@@ -208,7 +213,7 @@ struct Meter: Sendable {
 
   private func due(_ limit: TaskLimit, isStart: Bool, pausedUntil: Instant) -> (Instant, rate: Double?) {
     var due = limit.ratePerSecond.map { isStart ? startPacer.due(at: $0) : admissionPacer.due(at: $0) } ?? .zero
-    // What was admitted has a connection, so it continues through a pause unless its limit is adaptive.
+    // An admitted claim has a connection, so it continues through a pause unless its limit is adaptive.
     if !isStart || adapts(limit) { due = max(due, pausedUntil) }
     guard adapts(limit) else { return (due, limit.ratePerSecond) }
     return (max(due, adaptive.due(isStart: isStart)), adaptive.ratePerSecond ?? limit.ratePerSecond)
@@ -224,7 +229,8 @@ struct Meter: Sendable {
       if adapts(limit) { adaptive.start(&state.ticket, timeoutSeconds: state.terms.timeoutSeconds, at: now) }
       state.stage = .started
     } else {
-      // Only a task's admission sets the schedule. The later steps keep their tolerance, so they rarely wait again.
+      // Only a task's admission sets the schedule. The later steps may be backdated by the full `Pace` tolerance, so
+      // they rarely wait again.
       let earliest = scope == .task ? state.since : .zero
       if let rate = limit.ratePerSecond { admissionPacer.charge(rate, earliest: earliest, at: now) }
       if adapts(limit) { adaptive.admit(waitingSince: state.since, at: now) }

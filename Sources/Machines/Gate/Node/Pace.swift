@@ -20,8 +20,9 @@ struct Pace: Sendable {
 
   mutating func advance(to moment: Instant) { last = max(last ?? moment, moment) }
 
-  /// Up to 20/s it is at most half an interval. The other half is left for delays after the gate, and no second gets
-  /// more than one extra request. It never exceeds 100 ms, which is 1% of ten seconds.
+  /// How far a late start may be backdated. Up to 20/s, this is at most half an interval. The other half is left for
+  /// delays after the rate limiter, so that no second gets more than one extra request. It never exceeds 100 ms, which
+  /// is 1% of ten seconds.
   static func toleranceNanoseconds(_ rate: Double) -> Int64 { Int64(min(1e8, max(5e8 / rate, rate * 1.25e6))) }
 
   /// Rounds up to a grid well inside the tolerance, so one wakeup serves many starts and many keys.

@@ -1,7 +1,11 @@
 import Clockwork
 import Messages
 
-/// All rate limits of one key at one point: each holds by itself, and together they stay within the highest.
+/// All rate limits of one key (a host or a custom name) at one pacing point, such as the admission or the start of a
+/// request. Each rate is enforced by itself, and together they stay within the highest.
+///
+/// Debt is the wait that recent starts still impose, and is settled when that wait is over. It passes to the next node
+/// that holds the key's lease (the right to use its limit).
 struct Pacer: Sendable {
   private let point: PaceMark.Point
   private var total = Pace()
@@ -30,7 +34,7 @@ struct Pacer: Sendable {
     total.charge(paces[0].rate, earliest: earliest, at: now)
   }
 
-  /// When no debt is left.
+  /// The time at which no debt is left.
   var settled: Instant { paces.reduce(.zero) { max($0, $1.pace.due(at: $1.rate)) } + GateLimits.settling }
 
   var hasSeveralRates: Bool { paces.count > 1 }
@@ -49,7 +53,8 @@ struct Pacer: Sendable {
     }
   }
 
-  /// A debt that names no rate comes from a lost holder, which may have used any of them.
+  /// Takes over the debt of the lease's previous holder. A debt that names no rate comes from a lost node, which may
+  /// have used any of the rates.
   mutating func assume(_ debt: [PaceMark], at now: Instant) {
     var (isOwed, namesRates) = (false, false)
     for mark in debt where mark.point == point {

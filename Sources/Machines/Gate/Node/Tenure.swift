@@ -2,11 +2,14 @@ import Clockwork
 import Messages
 
 /// A node's side of one lease: when to ask for it, and when to give it back.
+///
+/// A lease is the right to use the limit of a key (a host or a custom name). The coordinator grants it to one node at a
+/// time, and recalls it when another node wants it. The holder may first finish its time slice.
 struct Tenure: Sendable {
-  /// What the key's claims need the lease for.
+  /// Describes when and why the key's tasks and requests need the lease.
   struct Demand {
     var neededAt: Instant
-    /// Tasks on other nodes use the slots. Those tasks may need the lease to finish.
+    /// Whether tasks on other nodes occupy the concurrency slots. Those tasks may need the lease to finish.
     var waitsForRemoteTask: Bool
     var isConnecting: Bool
   }
@@ -16,10 +19,12 @@ struct Tenure: Sendable {
   private enum Phase { case absent, asked, held, recalled }
 
   private var phase = Phase.absent
-  /// The slice begins when the lease is first of use, which for a slow rate can be long after the grant.
+  /// The end of the time slice. The slice begins when the lease is first needed, which for a slow rate can be long
+  /// after the grant.
   private var sliceEnd: Instant?
   private var asksFrom = Instant.zero
-  /// Varies from grant to grant, so that the same node does not win every start of a slow rate.
+  /// How long before it needs the lease the node asks for it. This varies from grant to grant, so that the same node
+  /// does not win every start of a slow rate.
   private var lead = GateLimits.lead
 
   var isHeld: Bool { phase == .held || phase == .recalled }
@@ -33,10 +38,10 @@ struct Tenure: Sendable {
 
   mutating func recall() { if phase == .held { phase = .recalled } }
 
-  /// A new session knows no earlier request or recall.
+  /// Resets the state for a new session with the coordinator, which knows of no earlier request or recall.
   mutating func resync(isValid: Bool) { phase = isHeld && isValid ? .held : .absent }
 
-  /// - Parameter wakeup: lowered to when the decision may change by time alone.
+  /// - Parameter wakeup: lowered to the time at which the decision may change without any other event.
   mutating func next(_ demand: Demand, at now: Instant, wakeup: inout Instant) -> Step? {
     let isNeeded = demand.neededAt <= now + lead
     if isHeld, sliceEnd == nil, isNeeded || demand.isConnecting { sliceEnd = now + GateLimits.slice }
