@@ -4,13 +4,16 @@ import JSON
 import Loop
 import Net
 
-/// Puts the value of each of a batch's tasks that is ok into a pool, when the journal machine asks for that.
+/// Implements a batch's `results_to` option: adds the value of each successful task to a pool (a named list of items
+/// from which other batches build their tasks). Such a batch is said to feed the pool. The journal's state machine
+/// decides when results are delivered.
 ///
-/// The record that makes items the pool's says up to which result they go: a coordinator that is started again goes on
-/// behind it.
+/// The journal record that adds the items also stores the sequence number of the last delivered result, so a restarted
+/// coordinator resumes after that result.
+///
 /// Guarded by: the loop's thread.
 final class ResultDelivery: @unchecked Sendable {
-  /// Until it ends, which lets go of this.
+  /// Forms a reference cycle with `batch.delivery`, which `endDelivery` breaks.
   private let batch: BatchRecord
   private let book: PoolBook
   let pool: PoolRecord
@@ -19,20 +22,20 @@ final class ResultDelivery: @unchecked Sendable {
     (self.batch, self.pool, self.book) = (batch, pool, book)
   }
 
-  /// Delivers the first of these results.
+  /// Delivers the results with sequence numbers in `seq + 1...last`, or as many as fit in one read.
   func deliver(after seq: Int, through last: Int) {
     let retry = { [self] in retryLater { [self] in deliver(after: seq, through: last) } }
     batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.deliveredBytes) { [self] read in
       guard case .success(let lines) = read else { return retry() }
       let end = lines.last?.seq ?? last
-      // They were durable: what is gone is damaged. A coordinator that starts again runs those tasks anew.
+      // These results were durable, so any that are missing are corrupt. A restarted coordinator reruns their tasks.
       let lost = end - seq - lines.count
       if lost > 0 {
         batch.noteLostResults(lost)
         book.log.error("results_undelivered", ["batch": batch.id.text, "pool": pool.name, "lost": "\(lost)"])
       }
       let good = lines.filter { $0.status == .ok }
-      // A single value may have 64 MiB.
+      // Parse large results off the event loop, because a single value can be 64 MiB.
       BackgroundThread.offloadIfLarge(good.reduce(0) { $0 + $1.bytes.count }, on: book.loop, { Self.values(of: good) })
       {
         [self] in offer($0, through: end, retry)
@@ -47,7 +50,7 @@ final class ResultDelivery: @unchecked Sendable {
   private func offer(_ values: [ArraySlice<UInt8>], through last: Int, _ retry: @escaping () -> Void) {
     guard !values.isEmpty else { return delivered(through: last) }
     guard !pool.intake.isClosed else {
-      // Nobody closes a pool that is fed, but for a coordinator that ended in between.
+      // A pool that is being fed can be closed only if an earlier coordinator stopped partway through.
       book.log.error("results_undelivered", ["batch": batch.id.text, "pool": pool.name, "cause": "it is closed"])
       return delivered(through: batch.resultCount)
     }
@@ -63,9 +66,11 @@ final class ResultDelivery: @unchecked Sendable {
     book.loop.schedule(after: CoordinatorLimits.feedRetry) { [self] in if batch.delivery === self { step() } }
   }
 
-  /// All results are delivered. Closes the pool unless another batch still feeds it, and calls `then`.
+  /// Call this once all results are delivered. Closes the pool unless another batch still feeds it, and then calls
+  /// `then`.
   func finish(_ then: @escaping () -> Void) {
-    // A batch without a good result has fed it, too: the next one shall find it so, also with another coordinator.
+    // A batch without successful results also counts as having fed the pool. An empty addition records that durably,
+    // for later batches and later coordinators.
     if !pool.wasFed {
       pool.intake.add(ItemOffer([], .once, from: .results(of: batch.id, through: batch.resultCount))) { _ in }
       pool.wasFed = true
@@ -83,13 +88,15 @@ final class ResultDelivery: @unchecked Sendable {
   }
 }
 
+/// Tracks which batches feed (deliver their results to) which pools.
 extension PoolBook {
-  /// Batches that put their results into the pool, the oldest first.
+  /// The batches that deliver their results to the pool, oldest first.
   func batches(feeding pool: PoolRecord) -> [UUIDv7] {
     deliveries.filter { $0.value.pool === pool }.map(\.key).sorted()
   }
 
-  /// Why a batch that takes from these pools cannot feed this one; nil where it can.
+  /// Returns the error for a batch that takes items from the pools `sources` and would feed the pool `name`, or nil if
+  /// that is allowed.
   func obstacle(toFeeding name: String, takingFrom sources: [String]) -> Problem? {
     guard !sources.contains(name) else { return .feedsItself(name) }
     guard let pool = self[name], !beginsAnew(pool) else { return nil }
@@ -97,7 +104,7 @@ extension PoolBook {
     return leads(from: pool, to: sources) ? .feedsItself(name) : nil
   }
 
-  /// The pool that is to get the results of a batch which is being submitted.
+  /// Opens and reserves the pool that will receive the results of a batch that is being submitted.
   func claim(resultsTo name: String) throws(Problem) -> PoolRecord {
     renewIfUsedUp(name)
     let pool = try open(name)
@@ -105,16 +112,17 @@ extension PoolBook {
     return pool
   }
 
-  /// The batch feeds it by now, or never will.
+  /// Ends the reservation made by `claim(resultsTo:)`. Call this once the batch feeds the pool, or its submission has
+  /// failed.
   func endClaim(toFeed pool: PoolRecord) {
     pool.feedersToCome -= 1
     guard pool.closesWhenUnfed, pool.feedersToCome == 0, batches(feeding: pool).isEmpty else { return }
     pool.intake.close { _ in }
   }
 
-  /// A pool that batches have fed, and that is used up, begins anew with the next batch that names it: the same two
-  /// batches can be run again tomorrow, whatever became of them today. One that people bring items to stays closed, and
-  /// so do the keys of their calls.
+  /// Removes a pool that batches have fed and that is used up (no batch takes from it, and no items are left), so that
+  /// the next batch that names it gets a fresh pool. The same pair of batches can thus be run again, however the last
+  /// run ended. A pool to which clients have added items with idempotency keys stays closed and keeps those keys.
   func renewIfUsedUp(_ name: String) {
     if let pool = self[name], beginsAnew(pool) { remove(pool) }
   }
@@ -123,7 +131,8 @@ extension PoolBook {
     pool.wasFed && keys[pool.name]?.isEmpty != false && isUsedUp(pool)
   }
 
-  /// Whether what comes into a pool may come back into one of these, over however many batches: none of them would end.
+  /// Whether items in `pool` can reach one of the pools named in `ends`, through any chain of batches. The batches in
+  /// such a cycle would never end.
   private func leads(from pool: PoolRecord, to ends: [String]) -> Bool {
     var (left, seen) = ([pool], Set([pool.id]))
     while let next = left.popLast() {
@@ -135,7 +144,7 @@ extension PoolBook {
     return false
   }
 
-  /// Lets the journal machine deliver the batch's results, if it names a pool for them.
+  /// Sets up the delivery of the batch's results, if the batch names a pool for them.
   func deliverResults(of batch: BatchRecord) {
     guard let target = batch.manifest.resultsTo else { return }
     guard let pool = self[target.name], pool.id == target.pool else {

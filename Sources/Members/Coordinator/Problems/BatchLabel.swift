@@ -1,13 +1,14 @@
 import Batch
 import Clockwork
 
-/// How a problem names a batch, which may have left memory since.
+/// Identifies a batch in a problem report. The values are copied, because the batch may be evicted from memory while
+/// the problem lasts.
 struct BatchLabel {
   let id: UUIDv7
   var name: String?
-  /// The queue's name, if the batch is a segment.
+  /// The queue's name, if the batch is a segment (one of the batches that make up a queue).
   var queue: String?
-  /// The same for all segments of a queue, and otherwise the batch's own ID.
+  /// The queue's ID if the batch is a segment, and otherwise the batch's own ID.
   let owner: UUIDv7
 }
 

@@ -3,23 +3,26 @@ import Clockwork
 import JSON
 import Messages
 
-/// Something that an operator should look at. A cluster may have thousands, so only the listed ones are put into words.
+/// A condition that needs an operator's attention, as listed by `GET /problems`. A cluster can have thousands, so a
+/// message is formatted only when it is needed.
 struct ClusterProblem {
-  /// Stays the same while the problem lasts, whatever its figures do.
+  /// Identifies a problem for as long as it lasts, even when its counts change.
   struct ID: Hashable {
     let cause: ProblemCause
-    /// A hash, which compares much faster than an `AnyHashable`. It differs between processes.
+    /// Distinguishes problems with the same cause. It is a hash value, which compares much faster than an
+    /// `AnyHashable`, and differs between processes.
     let key: Int
   }
 
   enum Subject {
     case cluster
     case member(String)
-    /// The batch with most of the tasks. A segment stands for its queue.
+    /// The batch with the most affected tasks. A segment (one of the batches that make up a queue) is shown as its
+    /// queue.
     case batch(BatchLabel)
     case queue(String, segment: UUIDv7?)
 
-    /// The cluster if there is no such batch.
+    /// Uses `.cluster` if `batch` is nil.
     init(_ batch: BatchLabel?) { self = batch.map { .batch($0) } ?? .cluster }
 
     var text: String {
@@ -34,21 +37,22 @@ struct ClusterProblem {
   let id: ID
   var severity: ProblemSeverity
   let subject: Subject
-  /// The tasks that it affects.
+  /// The number of affected tasks.
   let tasks: Int
-  /// Ranks it among the problems of its cause, the greatest first.
+  /// Orders problems that have the same cause, highest weight first.
   var weight: Int
-  /// The seconds until it is over, if that can be estimated.
+  /// The estimated number of seconds until the problem ends, if known.
   var endsIn: Double?
-  /// The last progress, from which its cause's `escalation` counts.
+  /// When the subject last made progress. The delay before a warning becomes an error (`ProblemCause.escalation`)
+  /// counts from this time.
   var progressAt: Instant?
   private let wording: () -> String
   private let fields: (inout JSONWriter) -> Void
 
   /// - Parameters:
-  ///   - key: tells it from other problems of its cause.
-  ///   - message: what is wrong, and the fix.
-  ///   - fields: writes the members that only its kind has.
+  ///   - key: distinguishes this problem from others with the same cause.
+  ///   - message: what is wrong, and how to fix it.
+  ///   - fields: writes the JSON fields that are specific to this kind of problem.
   init(
     _ cause: ProblemCause, _ severity: ProblemSeverity, of subject: Subject, key: some Hashable = 0, tasks: Int = 0,
     message: @autoclosure @escaping () -> String, fields: @escaping (inout JSONWriter) -> Void = { _ in }
@@ -63,7 +67,7 @@ struct ClusterProblem {
   }
 
   var cause: ProblemCause { id.cause }
-  /// Redacted, because any reader gets it.
+  /// The message with credentials redacted, because every client with read access can see it.
   var message: String { Redactor().text(wording()) }
 
   func write(since: Timestamp, into writer: inout JSONWriter) {
@@ -91,7 +95,7 @@ struct ClusterProblem {
       object.member("queue", ifPresent: batch.queue)
     case .queue(let name, let segment):
       object.member("batch", ifPresent: segment?.text)
-      // A released `top` shows no other field of a kind that it does not know.
+      // For an unknown kind of problem, released versions of `ignareo top` show only the `name` field.
       object.member("name", name)
       object.member("queue", name)
     }

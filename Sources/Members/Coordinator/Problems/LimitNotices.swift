@@ -3,11 +3,12 @@ import Clockwork
 import JSON
 import Messages
 
-/// The keys whose limits hold back the most tasks.
+/// Reports the keys whose rate or concurrency limits hold back the most tasks, as informational entries in the
+/// cluster's problem list. A key identifies a group of tasks that share a limit, such as all requests to one host.
 ///
 /// Guarded by: the loop's thread.
 struct LimitNotices {
-  /// There may be a million keys, so each look examines this many, and again those that were the worst.
+  /// There can be a million keys, so each refresh examines only this many, plus the worst keys of the previous refresh.
   private static let keysPerLook = 2_000
   private static let listed = 3
 
@@ -15,6 +16,7 @@ struct LimitNotices {
   private let registry: BatchBook
   private let keeper: ResultKeeper
   private let keyNames: KeyNames
+  /// The position at which the next refresh continues scanning the keys.
   private var nextKey = 0
   private var worstKeys: [TaskKey] = []
 
@@ -51,11 +53,12 @@ struct LimitNotices {
     return notice
   }
 
-  /// From its rate, and under a concurrency limit from the duration of its tasks.
+  /// Estimates the seconds until the key's backlog is cleared, from its rate limit and, if it has a concurrency limit,
+  /// the typical duration of its tasks.
   private func end(of key: ThrottledKey, at now: Instant) -> Double? {
     let byRate = key.limit.ratePerSecond.map { Double(key.tasks) / $0 }
     guard let slots = key.limit.concurrency else { return byRate }
-    // The batch's other keys may have much quicker tasks.
+    // Use the duration for this key alone, because the batch's other keys may have much faster tasks.
     let usual = keeper.keys.usualTime(of: key.key, at: now)
     return usual.map { max(Double(key.tasks) * $0 / Double(slots), byRate ?? 0) }
   }

@@ -4,12 +4,15 @@ import Gossip
 import JSON
 import Messages
 
-/// The problems of members: their states, their certificates, and a missing standby.
+/// Finds the problems of cluster members (nodes and coordinators): unhealthy nodes, expiring certificates, and a
+/// missing standby coordinator.
 struct MemberProblems {
+  /// A certificate that expires within this time is an error rather than a warning.
   private static let urgentExpiry = Duration.seconds(7 * 86_400)
 
-  /// With each one's `problem` in `/nodes`.
+  /// The dead nodes, each with the `problem` text that `GET /nodes` shows for it.
   private var dead: [(name: String, problem: String?)] = []
+  /// The nodes that the gossip failure detector suspects of being dead.
   private var suspects: [String] = []
   private var faults: [(name: String, problem: NodeProblem)] = []
   private var certificates: [ClusterProblem] = []
@@ -21,7 +24,8 @@ struct MemberProblems {
     var expiring: [(name: String, expiry: CertificateExpiry)] = []
     for member in report.members {
       let problem = report.problem(of: member)
-      // The scheduler and the polls report the other errors. A silent node may be dead, and not yet declared so.
+      // Skip the other errors: the scheduler and the load polls already report them, and an unresponsive node may be
+      // dead but not yet declared dead.
       if let problem, problem.severity == .warning || member.problem != nil { faults.append((member.name, problem)) }
       for expiry in member.meta.expiries where member.isAliveOrSuspect && expiry.expiresSoon(at: time) {
         expiring.append((member.name, expiry))
@@ -40,7 +44,7 @@ struct MemberProblems {
     let tasks = Dictionary(inDoubt.map { ($0.name, $0.tasks) }, uniquingKeysWith: +)
     var named: Set<String> = []
     var found = certificates + [missingStandby].compactMap(\.self)
-    // A member has one entry, for the first of these states that applies.
+    // Each member gets one entry, for the first of the following states that applies.
     func add(_ name: String, _ state: NodeState, _ text: String? = nil) {
       if named.insert(name).inserted { found.append(state.problem(of: name, text, tasks: tasks[name] ?? 0)) }
     }
@@ -65,7 +69,8 @@ struct MemberProblems {
         + "another coordinator with the same --journal")
   }
 
-  /// The members share their CA, so only its earliest expiry is listed.
+  /// Returns a problem for each expiring certificate. All members share the CA, so only the earliest CA expiry is
+  /// listed.
   private static func certificates(_ due: [(name: String, expiry: CertificateExpiry)], at time: Timestamp)
     -> [ClusterProblem]
   {
@@ -93,11 +98,12 @@ struct MemberProblems {
   }
 }
 
-/// The `state` of a problem of the kind `node`.
+/// The `state` field of a problem whose `kind` is `node`. An ejected node gets no tasks because it cannot connect to
+/// targets that its peers can reach. An impaired node has an error, and a degraded node has a warning.
 private enum NodeState: String {
   case dead, unreachable, ejected, impaired, suspect, slow, degraded
 
-  /// - Parameter text: the evidence.
+  /// - Parameter text: details of what is wrong with the node, if known.
   func problem(of name: String, _ text: String?, tasks: Int) -> ClusterProblem {
     let (cause, severity) = classification
     return ClusterProblem(
@@ -120,7 +126,7 @@ private enum NodeState: String {
     }
   }
 
-  /// Nil where the evidence includes it.
+  /// Advice for the operator. Nil for states whose detail text already includes advice.
   private var fix: String? {
     switch self {
     case .dead: "Check its log, and restart it. A dead node is listed for an hour"

@@ -3,16 +3,21 @@ import Clockwork
 import JSON
 import Messages
 
-/// A paused batch, or the paused segments of one queue.
+/// A paused batch, or the paused segments of one queue, as an entry in the cluster's problem list. A queue is a chain
+/// of batches, called segments.
+///
+/// A batch is paused by a user, by the coordinator, or by a doubt: another coordinator may already have run its tasks,
+/// so an operator must decide how to proceed.
 ///
 /// Guarded by: the loop's thread.
 struct Pause {
   private let label: BatchLabel
   private var tasks = 0
-  /// The one that explains it best: one in doubt, or else one that the coordinator has paused.
+  /// The batch that best explains the pause: preferably one with a pending doubt, and otherwise one that the
+  /// coordinator paused.
   private var cause: BatchRecord
 
-  /// The pauses in which tasks wait.
+  /// Returns a problem for each paused batch or queue that has waiting tasks.
   static func problems(among loads: [(batch: BatchRecord, load: BatchLoad)], _ secrets: SecretStore)
     -> [ClusterProblem]
   {
@@ -54,7 +59,7 @@ struct Pause {
     let finding = "\(name) is paused with \(tasks.counted("waiting task"))"
     let explained = reason.map { "\(finding): \(Self.withoutResponse($0))" } ?? finding
     let secrets = missingSecrets.map { "--secret \($0)" }
-    // The reason of a doubt names the commands.
+    // For a doubt, the reason already includes the commands that resolve it.
     guard cause.pendingDoubt == nil else {
       return secrets.isEmpty ? explained : "\(explained). Add `\(secrets.joined(separator: " "))`"
     }
@@ -62,7 +67,8 @@ struct Pause {
     return "\(explained). `\(([command] + secrets).joined(separator: " "))` continues it"
   }
 
-  /// A server that denies a credential may quote it, and only the task would show what to mask.
+  /// Removes the quoted server response from `reason`. A server that rejects a credential may echo it, and it cannot be
+  /// redacted without the task that contains it.
   private static func withoutResponse(_ reason: String) -> String {
     guard let start = reason.firstRange(of: ": '"), let end = reason.ranges(of: "'; expected").last else {
       return reason

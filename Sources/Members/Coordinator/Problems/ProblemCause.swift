@@ -1,13 +1,21 @@
-/// The causes of a cluster's problems. Among problems of one severity, an earlier case ranks first.
+/// The causes of the problems that `GET /problems` lists. Among problems of the same severity, an earlier case ranks
+/// first.
 enum ProblemCause: Int, CaseIterable {
+  /// The journal cannot be written, or a certificate has expired.
   case journal, expiredCertificate
   case deadNode, unreachableNode, ejectedNode, impairedNode
+  /// Tasks are blocked or failing. `taskType` and `tags` mean that no node has the required type or tags. `errors` and
+  /// `retries` mean that tasks or attempts fail at a high rate.
   case queueFull, taskType, tags, errors, retries, hostDown
   case suspectNode, slowNode, degradedNode
+  /// `deadLetters` means that a queue is dropping its stored failed tasks, or soon will. `silence` means that tasks are
+  /// running but none ends. `unknown` and `failed` mean that recent batches have tasks with an unknown outcome or an
+  /// error.
   case storage, noStandby, deadLetters, paused, dns, silence, unknown, expiringCertificate, failed
+  /// A rate or concurrency limit holds tasks back.
   case limit
 
-  /// The `kind` in the API and the metric.
+  /// The `kind` field in the API, and the `kind` label of the metric.
   var kind: String {
     switch self {
     case .journal: "journal"
@@ -31,7 +39,7 @@ enum ProblemCause: Int, CaseIterable {
     }
   }
 
-  /// How long it must last to be listed.
+  /// How long a problem must last before it is listed.
   var patience: Duration {
     switch self {
     case .limit: .seconds(10)
@@ -41,15 +49,17 @@ enum ProblemCause: Int, CaseIterable {
     }
   }
 
-  /// After so long without progress, a warning becomes an error. Brief backpressure is normal.
+  /// How long a warning may last without progress before it becomes an error; nil if it never does. Brief backpressure
+  /// is normal.
   var escalation: Duration? { self == .queueFull ? .seconds(60) : nil }
 
-  /// Whether its beginning is logged. The other causes have log events of their own, or are in the tasks' results.
+  /// Whether the start of such a problem is logged. The other causes have their own log events, or appear in task
+  /// results.
   var isLogged: Bool { [.queueFull, .paused, .deadLetters, .noStandby].contains(self) }
 }
 
 enum ProblemSeverity: Comparable {
-  /// A user has asked for it, so only the dashboard and `top` show it.
+  /// The result of a user's own setting, such as a rate limit. Only the dashboard and `ignareo top` show it.
   case info
   case warning, error
 

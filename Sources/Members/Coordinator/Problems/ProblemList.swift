@@ -1,8 +1,9 @@
 import Clockwork
 
-/// The problems that last, from one look to the next: since when each does, how severe that makes it, and their order.
+/// Tracks the cluster's problems across periodic refreshes: records when each one began, escalates those that last too
+/// long, and ranks them.
 ///
-/// A pure machine: `ProblemWatch` feeds it.
+/// This is a pure state machine, driven by `ProblemWatch`.
 struct ProblemList {
   struct Entry {
     let problem: ClusterProblem
@@ -15,17 +16,17 @@ struct ProblemList {
     var isLogged = false
   }
 
-  /// The rest are logged by later looks.
+  /// The maximum number of new problems that one refresh logs. Later refreshes log the remainder.
   static let loggedPerLook = 100
 
   private var histories: [ClusterProblem.ID: History] = [:]
-  /// The worst first.
+  /// The listed problems, worst first.
   private(set) var entries: [Entry] = []
 
   /// - Parameters:
-  ///   - found: all problems that exist now.
-  ///   - time: `now` on the wall clock.
-  /// - Returns: those whose beginning is to be logged.
+  ///   - found: all problems that currently exist.
+  ///   - time: the wall-clock time that corresponds to `now`.
+  /// - Returns: the new problems that the caller should log.
   mutating func update(_ found: [ClusterProblem], at now: Instant, _ time: Timestamp) -> [ClusterProblem] {
     let earlier = exchange(&histories, with: Dictionary(minimumCapacity: found.count))
     var lasting: [Entry] = []
@@ -46,7 +47,8 @@ struct ProblemList {
     return begun
   }
 
-  /// The order of equals is stable from look to look, although they are found in that of a dictionary.
+  /// Sorts the entries, worst first. Ties are broken by ID, so that the order is stable across refreshes even though
+  /// the input is in dictionary order.
   private static func ranked(_ entries: [Entry]) -> [Entry] {
     let ranks = entries.enumerated().map { index, entry in
       let problem = entry.problem
@@ -57,8 +59,8 @@ struct ProblemList {
       .map { entries[$0.index] }
   }
 
-  /// The worst errors and warnings. Each cause gets an entry before any gets a second, even beyond `limit`, so that one
-  /// cannot hide the others.
+  /// Returns the `limit` worst errors and warnings. Each cause gets one entry before any gets a second, even if that
+  /// exceeds `limit`, so that one cause cannot hide the others.
   func worst(_ limit: Int) -> (entries: [Entry], omitted: Int) {
     let problems = entries.prefix { $0.problem.severity > .info }
     var unlisted = Set(problems.lazy.map(\.problem.cause))
@@ -71,10 +73,10 @@ struct ProblemList {
     return (listed, problems.count - listed.count)
   }
 
-  /// The entries that only inform.
+  /// The informational entries.
   var notices: [Entry] { entries.filter { $0.problem.severity == .info } }
 
-  /// All problems of a severity, by kind. A kind that has none counts 0.
+  /// The number of problems with this severity, by kind. Kinds without problems are included with a count of 0.
   func counts(of severity: ProblemSeverity) -> [String: Int] {
     let kinds = ProblemCause.allCases.filter { $0 != .limit }.map { ($0.kind, 0) }
     let found = entries.lazy.filter { $0.problem.severity == severity }.map { ($0.problem.cause.kind, 1) }

@@ -6,12 +6,15 @@ import Loop
 import Messages
 import Net
 
-/// The cluster's one list of problems. `GET /problems`, the event stream, the metric and the log show its latest look.
+/// Maintains the cluster's list of problems (conditions that need an operator's attention). `GET /problems`, the
+/// dashboard's event stream, the metrics and the log all show the result of the latest refresh.
 ///
 /// Guarded by: the loop's thread.
 final class ProblemWatch {
+  /// The limit on problems in a response to `GET /problems`.
   private static let listed = 100
-  /// A frame of the event stream is sent each second, and a released `top` prints all of its problems.
+  /// The limit on problems in each frame of the event stream. It is low because a frame is sent every second, and
+  /// released versions of `ignareo top` print every problem in the frame.
   private static let streamed = 10
 
   private let dispatcher: Dispatcher
@@ -40,10 +43,12 @@ final class ProblemWatch {
     self.log = log
   }
 
-  /// Call it every few seconds, even without readers: only that shows how long a problem lasts.
+  /// Refreshes the list. Call this every few seconds even if no client is reading, because the duration of a problem is
+  /// measured across refreshes.
   ///
-  /// - Parameter makeReport: nil keeps the members as they were.
-  /// - Returns: the report that it made.
+  /// - Parameter makeReport: returns the current state of the cluster's members. If nil, the previous member problems
+  ///   are kept.
+  /// - Returns: the report that `makeReport` returned.
   @discardableResult func look(at now: Instant, members makeReport: (() -> NodesReport)? = nil) -> NodesReport? {
     let start = MonotonicClock.now
     defer { lookTimes.record(MonotonicClock.now - start) }
@@ -80,9 +85,9 @@ final class ProblemWatch {
     return found
   }
 
-  // MARK: The latest look
+  // MARK: Output
 
-  /// `GET /problems`.
+  /// The response body of `GET /problems`.
   var document: [UInt8] {
     let (entries, omitted) = list.worst(Self.listed)
     var writer = JSONWriter()

@@ -2,14 +2,17 @@ import Batch
 import Clockwork
 import JSON
 
-/// The problems of queues: refused additions, and dead letters that are being lost.
+/// Finds the problems of queues: a queue rejects new tasks, or loses dead letters (its stored failed tasks). A queue is
+/// a chain of batches, called segments.
 ///
 /// Guarded by: the loop's thread.
 struct QueueProblems {
-  /// The `cause` of `queue_full`.
+  /// The `cause` field of a `queue_full` problem. `explain` describes each case.
   private enum Shortage: String { case unacknowledged, unfinished, segments, storage }
 
+  /// The fraction of the dead letter limit at which a warning is shown.
   private static let deadLetterWarningShare = 0.8
+  /// How long the warning stays after dead letters were dropped.
   private static let dropsRemembered = Duration.seconds(3_600)
 
   private let queues: QueueRegistry
@@ -67,7 +70,8 @@ struct QueueProblems {
     }
   }
 
-  /// - Parameter share: the used part of the bound on all dead letters, for the queue that would lose some first.
+  /// - Parameter share: the used fraction of the limit on all queues' dead letters if this queue would be the first to
+  ///   lose some, and otherwise 0.
   private func deadLetters(of queue: QueueRecord, _ subject: ClusterProblem.Subject, share: Double, at now: Instant)
     -> ClusterProblem?
   {

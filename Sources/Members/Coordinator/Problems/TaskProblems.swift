@@ -3,11 +3,12 @@ import Clockwork
 import JSON
 import Messages
 
-/// The problems of tasks: those that cannot run, wait, fail, or do not end.
+/// Finds the problems of tasks for the cluster's problem list: tasks that no node can run, that are blocked or paused,
+/// that fail, or that do not end.
 ///
 /// Guarded by: the loop's thread.
 struct TaskProblems {
-  /// Tasks with one status, and the batch that has most of them.
+  /// Counts the tasks with one status, and tracks the batch that has the most of them.
   private struct Outcomes {
     private(set) var tasks = 0
     private(set) var worst: (batch: BatchLabel, tasks: Int)?
@@ -22,7 +23,7 @@ struct TaskProblems {
   private let registry: BatchBook
   private let keeper: ResultKeeper
   private let secrets: SecretStore
-  /// How many results there were at the last look.
+  /// The total number of results at the previous call of `all(at:)`.
   private var results = 0
 
   init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, secrets: SecretStore) {
@@ -95,14 +96,17 @@ struct TaskProblems {
     }
   }
 
-  /// - Parameter areFinal: whether the tasks have ended, and so are dead letters in a queue.
+  /// Returns advice on which command shows the failures.
+  ///
+  /// - Parameter areFinal: whether the tasks have failed for good. In a queue, they are then dead letters (stored
+  ///   failed tasks).
   private static func hint(for batch: BatchLabel?, areFinal: Bool = true) -> String {
     guard let batch else { return "`ignareo top` shows which batches fail" }
     let command = (areFinal ? batch.queue : nil).map { "queue \($0) errors" } ?? "errors \(batch.id.text)"
     return "`ignareo \(command)` shows the causes"
   }
 
-  /// The `unknown` and failed tasks of batches that run or have just ended.
+  /// Reports the tasks that failed or whose outcome is `unknown`, in batches that are running or ended recently.
   private func outcomes(of loads: [(batch: BatchRecord, load: BatchLoad)], includesErrors: Bool, at now: Instant)
     -> [ClusterProblem]
   {
@@ -112,7 +116,8 @@ struct TaskProblems {
     var unknown = Outcomes()
     var failed = Outcomes()
     for (batch, counts) in running + keeper.tally.failedLately(at: now) {
-      // A segment keeps counting the failures that were retried or discarded.
+      // A segment (one of the batches that make up a queue) still counts failures that were retried or discarded, so
+      // cap its counts at the number of remaining dead letters.
       let left =
         batch.queue != nil ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.isThere(batch.id) ? .max : 0
       unknown.add(min(counts.unknown, left), of: batch)
@@ -154,6 +159,8 @@ struct TaskProblems {
     return found
   }
 
+  /// Reports a problem if tasks are running but no result has arrived since the previous call. The problem list shows
+  /// it only once it has lasted a minute.
   private mutating func silence(running: Int) -> [ClusterProblem] {
     let total = keeper.tally.total
     guard exchange(&results, with: total) == total, running > 0 else { return [] }

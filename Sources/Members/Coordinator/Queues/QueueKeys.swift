@@ -4,21 +4,25 @@ import JSON
 import Loop
 import Net
 
-/// The idempotency keys of a queue's latest additions, whichever segments took them.
+/// The idempotency keys of a queue's latest additions (requests that add tasks), across all its segments. A queue is a
+/// chain of batches, called segments, which are of two kinds: ordinary and delayed.
 ///
 /// Guarded by: the loop's thread.
 final class QueueKeys {
-  /// After a restart, the keys of each kind's two newest segments are read, and of more up to these limits.
+  /// After a restart, keys are read from the two newest segments of each kind, and from older segments up to these
+  /// limits.
   private static let restored = (segments: 16, bytes: 128 << 20)
 
-  /// Gets the keys of retries as they are read. No client can repeat one, so they are not kept.
+  /// Called for each key read from the journal that belongs to a retry of dead letters (stored failed tasks). No client
+  /// can send such a key, so it is not kept here.
   var onRetry: (DeadLetterKey) -> Void = { _ in }
   private let book: BatchBook
   private let waiting: WaitList
-  /// Apart, because a restart cannot tell in which order additions of different kinds came.
+  /// Kept separately for each kind of segment, because the order of additions across kinds is unknown after a restart.
   private var keys = PerKind { _ in AdditionKeys([]) }
+  /// The keys of additions that are still in progress.
   private var reserved: Set<ScopedKey> = []
-  /// Segments from before the restart whose keys are not read yet, the newest of each kind first.
+  /// The segments from before the restart whose keys have not been read yet. Within each kind, the newest is first.
   private var unread: [UUIDv7] = []
   private var isReading = false
 
@@ -41,7 +45,8 @@ final class QueueKeys {
     keys[segment.manifest.queue?.kind ?? .ordinary].bind(addition, to: segment.id)
   }
 
-  /// The logs are read only when the next addition comes, so that idle queues do not slow a start down.
+  /// Selects the segments to read keys from. Their logs are not read until the next addition, so that idle queues do
+  /// not slow down startup.
   func restore(from chain: QueueChain) {
     for kind in SegmentKind.allCases {
       var bytes = 0
@@ -53,7 +58,8 @@ final class QueueKeys {
     }
   }
 
-  /// No addition may start before this, because it could rotate away a segment whose keys are not read yet.
+  /// Loads the keys if necessary, and then calls `body`. No addition may start earlier, because it could trigger a
+  /// rotation (the switch to a new segment) that releases a segment whose keys are still unread.
   func whenLoaded(_ body: @escaping (Problem?) -> Void) {
     guard !isLoaded else { return body(nil) }
     waiting.wait(body)
@@ -71,10 +77,11 @@ final class QueueKeys {
       guard let batch else { return next(false) }
       batch.journal.forEachAddition { [self] in
         if let key = DeadLetterKey($0.key) { return onRetry(key) }
-        // An earlier attempt may have read part of the log.
+        // An earlier, failed load may already have read part of the log.
         if self[$0.scopedKey] == nil { bind($0, to: batch) }
       } then: { isWhole in
-        // A finished batch leaves memory, and its logs the engine, once nothing refers to it.
+        // Keep the batch alive: a finished batch is evicted from memory, and its logs from the journal engine, once
+        // nothing refers to it.
         withExtendedLifetime(batch) { next(isWhole) }
       }
     }

@@ -2,7 +2,7 @@ import Batch
 import Clockwork
 import Net
 
-/// The metrics with the label `queue`. They come from counters, so a scrape reads no log.
+/// Writes the per-queue Prometheus metrics. They come from in-memory counters, so a scrape does not read the journal.
 ///
 /// Guarded by: the loop's thread.
 struct QueueMetrics {
@@ -45,7 +45,7 @@ struct QueueMetrics {
 
   private func sample(_ value: (QueueRecord) -> Int, into samples: inout MetricsWriter.Samples) {
     for queue in queues { samples.sample(value(queue), ["queue": queue.name]) }
-    // A sum over no series would have no value.
+    // Always emit a sample, because a Prometheus sum over no series has no value.
     if queues.isEmpty { samples.sample(0, [:]) }
   }
 }

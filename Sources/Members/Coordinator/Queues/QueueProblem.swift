@@ -2,7 +2,9 @@ import Batch
 import Clockwork
 import Net
 
-/// The errors of queues. Backpressure has the code of a full coordinator, which clients already retry.
+/// The HTTP error responses of the queue API. A queue is a chain of batches, called segments.
+///
+/// Backpressure errors use the same code (`full`) as a full coordinator, because clients already retry on that code.
 enum QueueProblem {
   static func missing(_ name: String) -> Problem {
     Problem(
@@ -67,6 +69,7 @@ enum QueueProblem {
     "Add delayed tasks in requests of their own: those with a delay_s of 600 or more then keep no other task's "
     + "segment. Those that are stored already count until they run or are cancelled."
 
+  /// Returns advice on how to inspect the queue's oldest unfinished segment.
   static func oldest(of queue: QueueRecord) -> String {
     let oldest = queue.unfinished.first { $0.resultCount < $0.total } ?? queue.unfinished.first
     return "`ignareo why \(oldest?.id.text ?? "ID")` explains the oldest unfinished one"
@@ -79,6 +82,7 @@ enum QueueProblem {
       instance: "/queues/\(queue.name)", retryAfter: retryAfter)
   }
 
+  /// The error for a consumer's cursor (its position in the queue's results) that is invalid or has expired.
   static func cursor(_ error: QueueChain.CursorError, of queue: QueueRecord) -> Problem {
     let oldest = queue.chain.oldestCursor.text
     var problem = Problem(

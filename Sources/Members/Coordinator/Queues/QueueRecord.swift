@@ -5,16 +5,22 @@ import Net
 
 /// A client that waits for a queue's results.
 protocol QueueConsumer: AnyObject {
+  /// Called when the queue may have new results, or was dropped.
   func queueChanged()
-  /// Responds at once.
+  /// Stops waiting and responds immediately.
   func endWait()
 }
 
-/// The shell of a `QueueChain`: reports the segments' progress to it, and rotates and deletes them as it decides.
+/// One queue on the coordinator. A queue is a chain of batches (segments), with at most one open segment of each kind:
+/// ordinary and delayed. A rotation replaces an open segment with a new one, and hands the queue's configuration over
+/// to it. Failed tasks are copied to separate logs as dead letters.
+///
+/// This class drives the `QueueChain` state machine: it reports the segments' progress to the chain, and rotates and
+/// deletes segments as the chain decides.
 ///
 /// Guarded by: the loop's thread.
 final class QueueRecord: BatchFollower {
-  /// That of the segment that was found first.
+  /// The queue's identity and options, taken from the first segment that was found.
   let membership: QueueMembership
   let owner: String?
   let keys: QueueKeys
@@ -30,13 +36,15 @@ final class QueueRecord: BatchFollower {
   private let controller: BatchController
   private let keeper: ResultKeeper
   private let loop: EventLoop
-  /// Finished segments that retention may not delete count as running.
+  /// Makes finished segments that retention may not delete count toward the storage used by running batches.
   private let account = StorageAccount()
-  /// Until then, later segments may still be restored.
+  /// False until `start` is called, while more segments may still be restored.
   private var isStarted = false
   private var isRotating = false
-  /// Whether the newest segment is known to have the queue's terms. No segment takes tasks until then.
+  /// Whether the newest segment is known to have the queue's current configuration. No segment accepts tasks until it
+  /// does.
   private var isHandedOver = false
+  /// The requests that wait for a rotation to finish.
   private let rotation: WaitList
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
 
@@ -64,7 +72,7 @@ final class QueueRecord: BatchFollower {
   }
 
   var name: String { membership.name }
-  /// The one with the highest number. Nil if it has ended and is not in memory.
+  /// The segment with the highest number. Nil if it has ended and was evicted from memory.
   var newest: BatchRecord? { chain.segments.last.flatMap { registry[$0.id] } }
   /// The segment that has the queue's defaults, limits and priority. Nil if none is in memory.
   var current: BatchRecord? { openSegment(.ordinary) ?? openSegment(.delayed) ?? newest }
@@ -73,11 +81,11 @@ final class QueueRecord: BatchFollower {
     let isCancelled = chain.segments.last?.end?.isCancelled ?? (newest?.intake?.state == .cancelled)
     return isCancelled && openSegments.isEmpty
   }
-  /// The oldest first.
+  /// The unfinished segments, oldest first.
   var unfinished: [BatchRecord] { chain.unfinished.compactMap { chain[$0].flatMap { registry[$0.id] } } }
   private var openSegments: [BatchRecord] { unfinished.filter(\.isOpen) }
-  /// From the oldest open segment of one kind: a successor may lack a change until it is handed over, and a crash may
-  /// leave a change in only one kind.
+  /// The queue's settings, preferably from the oldest open ordinary segment. A newer segment may lack a change until
+  /// the handover, and a crash may leave a change in only one kind of segment.
   var settings: QueueSettings {
     (openSegments.first { $0.manifest.queue?.kind == .ordinary } ?? current)?.change.queue ?? QueueSettings()
   }
@@ -86,18 +94,19 @@ final class QueueRecord: BatchFollower {
     chain.unfinished.reduce(0) { $0 + (chain[$1].flatMap { registry[$0.id] }?.journal.account.footprint.stored ?? 0) }
   }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
+  /// Whether the queue retains results until a consumer acknowledges them, and has exceeded its size limit for them.
   var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
 
-  /// Whether an addition needs a new segment, and too many are unfinished.
+  /// Whether new tasks need a new segment, but none can be created because too many are unfinished.
   var lacksSegment: Bool {
     guard !chain.mayGrow else { return false }
     return SegmentKind.allCases.contains { rotationState.step(for: $0) == .refuse }
   }
-  /// Its share of the bytes that retention may not delete.
+  /// The bytes of this queue that retention may not delete.
   var heldBytes: Int { unfinishedBytes + chain.finished.pinnedBytes }
-  /// 0 without `hold`.
+  /// The size of the segments that no consumer has acknowledged. Always 0 for a queue without the `hold` option.
   var unacknowledgedBytes: Int { chain.holds ? chain.finished.unacknowledgedBytes + unfinishedBytes : 0 }
-  /// How long its oldest task has waited for a first attempt.
+  /// How long the queue's oldest task has waited for its first attempt.
   var longestWait: Duration { unfinished.map(dispatcher.longestWait).max() ?? .zero }
 
   // MARK: Segments
@@ -105,8 +114,10 @@ final class QueueRecord: BatchFollower {
   /// Nil if the segment has ended and is not in memory.
   func batch(of segment: QueueChain.Segment) -> BatchRecord? { registry[segment.id] }
 
-  /// Whether only a rotation or a drop may end the segment. Released clients cancel delayed tasks by their batch ID as
-  /// soon as a later segment exists, and the next delayed addition then creates another one.
+  /// Whether the segment may be ended only by a rotation or by dropping the queue.
+  ///
+  /// An open delayed segment is not protected once a later segment exists, because released clients cancel delayed
+  /// tasks by cancelling that batch. The next delayed tasks then get a new segment.
   func isInUse(_ id: UUIDv7) -> Bool {
     chain.segments.last?.id == id || openSegment(.ordinary)?.id == id
   }
@@ -117,7 +128,7 @@ final class QueueRecord: BatchFollower {
     chain.newest(kind).flatMap { registry[$0.id] }.flatMap { $0.isOpen ? $0 : nil }
   }
 
-  /// Adds a new or restored segment, which stays pinned until the chain releases it.
+  /// Adds a new or restored segment. The segment is pinned (protected from deletion) until the chain releases it.
   func insert(_ id: UUIDv7, _ record: SegmentRecord) {
     let number = record.membership.number
     registry.pin(id)
@@ -133,11 +144,13 @@ final class QueueRecord: BatchFollower {
     guard let number = segment.manifest.queue?.number, chain[number]?.results != segment.resultCount else { return }
     chain.publish(number, results: segment.resultCount)
     notifyConsumers()
-    // Otherwise a consumer could read everything, and still free nothing for the next addition.
+    // Only closed segments can be freed. Without a rotation, a consumer could read every result and still free no space
+    // for new tasks.
     if isStarted, exceedsShare { rotateIfDue() }
   }
 
-  /// Later segments have the same secrets and targets, so they must stop too.
+  /// Call this when the coordinator has paused a segment. Pauses the other segments too, because they use the same
+  /// secrets and targets.
   func segmentStopped() {
     for segment in unfinished where !segment.isPaused { controller.change(segment, isPaused: true, BatchChange()) {} }
   }
@@ -158,7 +171,7 @@ final class QueueRecord: BatchFollower {
     updateAccount()
   }
 
-  /// Leaves a segment to itself, as an ordinary batch.
+  /// Removes a segment from the queue, and lets it continue as an ordinary batch.
   func expel(_ number: Int) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
@@ -188,7 +201,7 @@ final class QueueRecord: BatchFollower {
     return chain.rotation(of: heads)
   }
 
-  /// Calls `body` with the segment that takes the next tasks of this kind, after a rotation if one is due.
+  /// Calls `body` with the segment that accepts the next tasks of this kind, after a rotation if one is due.
   func withOpenSegment(_ kind: SegmentKind, _ body: @escaping (Result<BatchRecord, Problem>) -> Void) {
     guard !isDropped else { return body(.failure(QueueProblem.missing(name))) }
     let step = isRotating || !isHandedOver ? nil : rotationState.step(for: kind)
@@ -203,7 +216,8 @@ final class QueueRecord: BatchFollower {
     if let kind = rotationState.due(isPinned: isPinned) { rotate(kind) }
   }
 
-  /// Additions in progress finish in the old segment, because its log closes after them. Later ones wait.
+  /// Starts a rotation. Additions of tasks that are in progress finish in the old segment, because its log is closed
+  /// after them. Later additions wait for the rotation.
   private func rotate(_ kind: SegmentKind) {
     guard !isRotating, !isDropped, deadLetters.allowsRotation, let last = chain.segments.last else { return }
     guard isHandedOver else { return resumeRotation() }
@@ -216,41 +230,42 @@ final class QueueRecord: BatchFollower {
     registry.find(source?.id ?? last.id) { [self, next] segment in
       guard let segment else { return finishRotation(.unreadable) }
       factory.createSuccessor(of: segment, next) { [self] created in
-        // The registry has inserted a segment that was created.
+        // On success, `QueueRegistry` has already inserted the new segment into this queue.
         if case .failure(let problem) = created { finishRotation(problem) } else { handOver() }
       }
     }
   }
 
-  /// Additions may be waiting for a rotation that a retry has held up.
+  /// Resumes the additions that wait for a rotation which a retry of dead letters has blocked.
   private func resumeAdditions() {
     if !isRotating { rotation.resumeAll(nil) }
   }
 
-  /// Call it once all segments are inserted.
+  /// Call this once all segments are inserted.
   func start() {
     isStarted = true
     deadLetters.start()
     resumeRotation()
   }
 
-  /// Lets retention free the open segments of a queue that gets no more additions.
+  /// Periodic maintenance. Rotates if due, so that retention can free the segments of a queue that receives no more
+  /// tasks.
   func maintain() {
-    // The start may have failed to read the keys.
+    // Retry loading the idempotency keys, in case that failed at startup.
     deadLetters.whenReady { _ in }
     rotateIfDue()
     resumeRotation()
   }
 
-  /// A crash or a failed write may have interrupted the last rotation.
+  /// Completes the last rotation, which a crash or a failed write may have interrupted.
   private func resumeRotation() {
     guard !isRotating, !isDropped else { return }
     isRotating = true
     handOver()
   }
 
-  /// Makes the newest segment's terms durable, and only then closes its predecessor. The terms may have changed while
-  /// it was being created.
+  /// Durably copies the configuration to the newest segment, and only then closes its predecessor. The copy is needed
+  /// because the configuration may have changed while the new segment was being created.
   private func handOver() {
     let next = { [self] (failure: Problem?) in
       isHandedOver = failure == nil
@@ -298,10 +313,10 @@ final class QueueRecord: BatchFollower {
 
   // MARK: Retention
 
-  /// Deletes acknowledged segments, or without `hold` leaves finished ones to `--keep`. Their failures are copied
-  /// first.
+  /// Releases the segments that the queue no longer needs, once their failed tasks are copied. With the `hold` option,
+  /// acknowledged segments are deleted. Without it, finished segments are left to normal retention (`--keep`).
   ///
-  /// - Returns: whether there may be more.
+  /// - Returns: whether there may be more segments to release.
   @discardableResult func releaseSegments() -> Bool {
     guard !isDropped else { return false }
     let now = registry.worked.now
@@ -314,7 +329,7 @@ final class QueueRecord: BatchFollower {
     return released.count == CoordinatorLimits.droppedAtOnce
   }
 
-  /// Turns clients away. `QueueRemoval` does the rest.
+  /// Makes the queue reject further requests. `QueueRemoval` then cancels and deletes its segments.
   func markDropped() {
     isDropped = true
     account.close()

@@ -3,7 +3,11 @@ import Clockwork
 import Loop
 import Net
 
-/// All queues. They are stored only as their segments, so it learns of them from the `BatchBook`, live and at a start.
+/// All queues of the coordinator. A queue is a chain of batches (segments), and a rotation replaces its open segment
+/// with a new one. Its failed tasks are copied to separate logs as dead letters.
+///
+/// The journal stores only the segments, so this registry learns of queues from the `BatchBook`, both at startup and
+/// while running.
 ///
 /// Guarded by: the loop's thread.
 final class QueueRegistry {
@@ -16,11 +20,11 @@ final class QueueRegistry {
   private let log: Log
   private let copier: DeadLetterCopier
   private let factory: SegmentFactory
-  /// Including those that are being removed.
+  /// Includes the queues that are being removed.
   private var queues: [UUIDv7: QueueRecord] = [:]
   private var named: [String: QueueRecord] = [:]
   private var segments: [UUIDv7: (queue: QueueRecord, number: Int)] = [:]
-  /// By name, the requests that wait for a queue's first segment.
+  /// The requests that wait for a queue's first segment to be created, by queue name.
   private var creations: [String: WaitList] = [:]
   private var removals: [UUIDv7: QueueRemoval] = [:]
 
@@ -43,7 +47,7 @@ final class QueueRegistry {
   }
 
   subscript(name: String) -> QueueRecord? { named[name] }
-  /// In no order.
+  /// All queues, in no particular order.
   var all: some Collection<QueueRecord> { named.values }
   var segmentCount: Int { segments.count }
   var sortedByName: [QueueRecord] { named.values.sorted { $0.name < $1.name } }
@@ -61,7 +65,7 @@ final class QueueRegistry {
 
   // MARK: Creating and dropping
 
-  /// Does nothing but wait if another request is creating it.
+  /// Creates a queue. If another request is already creating it, only waits for that request.
   ///
   /// - Precondition: no queue has the name.
   func create(
@@ -88,7 +92,7 @@ final class QueueRegistry {
     }
   }
 
-  /// The name is free at once.
+  /// Starts removing the queue. Its name can be reused immediately.
   ///
   /// - Precondition: no rotation of the queue is in progress.
   func drop(_ queue: QueueRecord, _ report: @escaping (QueueRemoval.Progress) -> Void = { _ in }) {
@@ -113,7 +117,8 @@ final class QueueRegistry {
         membership, owner: record.owner, factory, deadLetters, copier, dispatcher: dispatcher, registry: registry,
         controller: controller, keeper: keeper, loop: loop)
     queues[membership.queue] = queue
-    // A number is used again while its batch is unreadable. That one is an ordinary batch once it is repaired.
+    // A segment number is reused if its batch is unreadable. Once that batch is repaired, two segments have the same
+    // number, and the one that was added first becomes an ordinary batch.
     if let twin = queue.chain[number] {
       segments[twin.id] = nil
       queue.expel(number)
@@ -128,7 +133,7 @@ final class QueueRegistry {
     if let removal = removals[queue.membership.queue] { removal.proceed() } else { queue.releaseSegments() }
   }
 
-  /// The coordinator has paused the batch.
+  /// Call this when the coordinator has paused the batch.
   func batchStopped(_ id: UUIDv7) { segments[id]?.queue.segmentStopped() }
 
   func batchRemoved(_ id: UUIDv7) {
@@ -144,22 +149,24 @@ final class QueueRegistry {
 
   // MARK: Dead letters
 
-  /// The newest segment that has some, whether it is kept or not.
+  /// The newest segment that has dead letters, even if the segment itself was deleted.
   var lastSegmentWithDeadLetters: UUIDv7? {
     queues.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
   }
 
-  /// A segment's dead letters may outlive it, and still count.
+  /// The number of pending dead letters of a segment, even if the segment itself was deleted.
   func deadLetterCount(of segment: UUIDv7) -> Int {
     (deadLetters[segment]?.index.pending ?? 0) + copier.uncopied(in: segment)
   }
 
-  /// Also for a segment that its log has outlived: a batch that retries it may displace it while it is being created.
+  /// Returns the queue of a segment, even if only the segment's dead letter log remains. Retention may delete a segment
+  /// while a batch that retries its tasks is being created.
   func queue(withDeadLettersOf batch: UUIDv7) -> QueueRecord? {
     locate(batch)?.queue ?? deadLetters[batch].flatMap { queues[$0.name.queue] }
   }
 
-  /// Call it once all batches are restored, before retention deletes any that has retried tasks.
+  /// Call this once all batches are restored, and before retention can delete a batch that has retried a segment's
+  /// tasks.
   func restoreDeadLetters() {
     for queue in queues.values {
       for segment in queue.deadLetters.segments(in: queue.chain) {
@@ -169,9 +176,10 @@ final class QueueRegistry {
     deadLetters.start(queues: Set(queues.keys))
   }
 
-  /// Copies the failures of a segment, and settles those that batches have retried. Any other batch needs nothing.
+  /// Copies a segment's failed tasks to its dead letter log, and resolves the dead letters that other batches have
+  /// retried. Does nothing for a batch that is not a segment.
   ///
-  /// - Parameter then: also called if that fails or takes too long.
+  /// - Parameter then: called afterwards, even if the update fails or times out.
   func updateDeadLetters(of batch: UUIDv7, _ then: @escaping () -> Void = {}) {
     guard let queue = queue(withDeadLettersOf: batch) else { return then() }
     copier.trackRetries(of: batch, owner: queue.owner)
@@ -187,9 +195,10 @@ final class QueueRegistry {
 
   // MARK: Upkeep
 
-  /// Call it once all batches are restored. Finishes the drops and rotations that a crash has interrupted.
+  /// Call this once all batches are restored. Finishes the queue removals and rotations that a crash interrupted.
   func start() {
-    // Otherwise a cancelled segment may only seem to be the newest.
+    // A cancelled newest segment means that the queue was dropped. If some batches are unreadable, one of them may be a
+    // newer segment, so no queue is dropped.
     let isComplete = registry.unreadablePaths.isEmpty
     for (_, queue) in queues.sorted(by: { $0.key < $1.key }) {
       if queue.wasCancelled, isComplete {
@@ -204,7 +213,8 @@ final class QueueRegistry {
     }
   }
 
-  /// A later queue has its name, but nothing proves that it was dropped. Its segments become ordinary batches.
+  /// Turns a queue's segments into ordinary batches. Used when a newer queue has the same name, but nothing proves that
+  /// this one was dropped.
   private func dissolve(_ queue: QueueRecord) {
     log.warning("queue_replaced", ["queue": queue.name, "effect": "its segments are ordinary batches"])
     queue.markDropped()
@@ -216,13 +226,16 @@ final class QueueRegistry {
     if registry.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
   }
 
-  /// Waiting consumers get an empty page, because a proxy would report a closed connection as an error.
+  /// Shuts down. Waiting consumers get an empty page of results, because a proxy would report a closed connection as an
+  /// error.
   func close() {
     for queue in named.values { queue.endWaits() }
     copier.close()
     deadLetters.close()
   }
 
+  /// Runs periodic maintenance on all queues.
+  ///
   /// - Returns: whether there may be more segments to release.
   func sweep() -> Bool {
     copier.sweep()

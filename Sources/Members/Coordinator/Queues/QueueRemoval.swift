@@ -2,14 +2,15 @@ import Batch
 import Clockwork
 import Loop
 
-/// Cancels and deletes the segments of a dropped queue.
+/// Cancels and deletes the segments of a dropped (deleted) queue. A queue is a chain of batches, called segments.
 ///
-/// Nothing else cancels a queue's newest or open ordinary segment, so these cancellations together are the durable
-/// record of the drop. The newest one is therefore deleted last.
+/// The journal has no separate record of a drop. Only a drop cancels a queue's newest segment and its open segment for
+/// non-delayed tasks, so those cancellations serve as the record. The newest segment is therefore deleted last.
+///
 /// Guarded by: the loop's thread.
 final class QueueRemoval {
   enum Progress {
-    /// A restart finishes the removal.
+    /// The cancellations are durable, so a restarted coordinator would finish the removal.
     case durable
     case complete
   }

@@ -4,18 +4,21 @@ import Loop
 import Messages
 import Net
 
-/// Creates the batches of queues, and passes a queue's terms from one to the next.
+/// Creates the segments of queues, and copies a queue's configuration from one segment to the next. A queue is a chain
+/// of batches, called segments.
 ///
 /// Guarded by: the loop's thread.
 struct SegmentFactory {
-  /// The initial settings of a segment, apart from its membership.
+  /// The initial settings of a segment, apart from its `QueueMembership` (the queue's identity and the segment's
+  /// number).
   struct Terms {
     var owner: String?
     var defaults: [UInt8]?
     var trace: TraceParent?
+    /// The settings that can be changed later, such as limits and priority.
     var change = BatchChange()
     var secrets = Secrets()
-    /// Including those whose values were lost.
+    /// The names of all secrets, including those whose values were lost.
     var secretNames: [String] = []
   }
 
@@ -37,9 +40,9 @@ struct SegmentFactory {
     self.journal = journal
   }
 
-  /// The secrets are durable first, so that no accepted segment lacks them.
+  /// Creates a segment. Its secrets are made durable first, so that no accepted segment lacks them.
   ///
-  /// - Parameter membership: gets the new batch's ID.
+  /// - Parameter membership: called with the new batch's ID.
   func create(_ terms: Terms, membership: (UUIDv7) -> QueueMembership, _ completion: @escaping Completion) {
     if let trouble = journal.engine.trouble { return completion(.failure(.noSpace(trouble))) }
     let draft = creator.makeDraft()
@@ -71,9 +74,11 @@ struct SegmentFactory {
     create(terms, membership: { _ in membership }, completion)
   }
 
-  /// - Parameter completion: called once the successor's secrets, changes and pause are durable.
+  /// Copies the secrets, the changed settings and the paused state from `segment` to `successor`.
+  ///
+  /// - Parameter completion: called once the copy is durable.
   func copyTerms(from segment: BatchRecord, to successor: BatchRecord, _ completion: @escaping (Problem?) -> Void) {
-    // A successor gets tasks only after its terms are durable.
+    // A successor receives tasks only after its configuration is durable, so one that has tasks needs no copy.
     guard successor.isOpen, successor.total == 0 else { return completion(nil) }
     let changed = secrets[segment.id].flatMap { $0 == secrets[successor.id] ? nil : $0 }
     secrets.store(changed ?? Secrets(), for: successor.id) { failure in
@@ -86,7 +91,8 @@ struct SegmentFactory {
 }
 
 extension BatchChange {
-  /// A doubt is about the tasks of one batch.
+  /// The settings that the next segment inherits. They exclude `doubt` (a record that another coordinator may have run
+  /// the tasks), which applies to one batch only.
   fileprivate var inheritable: BatchChange {
     var change = self
     change.doubt = nil

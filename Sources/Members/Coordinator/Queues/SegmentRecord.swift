@@ -1,13 +1,14 @@
 import Batch
 
-/// A segment as its queue needs to know it. The start makes one for each, without reading a finished one's logs.
+/// The information that a queue needs about one of its segments (the batches that make up the queue). Startup builds
+/// one for each segment, without reading the logs of finished segments.
 struct SegmentRecord: Sendable {
   let membership: QueueMembership
   let owner: String?
-  /// Nil while it is unfinished.
+  /// Nil while the segment is unfinished.
   let summary: SegmentSummary?
 
-  /// Nil for a batch that belongs to no queue.
+  /// Returns nil for a batch that does not belong to a queue.
   init?(_ manifest: BatchManifest, _ summary: SegmentSummary?) {
     guard let membership = manifest.queue else { return nil }
     (self.membership, owner, self.summary) = (membership, manifest.owner, summary)

@@ -2,7 +2,7 @@ import Clockwork
 import Loop
 import Net
 
-/// Requests that wait for one operation on the journal, each with a deadline.
+/// A list of requests that wait for the same journal operation. Each request has its own timeout.
 ///
 /// Guarded by: the loop's thread.
 final class WaitList {
@@ -16,7 +16,8 @@ final class WaitList {
     self.deadline = deadline
   }
 
-  /// - Parameter resume: gets the operation's failure, or a 503 if it takes too long.
+  /// - Parameter resume: called with nil on success, with the operation's error on failure, or with a 503 error on
+  ///   timeout.
   func wait(_ resume: @escaping (Problem?) -> Void) {
     lastNumber += 1
     let timer = loop.schedule(after: deadline) { [self, lastNumber] in
@@ -25,7 +26,7 @@ final class WaitList {
     waiters[lastNumber] = (timer, resume)
   }
 
-  /// In the order of their arrival. Those that wait again stay for the next call.
+  /// Resumes all waiters in arrival order. A waiter that calls `wait` again stays in the list until the next call.
   func resumeAll(_ failure: Problem?) {
     for (_, waiter) in exchange(&waiters, with: [:]).sorted(by: { $0.key < $1.key }) {
       waiter.timer.cancel()

@@ -5,15 +5,16 @@ import Loop
 import Messages
 import Net
 
+/// The coordinator's Prometheus metrics.
 extension ClusterView {
-  /// Bounds the number of time series.
+  /// The maximum number of task types in the backlog metric, which bounds the number of time series.
   private static let backlogTypes = 100
   private static let reasons = [
     "capacity", "limit", "backoff", "task_type", "where", "node_suspect", "delay", "paused", "dns", "connection",
     "host_down",
   ]
 
-  /// `GET /metrics`.
+  /// Writes the response body of `GET /metrics`.
   func write(into metrics: inout MetricsWriter) {
     let tasks = service.dispatcher.taskTotals
     metrics.gauge("ignareo_batches_running", "Batches that are running.", service.dispatcher.runningBatches)
@@ -56,6 +57,7 @@ extension ClusterView {
       }
       $0.sample(service.registry.refusesBatches() ? 1 : 0, ["reason": "full"])
       $0.sample(service.isDraining ? 1 : 0, ["reason": "draining"])
+      // The states in which another coordinator is, or may be, in charge.
       for standing in [Fence.Standing.deposed(node: ""), .twin(node: ""), .stale(node: "")] {
         $0.sample(service.fencing.standing.name == standing.name ? 1 : 0, ["reason": standing.name])
       }
@@ -84,7 +86,8 @@ extension ClusterView {
 
   private func writeBacklog(into metrics: inout MetricsWriter) {
     metrics.gauge("ignareo_backlog_tasks", "Unfinished tasks, by task type and state.") {
-      // Restored batches are not counted yet, and a zero would make an autoscaler remove nodes.
+      // Emit nothing while batches are being restored. Their tasks are not counted yet, and a zero would make an
+      // autoscaler remove nodes.
       guard service.dispatcher.recoveringBatches == 0 else { return }
       for (type, tasks) in service.dispatcher.scheduler.backlog(ofAtMost: Self.backlogTypes) {
         $0.sample(tasks.runnable, ["task_type": type, "state": "runnable"])
@@ -101,7 +104,7 @@ extension ClusterView {
     let ejected = service.dispatcher.scheduler.ejectedNodes
     metrics.gauge("ignareo_nodes_ejected", "Nodes that cannot connect while their peers can, by name and error code.") {
       for node in ejected { $0.sample(1, ["node": node.name, "cause": node.code.rawValue]) }
-      // A sum over no series would have no value.
+      // Always emit a sample, because a Prometheus sum over no series has no value.
       if ejected.isEmpty { $0.sample(0, [:]) }
     }
   }

@@ -7,7 +7,8 @@ import Loop
 import Messages
 import Net
 
-/// The cluster as the coordinator's API shows it: nodes, task types and the coordinator's own status.
+/// Serves the parts of the coordinator's API that describe the cluster: nodes, task types, metrics and the
+/// coordinator's own status. It also polls the nodes and reports their state to the dispatcher.
 ///
 /// Guarded by: the loop's thread.
 final class ClusterView: @unchecked Sendable {
@@ -19,13 +20,15 @@ final class ClusterView: @unchecked Sendable {
   private let nodes: NodesEndpoint
   private let keys: KeysEndpoint
   private let watch: NodeWatch
+  /// The event loop's lag, sampled once a second.
   private(set) var lags = DurationHistogram()
   private var timer: LoopTimer?
   private let startedAt: Instant
   private let journalID: String
 
-  /// - Parameter journalID: a group's. With files it is random, because a copy has the identity of the original and not
-  ///   its later idempotency keys.
+  /// - Parameter journalID: identifies to clients which coordinators share idempotency keys. Coordinators that share a
+  ///   PostgreSQL journal pass their common ID. For a journal on files the ID is random, because a copy of the
+  ///   directory has the original's identity but lacks its later idempotency keys.
   init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
     (self.service, self.membership, self.journalID) = (service, membership, journalID)
     board = LoadPoller(
@@ -43,6 +46,7 @@ final class ClusterView: @unchecked Sendable {
         for (name, text) in scheduler.declinedPrograms {
           faults[name, default: NodeDiagnosis()].programLoadFailure = text
         }
+        // The nodes whose tasks may still turn out to be lost.
         let unsettled = dispatcher.query { $0.unsettledNodes }
         for member in members {
           if let text = watch.gossipProblem(of: member) {
@@ -65,6 +69,7 @@ final class ClusterView: @unchecked Sendable {
     noteLag()
   }
 
+  /// When any node last responded to a poll, or the start time if none has.
   var nodesSilentSince: Instant { board.lastResponse ?? startedAt }
 
   func close() {
@@ -80,6 +85,7 @@ final class ClusterView: @unchecked Sendable {
     timer = service.loop.schedule(after: .seconds(1)) { [weak self] in self?.noteLag() }
   }
 
+  /// The callbacks through which `CoordinatorAPI` serves the cluster-related routes.
   var surroundings: CoordinatorAPI.Surroundings {
     CoordinatorAPI.Surroundings(
       status: { self.status }, metrics: { self.write(into: &$0) }, nodes: { self.nodes.respond(to: $0) },
@@ -94,7 +100,7 @@ final class ClusterView: @unchecked Sendable {
       }, hasDatabase: groupMetrics.hosts != nil)
   }
 
-  /// `GET /status`.
+  /// The response body of `GET /status`.
   private var status: [UInt8] {
     let totals = nodes.report.totals
     let tasks = service.dispatcher.taskTotals
@@ -129,7 +135,8 @@ final class ClusterView: @unchecked Sendable {
     return writer.bytes
   }
 
-  /// `GET /task-types`: what the nodes say that can be run, each type from one of the nodes that have it.
+  /// Handles `GET /task-types`. Lists the task types that the live nodes can run, and fetches each type's description
+  /// from a node that has it.
   private func answerTaskTypes(_ exchange: HTTPExchange) {
     let living = watch.liveNodes
     let loads = board.loads
@@ -138,7 +145,7 @@ final class ClusterView: @unchecked Sendable {
       for type in loads[member.name]?.taskTypes ?? [] { nodesOfType[type, default: []].append(member) }
     }
     let list = TaskTypeList(nodes: nodesOfType.mapValues { $0.map(\.name) })
-    // The fewest nodes whose lists together hold every type.
+    // Greedily choose a small set of nodes that together have every type.
     var asked: [ClusterMember] = []
     for (_, members) in nodesOfType.sorted(by: { $0.key < $1.key }) {
       if !members.contains(where: { member in asked.contains { $0.name == member.name } }), let first = members.first {

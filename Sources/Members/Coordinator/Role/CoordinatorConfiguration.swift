@@ -2,21 +2,22 @@ package import Flags
 import Gossip
 package import Role
 
-/// What a coordinator is told at its start.
+/// A coordinator's startup configuration, parsed from its command-line flags.
 package struct CoordinatorConfiguration: Sendable {
   package enum JournalKind: Sendable { case files, memory, postgres(DatabaseOptions) }
 
   package var cluster: ClusterOptions
-  /// The folder of the journal and of the remembered peers.
+  /// The directory that holds the journal and the saved list of peers.
   package var dataFolder: String
   package var journal: JournalKind
+  /// The retention limits for finished batches (`--keep`).
   package var keep: Retention
-  /// Signs what callbacks are told; nil: they are not signed.
+  /// The secret for signing webhook requests. If nil, they are not signed.
   package var callbackSecret: CallbackSecret?
-  /// Where the secret was read.
+  /// The path of the file from which `callbackSecret` was read.
   package var callbackSecretFile: String?
 
-  /// The contract's defaults.
+  /// Creates a configuration with the documented defaults.
   package init(cluster: ClusterOptions = ClusterOptions(role: .coordinator)) {
     self.cluster = cluster
     dataFolder = "ignareo-data"
@@ -41,7 +42,8 @@ package struct CoordinatorConfiguration: Sendable {
 
   private static func journal(_ flags: ScannedFlags) throws(UsageError) -> JournalKind {
     let text = flags.text("journal") ?? "files"
-    // Whatever has a colon or an equals sign may hold a password, which the error below would quote.
+    // Treat any value with a colon or an equals sign as a database URL. It may contain a password, which the error
+    // below would quote.
     if text.contains(where: ":=".contains) { return .postgres(try DatabaseOptions(url: text, flags: flags)) }
     guard text == "files" || text == "memory" else {
       throw flags.error("journal", "must be files or memory, or a URL such as postgres://user@host/database")
@@ -52,7 +54,7 @@ package struct CoordinatorConfiguration: Sendable {
     return text == "files" ? .files : .memory
   }
 
-  /// The cluster's flags and a coordinator's own.
+  /// The flags common to all cluster members, followed by the coordinator's own.
   package static var declarations: [Flag] {
     ClusterFlags.declarations(for: .coordinator) + [
       Flag("data", .value("DIR"), "data directory for batches and results (default ./ignareo-data)"),

@@ -6,11 +6,11 @@ import Loop
 import Net
 import Role
 
-/// The coordinator's process: a service, and its place in the cluster.
+/// The entry point of a coordinator process: opens the journal, starts the `CoordinatorService`, and joins the cluster.
 package enum CoordinatorRole {
-  /// Runs on the calling thread until the coordinator has drained.
+  /// Runs on the calling thread until the coordinator has drained (shut down gracefully).
   ///
-  /// - Returns: the exit status: 0 after a drain, 2 for a usage error, 1 when it could not start.
+  /// - Returns: the exit status: 0 after a drain, 2 for a usage error, and 1 if the coordinator could not start.
   package static func run(_ configuration: CoordinatorConfiguration) -> Int32 {
     RoleLifecycle.run(configuration.cluster, role: .coordinator) { lifecycle in
       if let path = configuration.callbackSecretFile { SecretFile.warnIfWorldAccessible(path, log: lifecycle.log) }
@@ -33,7 +33,7 @@ package enum CoordinatorRole {
     }
   }
 
-  /// Nil for a journal in memory.
+  /// Opens and locks the journal's directory. Returns nil for an in-memory journal.
   private static func open(_ configuration: CoordinatorConfiguration) throws(StartError) -> JournalOpening? {
     guard case .files = configuration.journal else { return nil }
     do throws(JournalOpening.Refusal) {
@@ -81,6 +81,8 @@ package enum CoordinatorRole {
       })
   }
 
+  /// Starts a new term: the record of this process's ownership of the journal, which lets nodes reject earlier
+  /// coordinator processes.
   private static func beginTerm(
     _ opening: JournalOpening?, _ name: String, _ lifecycle: RoleLifecycle
   ) async throws -> JournalTerm {
@@ -95,9 +97,8 @@ package enum CoordinatorRole {
 }
 
 extension CoordinatorService {
-  /// A service as the flags describe it.
-  ///
-  /// - Parameter folder: where the journal's files are; nil if it is in memory.
+  /// Creates a service from the command-line configuration. `folder` is the directory of the journal's files, or nil
+  /// for an in-memory journal.
   convenience init(
     _ engine: any JournalEngine, _ configuration: CoordinatorConfiguration, _ lifecycle: RoleLifecycle,
     folder: JournalFolder?, secrets: (any SecretVault)?

@@ -2,10 +2,13 @@ import Batch
 import Clockwork
 import Loop
 
-/// What an earlier coordinator left in the journal.
+/// Startup recovery: rebuilds the service's state from the journal that an earlier coordinator left. That state
+/// includes batches, pools (lists of items from which batches build tasks), and the dead letters (stored failed tasks)
+/// of queues.
 extension CoordinatorService {
   func restore(_ contents: JournalOpening.Contents) {
     loop.assertCurrent()
+    // Retention measures age by the cumulative running time of all coordinators, not by the wall clock.
     registry.worked = WorkedTime(before: contents.workedTime, on: loop)
     registry.unreadablePaths = contents.unreadable.map(\.path)
     for left in contents.unreadable {
@@ -15,6 +18,7 @@ extension CoordinatorService {
       case .pool: log.error("pool_unreadable", ["path": path, "cause": why, "effect": effect])
       }
     }
+    // Recovery has truncated these logs. A copy of the removed bytes exists if they were corrupt.
     for cut in contents.cuts {
       let fields: Log.Fields = [
         "path": cut.path, "from_byte": "\(cut.offset)", "cut_bytes": "\(cut.bytes)", "copy": cut.copy ?? "none",
@@ -31,6 +35,7 @@ extension CoordinatorService {
         "clock_set",
         ["by_s": "\(change / 1_000)", "effect": "none for batches created since the machine booted"])
     }
+    // Restore the `Retry-After` pauses and rate limit intervals that have not elapsed yet.
     for (key, left) in contents.pauses { dispatcher.feed(.keyPaused(key, left: left)) }
     for (key, left, interval) in contents.paces { dispatcher.feed(.keyPaced(key, left: left, interval: interval)) }
     secrets.restore(
@@ -46,7 +51,7 @@ extension CoordinatorService {
     registry.dropOld()
   }
 
-  /// Before the batches that take from them.
+  /// Restores the pools. This must happen before the batches that take items from them are restored.
   private func restorePools(_ contents: JournalOpening.Contents) {
     for pool in contents.pools {
       guard let id = pool.recovery.manifest?.id else { continue }
@@ -74,10 +79,13 @@ extension CoordinatorService {
       registry.bindKey(of: kept.manifest)
       callbacks.watch(record)
     case .shelved(let shelved, let key, let retry, let segment):
+      // The batch has ended, and stays evicted (on disk only) until a client requests it.
       registry.add(shelved, batch.id, retry, segment)
       if let key { registry.bind(key, to: batch.id) }
     case .gone(let key, let endedAt):
+      // The batch was deleted, and only its idempotency key remains.
       registry.remember(key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
+    // The database has lost the request that used this idempotency key.
     case .lost(let key, let time): registry.lostKeys.insert(key, record: batch.id, lostAt: time)
     case .running(let recovery):
       guard let manifest = recovery.manifest else { return }
@@ -91,7 +99,8 @@ extension CoordinatorService {
       if manifest.isOpen {
         record.intake = BatchIntake(record, journal.writer, on: loop, additions: recovery.additions)
       }
-      // A corrupt tail that was cut off is reported as such, and does not make the data a stale copy.
+      // Nodes detect a stale copy of the journal by the length of its results log. Include the bytes of a truncated
+      // corrupt tail, which was reported above and must not make the journal look stale.
       let cut = contents.cuts.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
       fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
       dispatcher.restore(record, recovery)

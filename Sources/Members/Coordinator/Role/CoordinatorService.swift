@@ -5,18 +5,23 @@ import Loop
 import Net
 import Role
 
-/// A coordinator without its cluster. It creates and connects the API, the registries and the dispatcher, and starts and
-/// stops them.
+/// The core of a coordinator, without cluster membership. It creates and connects the HTTP API, the registries and the
+/// dispatcher, and starts and stops them.
 ///
-/// Guarded by: the loop's thread; each entry asserts it, or is async and goes there.
+/// Guarded by: the loop's thread; each entry point either asserts this, or is async and hops to the loop.
 final class CoordinatorService: @unchecked Sendable {
   let loop: EventLoop
   let registry: BatchBook
   let nodes: NodeRegistry
+  /// Writes task results to the journal.
   let keeper: ResultKeeper
   let secrets: SecretStore
+  /// Maps the scheduler's numeric rate limit keys to their names.
   let keyNames: KeyNames
+  /// Ensures that only one coordinator process uses the nodes. A coordinator is fenced while another one is, or may be,
+  /// in charge.
   let fencing: Fencing
+  /// Divides cluster-wide rate and concurrency limits among the nodes that enforce them.
   let leases: LeaseBroker
   let controller: BatchController
   let transport: ShardTransport
@@ -25,8 +30,8 @@ final class CoordinatorService: @unchecked Sendable {
   let creator: BatchCreator
   let calls: MemberRequestBuilder
   private let journalEffects: JournalEffects
-  /// For what is short: the nodes' loads and cancellations. Shards have a client of their own, so that ever so many of
-  /// them hold none of these up.
+  /// The client for short requests, such as load polls and cancellations. Shards use a separate client, so that they
+  /// cannot delay these requests.
   let client: HTTPClient
   private let shardClient: HTTPClient
   let log: Log
@@ -39,15 +44,16 @@ final class CoordinatorService: @unchecked Sendable {
   private lazy var api = CoordinatorAPI(
     Endpoints(of: self, memory: memory, folder: folder), registry: registry, pools: pools, fencing: fencing,
     renderer: renderer, log: log)
+  /// The memory budget, in bytes.
   private let memory: Int
   private let folder: JournalFolder?
   private let serverLimits: HTTPServerLimits
   private let isEmbedded: Bool
   private var server: HTTPServer?
   private var drainTimer: LoopTimer?
-  /// Called when a node has refused this term, because another coordinator has taken over.
+  /// Called when a node has rejected this coordinator because another coordinator has taken over.
   var onDeposed: () -> Void = {}
-  /// Others reach its API, and it asks nobody who he is.
+  /// Whether the API is reachable from other machines without authentication.
   var isOpen = false
 
   init(
@@ -128,25 +134,26 @@ final class CoordinatorService: @unchecked Sendable {
     }
   }
 
-  /// Opens the API's port. Until `serve` is called, only `/healthz` answers.
+  /// Binds the API's port. Until `serve` is called, only `/healthz` is served.
   ///
   /// - Parameters:
-  ///   - names: hosts by which others call it.
-  ///   - locks: who gets in; nil: everybody.
-  /// - Throws: when the address cannot be bound.
+  ///   - names: the host names by which clients address this coordinator.
+  ///   - locks: the TLS and authentication settings. If nil, every client is accepted.
+  /// - Throws: if the address cannot be bound.
   func listen(
     _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(loop: loop, address: address, hostNames: names, limits: serverLimits, handler: api)
     self.server = server
-    // An embedded coordinator has one node, and shares its loop with the job.
+    // Prioritize the server's connections, except in an embedded coordinator, which has one node and shares its event
+    // loop with the job.
     if !isEmbedded { server.makeUrgent() }
     locks?.secure(server)
     dispatcher.authenticatesClients = locks?.requiresAuthentication ?? false
     return server.localAddress
   }
 
-  /// Opens the API's port for the holders of these tokens only, without TLS.
+  /// Binds the API's port without TLS, and accepts only clients that present one of these tokens.
   func listen(_ address: SocketAddress, tokens: TokenList) throws(LoopError) -> SocketAddress {
     let bound = try listen(address)
     server?.security = ServerSecurity(authenticator: RequestAuthenticator(tokens: tokens, log: log))
@@ -155,13 +162,18 @@ final class CoordinatorService: @unchecked Sendable {
   }
 
   var connectionCount: Int { server?.connectionCount ?? 0 }
-  /// What waits for readers.
+  /// The number of response bytes that are buffered until clients read them.
   var queuedBytes: Int { server?.queuedBytes ?? 0 }
   var isDraining: Bool { api.isDraining }
   var feed: DashboardFeed { api.endpoints.dashboard }
   var problems: ProblemWatch { api.endpoints.problems }
 
-  /// Opens the API and begins to dispatch. Call it after `restore`.
+  /// Starts serving the API and dispatching tasks. Call this after `restore`.
+  ///
+  /// - Parameters:
+  ///   - surroundings: the handlers of the cluster-related routes.
+  ///   - term: the record of this process's ownership of the journal, used for fencing.
+  ///   - raiseEpoch: durably stores an updated term.
   func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.onChanged = { [weak self] in self?.standingChanged() }
     fencing.inheritedData = DataDoubt(
@@ -173,6 +185,7 @@ final class CoordinatorService: @unchecked Sendable {
     watchRetention()
   }
 
+  /// Called when the fencing state changes.
   private func standingChanged() {
     callbacks.mayCall = fencing.sendsWebhooks
     guard fencing.isFenced else { return }
@@ -189,7 +202,7 @@ final class CoordinatorService: @unchecked Sendable {
       guard let self else { return }
       let hasMoreSegments = !fencing.isFenced && queues.sweep()
       let hasMore = registry.dropOld() || hasMoreSegments
-      // An idle coordinator must also free a batch that is no longer spared.
+      // Even an idle coordinator must delete a batch that exceeds the size limit once the batch is no longer protected.
       _ = registry.makeRoom()
       pools.dropOld(at: registry.worked.now)
       journal.engine.keep(workedTime: registry.worked.now)
@@ -197,10 +210,10 @@ final class CoordinatorService: @unchecked Sendable {
     }
   }
 
-  // MARK: The end
+  // MARK: Shutdown
 
-  /// Takes no new batch and returns when the running ones have ended, their results were read by those who began to,
-  /// and no call to a callback URL is under way; or when this task is cancelled.
+  /// Stops accepting batches. Returns once the running batches have ended, clients have finished the result reads that
+  /// they started, and no webhook request is in flight. Also returns if the calling task is cancelled.
   func drain() async {
     await withTaskCancellationHandler {
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
@@ -220,12 +233,13 @@ final class CoordinatorService: @unchecked Sendable {
   private func waitForBatches(_ done: @escaping () -> Void) {
     let isBusy = dispatcher.busyBatches > 0 || keeper.readers > 0 || callbacks.callsUnderWay > 0
     guard isBusy, !givesUpWaiting else { return done() }
-    // The last node may have left since: who follows a batch does not hold up the end.
+    // The last node may have left since the drain began. Notify the clients that stream results again, so that they do
+    // not delay the shutdown.
     if keeper.readers > 0, dispatcher.busyBatches == 0 { dispatcher.drain() }
     drainTimer = loop.schedule(after: .milliseconds(20)) { [weak self] in self?.waitForBatches(done) }
   }
 
-  /// What has been written is sent, and what has come is in the journal.
+  /// Waits up to `wait` for buffered responses to be sent, and for received results to be written to the journal.
   private func finishWriting(within wait: Duration) async {
     let deadline = loop.now + wait
     while server?.hasUnsentResponses == true || keeper.isWriting, loop.now < deadline {
@@ -233,9 +247,10 @@ final class CoordinatorService: @unchecked Sendable {
     }
   }
 
-  /// Breaks every exchange off and closes everything. The nodes cancel what no other process takes up soon.
+  /// Aborts all requests in flight and closes everything. The nodes cancel their tasks unless another coordinator
+  /// process takes them over soon.
   ///
-  /// - Parameter wait: for responses and results that are being written.
+  /// - Parameter wait: how long to wait for responses and results that are still being written.
   func close(within wait: Duration = CoordinatorLimits.closeWait) async {
     await dispatcher.finishSending(within: wait)
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
@@ -246,7 +261,8 @@ final class CoordinatorService: @unchecked Sendable {
         }
         if let retention {
           retention.cancel()
-          // Not by a start that failed: it may not have read how long others worked.
+          // Save the cumulative running time. The timer is nil after a failed startup, which may not have read the
+          // stored value and so must not overwrite it.
           journal.engine.keep(workedTime: registry.worked.now)
         }
         pools.close()
@@ -254,7 +270,7 @@ final class CoordinatorService: @unchecked Sendable {
         dispatcher.close()
         callbacks.close()
         server?.stopAccepting()
-        // Afterwards, so that its responses say that their connections close.
+        // Close the queues after `stopAccepting`, so that their final responses carry `Connection: close`.
         queues.close()
         continuation.resume()
       }
@@ -274,7 +290,8 @@ final class CoordinatorService: @unchecked Sendable {
     }
   }
 
-  /// A coordinator that returns to standby lives on, and must not keep the memory and threads of its former service.
+  /// Breaks reference cycles. A coordinator that returns to standby keeps running, and must not retain the memory and
+  /// threads of its former service.
   private func breakCycles() {
     journal.engine.onTrouble = {}
     journal.writer.dropRequests()

@@ -7,14 +7,15 @@ package import Loop
 import Messages
 package import Net
 
-/// A coordinator inside another command's process, with its one node, so it does not gossip. Secrets stay in memory.
+/// A coordinator that runs inside another command's process. It has exactly one node, so it does not use gossip to
+/// discover members. Secrets are kept only in memory.
 ///
 /// Guarded by: the loop's thread.
 package final class EmbeddedCoordinator: @unchecked Sendable {
   package enum Access: Sendable {
-    /// Only from this process, which dials this port.
+    /// Reachable only from this process, which connects to this port.
     case inProcess(port: UInt16)
-    /// On a free loopback port, for the holders of these tokens.
+    /// Listens on a free loopback port, and accepts only clients that present one of these tokens.
     case loopback(TokenList)
   }
 
@@ -25,9 +26,9 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
   private let opening: JournalOpening?
   private var node: (name: String, load: MemberLoad)?
 
-  /// Call it on `loop`. Blocks while it reads the journal.
+  /// Call this on `loop`. Blocks while it reads the journal.
   ///
-  /// - Parameter directory: that of the journal; nil keeps it in memory.
+  /// - Parameter directory: the journal's directory; nil for an in-memory journal.
   package init(directory: String?, access: Access, memory: Int, on loop: EventLoop, log: Log) throws {
     do throws(JournalOpening.Refusal) { opening = try directory.map(JournalOpening.init) } catch {
       throw StartError(error.embeddedText ?? error.text)
@@ -36,10 +37,10 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
       if let opening { try DurableEngine(folder: opening.folder, on: loop, log: log) } else {
         try MemoryEngine(on: loop)
       }
-    // The command deletes the journal when the job has ended, and no sooner.
+    // No retention limit is needed, because the command deletes the whole journal when its job has ended.
     var keep = Retention.forever
     if opening == nil { keep.limit(toMemory: memory) }
-    // Its client reads results as they come, and may run for months.
+    // A loopback client reads results as they arrive and may run for months, so finished batches are kept only briefly.
     if case .loopback = access { keep.age = .seconds(600) }
     service = CoordinatorService(
       loop: loop, journal: Journal(engine), log: log, keep: keep, memory: memory, isEmbedded: true)
@@ -61,7 +62,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
 
   package var loop: EventLoop { service.loop }
 
-  /// Nothing is dispatched before the first call. Repeat it about once a second.
+  /// Reports the node's current state. Call this about once a second. No task is dispatched before the first call.
   ///
   /// - Parameter status: the node's response to `GET /status`.
   package func update(node name: String, port: UInt16, status: [UInt8], tags: [String: String]) {

@@ -2,14 +2,14 @@ import JSON
 
 /// The task types that the cluster can run, as `GET /task-types` lists them.
 struct TaskTypeList: Sendable {
-  /// The nodes that have each type.
+  /// The names of the nodes that can run each type, by type name.
   let nodes: [String: [String]]
-  /// What a node says of a type: its summary, its arguments.
+  /// A node's description of each type, such as its summary and arguments, by type name.
   private var descriptions: [String: JSONValue] = [:]
 
   init(nodes: [String: [String]]) { self.nodes = nodes }
 
-  /// Takes a node's own list; what is no such list says nothing.
+  /// Adds the descriptions from a node's response to `GET /task-types`. An invalid response is ignored.
   mutating func take(_ body: [UInt8]) {
     guard let list = try? JSONValue.parse(body) else { return }
     for type in list["task_types"]?.elements ?? [] {

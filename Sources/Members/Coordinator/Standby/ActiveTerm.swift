@@ -2,7 +2,10 @@ import Batch
 import Clockwork
 import Loop
 
-/// One period in which a coordinator of a group holds the lease: from its election to its resignation.
+/// One period in which this coordinator is active, from its election until it steps down.
+///
+/// Coordinators that share a PostgreSQL journal compete for a lease in the database. The holder is active, and the
+/// others are standbys. An active coordinator that cannot reach any node offers its lease to a standby that can.
 ///
 /// Guarded by: the loop's thread.
 final class ActiveTerm: @unchecked Sendable {
@@ -13,7 +16,9 @@ final class ActiveTerm: @unchecked Sendable {
   private var service: CoordinatorService?
   private var view: ClusterView?
   private var watchdog: LoopTimer?
+  /// Whether an offer of the lease is being written to the database.
   private var isOffering = false
+  /// Since when a standby has continuously accepted the offer.
   private var offerAcceptedSince: Instant?
   private var isOver = false
   private var onOver: (() -> Void)?
@@ -23,7 +28,7 @@ final class ActiveTerm: @unchecked Sendable {
     writer.onDeposed = { [weak self] in self?.stepDown($0) }
   }
 
-  /// Asks `check` once a second whether to step down.
+  /// Calls `check` once a second, and steps down if it returns a reason.
   func watch(_ store: PostgresStore, check: @escaping (StepDownPolicy.Health) -> StepDownPolicy.Reason?) {
     watchdog = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in
       guard let self else { return }
@@ -49,8 +54,8 @@ final class ActiveTerm: @unchecked Sendable {
     end()
   }
 
-  /// Calls `start`, and waits until the coordinator is deposed or the task is cancelled. Then it closes the service and
-  /// releases the lease, also if `start` throws.
+  /// Calls `start`, and waits until another coordinator takes over, this one steps down, or the task is cancelled. Then
+  /// closes the service and releases the lease, even if `start` throws.
   func run(_ start: () async throws -> Void) async throws {
     do {
       try await withTaskCancellationHandler {
@@ -66,14 +71,16 @@ final class ActiveTerm: @unchecked Sendable {
     await close()
   }
 
-  /// The service is closed with the term.
+  /// Takes ownership of the service, which is closed when this term ends.
   func adopt(_ service: CoordinatorService) {
     self.service = service
     service.leases.mayBeReplaced = { [writer] in writer.mayBeReplaced }
     service.onDeposed = { [weak self] in self?.end() }
   }
 
-  /// - Parameter cache: gets a copy of the term, for backups.
+  /// Starts serving clients.
+  ///
+  /// - Parameter cache: the local copy of the journal. `term` is also written there, so that backups include it.
   func serve(_ view: ClusterView, _ term: JournalTerm, cache: JournalFolder) {
     self.view = view
     let copy = TermFile(directory: cache.path).raiseEpoch(on: loop)
@@ -87,7 +94,7 @@ final class ActiveTerm: @unchecked Sendable {
 
   private func end() {
     isOver = true
-    // A takeover that waits for the database ends too.
+    // Also abort a takeover that is still waiting for the database.
     if service == nil { writer.abandon("the coordinator is stopping") }
     onOver.take()?()
   }

@@ -1,11 +1,15 @@
 import Clockwork
 
-/// Decides whether a standby claims the lease, and what its election proves.
+/// Decides whether a standby coordinator may claim the lease, and whether winning it has fenced (locked out) the
+/// previous owner.
+///
+/// The lease is stored in the journal's row in PostgreSQL (`JournalHead`), with a token that identifies its owner, the
+/// active coordinator.
 struct ClaimPolicy {
-  /// An outage of the database lets a healthy owner's lease expire. The owner has until then to renew it.
+  /// A database outage can make a healthy owner's lease expire. The owner has until this time to renew it.
   private var patientUntil: Instant?
   private var lastHead: JournalHead?
-  /// The token of the last owner that was seen writing to this very database.
+  /// The token of the last owner that was seen renewing its lease in this same copy of the database.
   private var witnessedOwner: String?
 
   mutating func observe(_ head: JournalHead) {
@@ -15,20 +19,22 @@ struct ClaimPolicy {
     lastHead = head
   }
 
-  /// The next connection may lead to another copy of the database.
+  /// Call this when the next connection may lead to a different copy of the database.
   mutating func forgetObservations() { (lastHead, witnessedOwner) = (nil, nil) }
 
-  /// Whether the election has surely fenced the previous owner. In a copy of the database, that owner never writes.
+  /// Whether the election has certainly fenced the previous owner. That requires having seen the owner write to this
+  /// database, which could otherwise be a copy that the owner does not use.
   func hasFencedPredecessor(_ head: JournalHead) -> Bool {
     head.seq == 0 || witnessedOwner != nil && witnessedOwner == head.author(of: head.seq)
   }
 
-  /// The database is unreachable, or lets no coordinator commit.
+  /// Call this when the database is unreachable, or lets no coordinator commit.
   mutating func recordOutage(at now: Instant) { patientUntil = now + DatabaseLimits.renewalChance }
 
   /// - Parameters:
-  ///   - token: the standby's own.
-  ///   - acceptsOffer: whether it is among the standbys for which the owner yields.
+  ///   - token: this standby's own token.
+  ///   - acceptsOffer: whether this standby accepts the owner's offer to give up the lease. Once an offer is accepted,
+  ///     only standbys that accept it may claim.
   func mayClaim(_ head: JournalHead, as token: String, acceptsOffer: Bool = false, at now: Instant) -> Bool {
     // A claim whose response was lost may have succeeded.
     if head.token == token { return true }

@@ -7,8 +7,11 @@ import Net
 import Postgres
 import Role
 
-/// A coordinator whose journal is in PostgreSQL. It alternates between standing by and serving, on the same port, and
-/// each term has a fresh service.
+/// A coordinator in a failover group: a set of coordinators that share a PostgreSQL journal, of which the one that
+/// holds the lease is active.
+///
+/// It alternates between standing by and serving, on the same port. As a standby, it replays the journal into a local
+/// cache. Each term (period as the active coordinator) gets a fresh `CoordinatorService`.
 ///
 /// Guarded by: the loop's thread.
 final class GroupMember: @unchecked Sendable {
@@ -16,16 +19,16 @@ final class GroupMember: @unchecked Sendable {
   private let options: DatabaseOptions
   private let lifecycle: RoleLifecycle
   private let database: JournalDatabase
-  /// Holds the lock on the cache.
+  /// Holds the lock on the cache directory.
   private let opening: JournalOpening
   private let follower: JournalFollower
   private let api = StandbyAPI()
-  /// Nil while the service has the port.
+  /// The standby's HTTP server. Nil while the active service uses the port.
   private var server: HTTPServer?
-  /// Set once the coordinator is active, or knows that it has to stand by.
+  /// Set once the coordinator is active, or knows that it must stand by. Startup waits for this.
   private var hasSettled = false
   private var stepDown = StepDownPolicy()
-  /// The journal's key when it was last compared with this coordinator's.
+  /// The ID of the group's key for encrypting secrets, as of the last comparison with this coordinator's key.
   private var comparedKeyID: String?
 
   private var loop: EventLoop { lifecycle.loop }
@@ -41,7 +44,7 @@ final class GroupMember: @unchecked Sendable {
       dataDirectory: configuration.dataFolder, log: lifecycle.log)
   }
 
-  /// Returns once the coordinator serves or stands by.
+  /// Returns once the coordinator is either active or a standby.
   static func start(
     _ configuration: CoordinatorConfiguration, _ options: DatabaseOptions, _ lifecycle: RoleLifecycle
   ) async throws(StartError) -> RoleLifecycle.Running {
@@ -52,7 +55,7 @@ final class GroupMember: @unchecked Sendable {
 
   private func start() async throws -> RoleLifecycle.Running {
     let http = try await lifecycle.listen { address throws(LoopError) in try listen(address) }
-    // Before connecting, because an ignored setting may be why that fails.
+    // Warn before connecting, because an ignored setting may be the reason that connecting fails.
     if let ignored = options.ignoredVariables {
       log.warning("database_settings_ignored", ["variables": ignored, "cause": "this client does not support them"])
     }
@@ -78,7 +81,7 @@ final class GroupMember: @unchecked Sendable {
     membership.updateMeta { $0.isStandby = true }
     let life = loop.spawn { [self] in await live(candidate, membership, at: http) }
     while !hasSettled, (try? await loop.sleep(for: .milliseconds(5))) != nil {}
-    // Batches need not end first: the next active coordinator continues them.
+    // A graceful shutdown does not wait for batches to end, because the next active coordinator continues them.
     let handOver: @Sendable () async -> Void = {
       life.cancel()
       await life.value
@@ -116,7 +119,8 @@ final class GroupMember: @unchecked Sendable {
     }
   }
 
-  /// After every poll, because a coordinator that starts at the same time stores its key only when it is elected.
+  /// Logs an error if the group's stored key ID differs from this coordinator's. Called after every poll, because a
+  /// coordinator that starts at the same time stores its key ID only once it is elected.
   private func compareKey(with stored: String?) {
     guard exchange(&comparedKeyID, with: stored) != stored, stored != nil, stored != options.key?.id else { return }
     log.error(
@@ -140,7 +144,7 @@ final class GroupMember: @unchecked Sendable {
 
   // MARK: Standing by
 
-  /// Runs until its task is cancelled.
+  /// Polls the lease, and serves whenever this coordinator is elected. Runs until its task is cancelled.
   private func live(_ candidate: Candidate, _ membership: Membership, at http: SocketAddress) async {
     var known: String?
     while !Task.isCancelled {
@@ -155,7 +159,7 @@ final class GroupMember: @unchecked Sendable {
         case .waiting: hasSettled = true
         case .elected(let mandate):
           try await serve(mandate, membership, at: http)
-          // Another standby, whose term may last longer, has the first chance.
+          // Wait before claiming again, so that another standby, which may be healthier, gets the first chance.
           pause = DatabaseLimits.renewal
           if !Task.isCancelled { try listen(http) }
         }
@@ -181,13 +185,14 @@ final class GroupMember: @unchecked Sendable {
 
   // MARK: Serving
 
-  /// Returns when the coordinator is deposed or the task is cancelled, with the lease released.
+  /// Serves as the active coordinator. Returns, with the lease released, when the term ends or the task is cancelled.
   private func serve(_ mandate: Candidate.Mandate, _ membership: Membership, at http: SocketAddress)
     async throws
   {
     let head = mandate.head
     let writer = try FencedWriter(database, head: head, token: mandate.token, on: loop)
-    // Until the store reports it. The writer needs a new connection, which a frozen postmaster never accepts.
+    // Report the writer's failures here until `PostgresStore` takes over this callback. The writer needs a new
+    // connection, which a frozen PostgreSQL server never accepts.
     writer.onTrouble = { [self, weak writer] in if writer?.isOpen == true, let cause = writer?.trouble { report(cause) }
     }
     let term = ActiveTerm(writer, database, on: loop, log: log)

@@ -1,7 +1,9 @@
 import Net
 
-/// A coordinator's metrics for failover. With a journal on files, it is a group of one that has no name.
+/// A coordinator's failover metrics. A group is the set of coordinators that share a PostgreSQL journal. A coordinator
+/// whose journal is on files counts as an unnamed group of one.
 struct GroupMetrics {
+  /// The journal's name in the database; empty for a journal on files.
   var journal = ""
   var hosts: DatabaseHosts?
 

@@ -3,7 +3,8 @@ import Gossip
 import Loop
 import Net
 
-/// Finds out whether a standby reaches the HTTP API of any node. It sends requests only while it is being asked.
+/// Checks whether a standby coordinator can reach the HTTP API of any node. It sends requests only when `reachesNode`
+/// is called.
 ///
 /// Guarded by: the loop's thread.
 final class NodeProbe: @unchecked Sendable {
@@ -17,7 +18,8 @@ final class NodeProbe: @unchecked Sendable {
     board = LoadPoller(membership: membership, client: client, requestBuilder: calls, mode: .onDemand)
   }
 
-  /// Judges by the responses to earlier calls.
+  /// Returns whether a node has responded recently, and starts a new poll if one is due. The result reflects only
+  /// earlier polls.
   func reachesNode() -> Bool {
     if loop.now >= nextRefresh {
       nextRefresh = loop.now + DatabaseLimits.renewal

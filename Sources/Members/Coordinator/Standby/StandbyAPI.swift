@@ -4,8 +4,8 @@ import JSON
 import Messages
 import Net
 
-/// The HTTP API of a standby: it reports on itself, forwards additions to queues, and redirects everything else to the
-/// active coordinator.
+/// The HTTP API of a standby coordinator. It serves its own health, status and metrics, forwards requests that add
+/// tasks to a queue, and redirects everything else to the active coordinator.
 ///
 /// Guarded by: the loop's thread, on which the server calls it.
 final class StandbyAPI: HTTPHandler, @unchecked Sendable {
@@ -13,11 +13,11 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   var name: String?
   /// Nil until the journal has been read.
   var journalID: String?
-  /// The URL of the active coordinator.
+  /// Returns the URL of the active coordinator, if known.
   var active: () -> String? = { nil }
   /// Nil until the coordinator has joined its cluster.
   var forwarder: Forwarder?
-  /// Why this standby could not take over now.
+  /// Why this standby is currently unable to take over; nil if it is healthy.
   var trouble: String?
   var expiries: () -> [CertificateExpiry] = { [] }
   var groupMetrics = GroupMetrics()
@@ -48,9 +48,10 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   }
 
   private func forward(_ exchange: HTTPExchange) {
-    // Two standbys may each take the other for the active one.
+    // Never forward a request twice, because two standbys may each consider the other active.
     guard !exchange.request.headers.contains(ForwardedRequest.header) else { return redirect(exchange, to: nil) }
-    // A certificate cannot be passed on.
+    // Redirect a client that authenticated with a certificate rather than a token, because a certificate cannot be
+    // forwarded.
     guard let active = active(), let forwarder, !forwarder.hasNoRoute, exchange.caller?.hasToken != false else {
       return redirect(exchange, to: active())
     }
@@ -62,7 +63,8 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   }
 
   private func redirect(_ exchange: HTTPExchange, to active: String?) {
-    // Behind a TCP load balancer, the client's next connection may reach the active coordinator.
+    // Close the connection, because through a TCP load balancer the client's next connection may reach the active
+    // coordinator.
     exchange.closeAfterResponse()
     guard let active else { return exchange.respond(problem(status: 503)) }
     exchange.respond(problem(status: 307), headers: ["Location": active + exchange.request.pathAndQuery])
@@ -100,6 +102,6 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
 }
 
 extension HTTPRequestHead {
-  /// Also of a target in absolute form.
+  /// The path and query string, even if the request target is in absolute form.
   var pathAndQuery: String { path + target.drop { $0 != "?" } }
 }

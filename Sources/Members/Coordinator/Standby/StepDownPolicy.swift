@@ -1,15 +1,17 @@
 import Clockwork
 
-/// Decides whether the active coordinator gives up its lease, because it only keeps clients or a standby waiting.
+/// Decides whether the active coordinator should give up its lease (its exclusive right to the shared PostgreSQL
+/// journal), because it is too unhealthy to serve clients and only blocks a standby from taking over.
 struct StepDownPolicy {
   struct Health {
     var leaseEnd: Instant
-    /// The database responds, and lets no coordinator commit.
+    /// Whether the database responds but lets no coordinator commit.
     var isObstructed = false
-    /// A node has responded over HTTP within the length of a lease.
+    /// Whether a node has responded over HTTP within the last lease duration.
     var reachesNode = true
-    /// Since when a standby has kept accepting its `LeaseOffer`.
+    /// Since when a standby has continuously accepted this coordinator's offer to hand over the lease.
     var offerAcceptedSince: Instant?
+    /// Since when the disk of the journal's local cache has been full, failing or stuck.
     var cacheStalledSince: Instant?
   }
 
@@ -19,19 +21,20 @@ struct StepDownPolicy {
     case disk = "the disk that holds --data is full, failing or not responding"
   }
 
-  /// When it last gave up a lease that it could have kept.
+  /// When this coordinator last gave up a lease that it could have kept.
   private var yieldedAt: Instant?
 
   /// - Parameter hasPeer: whether another coordinator is alive.
   mutating func check(_ health: Health, hasPeer: Bool, at now: Instant) -> Reason? {
-    // While it reaches nodes it stays: their tasks keep running, and they depose it once it has a successor.
+    // Even with an expired lease, stay active while nodes are reachable. Their tasks keep running, and the nodes reject
+    // this coordinator once it has a successor.
     if now > health.leaseEnd + DatabaseLimits.lease, !health.isObstructed, !health.reachesNode { return .isolated }
     let hasFailedDisk = hasPeer && now - (health.cacheStalledSince ?? now) > DatabaseLimits.lease
-    // The standby may only have heard of a new node first.
+    // Require the offer to stay accepted for a while, because the standby may merely have discovered a new node first.
     let hasBetterStandby =
       !health.reachesNode && now - (health.offerAcceptedSince ?? now) >= DatabaseLimits.offerLifetime
     guard hasFailedDisk || hasBetterStandby else { return nil }
-    // Not often, because the other coordinator may be of another group, or no healthier.
+    // Limit how often this happens, because the other coordinator may use a different journal, or be no healthier.
     if let yieldedAt, now - yieldedAt <= DatabaseLimits.yieldInterval { return nil }
     yieldedAt = now
     return hasFailedDisk ? .disk : .noNode

@@ -2,15 +2,19 @@ import Batch
 import Clockwork
 import Loop
 
-/// What an elected coordinator inherits: everything that it needs to serve the journal.
+/// The state that a newly elected coordinator needs in order to take over a PostgreSQL journal.
+///
+/// Each coordinator replays the journal into local files (the cache). The head is the journal's row in the database,
+/// which identifies the latest commit. A term records one process's ownership of the journal.
 struct Succession {
   let contents: JournalOpening.Contents
   let term: JournalTerm
   let secrets: DatabaseSecrets
 
-  /// Brings the cache up to the head, reads it, and stores a new term.
+  /// Brings the cache up to date, verifies and reads it, and stores a new term. A corrupt or diverged cache is rebuilt
+  /// from the database.
   ///
-  /// - Parameter opening: the cache's.
+  /// - Parameter opening: the cache's open directory.
   init(
     _ mandate: Candidate.Mandate, _ database: JournalDatabase, _ follower: JournalFollower, _ opening: JournalOpening,
     writer: FencedWriter, key: JournalKey?, on loop: EventLoop, log: Log
@@ -28,6 +32,7 @@ struct Succession {
     } else {
       log.warning("cache_corrupt", ["path": opening.folder.path, "effect": "it is rebuilt from the database"])
       if verdict == .hasExtraBytes {
+        // The cache has commits that the database has lost. Record their idempotency keys before discarding the cache.
         isInDoubt = true
         for group in try await follower.lostKeys(at: head) { try await writer.commit(group) }
         head = try await database.head()
@@ -48,7 +53,7 @@ struct Succession {
     try await writer.commit([.term(term)] + result.changes.map { .change($0) })
   }
 
-  /// The changes are recovery's removal of what was never acknowledged.
+  /// `changes` removes the records that recovery discarded because they were never acknowledged.
   private typealias Recovered = (contents: JournalOpening.Contents, changes: [JournalChange])
 
   private static func catchUp(

@@ -3,15 +3,21 @@ import Clockwork
 import Loop
 import Net
 
-/// Brings the logs of segments up to date: copies their failures, and settles those that a batch has retried.
+/// Keeps dead letter logs up to date. A queue is a chain of batches (segments), and each segment's dead letter log
+/// holds copies of its failed tasks. An update copies new failures to the log, and settles (marks as resolved) those
+/// that another batch has retried. A queue releases a segment for deletion only after its update.
 ///
-/// A request's update starts at once. The others take turns, and one that fails is repeated at the next sweep.
+/// An update that a request waits for starts immediately. Background updates are queued, and a failed one is repeated
+/// at the next periodic `sweep`.
+///
 /// Guarded by: the loop's thread.
 final class DeadLetterCopier: @unchecked Sendable {
+  /// The state of a segment whose last update failed.
   private struct Failure {
-    /// In worked time. Nil while the queue keeps the segment anyway.
+    /// Since when the failure has delayed the segment's release, in milliseconds of the coordinators' cumulative
+    /// running time. Nil while the queue still needs the segment anyway.
     let delaysReleaseSince: Int64?
-    /// The segment may be released without its copy.
+    /// Whether the segment may be released even though its failed tasks were not copied.
     let isFinal: Bool
     var awaitsSweep = true
   }
@@ -22,10 +28,10 @@ final class DeadLetterCopier: @unchecked Sendable {
   private let fencing: Fencing
   private let loop: EventLoop
   private let log: Log
-  /// All by segment.
+  /// The updates in progress, each with the requests that wait for it, by segment ID.
   private var updates: [UUIDv7: WaitList] = [:]
   private var failures: [UUIDv7: Failure] = [:]
-  /// The retrying batches, by their IDs, whose tasks are not settled yet.
+  /// The batches that have retried dead letters which are not settled yet, by segment ID and then by batch ID.
   private var batchRetries: [UUIDv7: [UUIDv7: RetryRecord]] = [:]
   private var backlog = FIFO<UUIDv7>()
   private var scheduled: Set<UUIDv7> = []
@@ -42,7 +48,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     self.log = log
   }
 
-  /// How many of the segment's failures its log lacks.
+  /// The number of the segment's failed tasks that are not in its log yet.
   func uncopied(in segment: QueueChain.Segment) -> Int {
     let counts = segment.end?.counts ?? registry[segment.id].map { dispatcher.progress(of: $0).counts }
     guard let failures = counts?.failures, failures > 0 else { return 0 }
@@ -51,7 +57,7 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   func uncopied(in id: UUIDv7) -> Int { registry.queues?.locate(id).map { uncopied(in: $0.segment) } ?? 0 }
 
-  /// Whether some of its dead letters only seem to be pending.
+  /// Whether some of the segment's dead letters were retried by a batch, but are still marked as pending.
   func hasUnsettledRetries(_ segment: UUIDv7) -> Bool { batchRetries[segment] != nil }
 
   func mayRelease(_ segment: QueueChain.Segment) -> Bool {
@@ -62,7 +68,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     uncopied(in: segment) == 0 && !hasUnsettledRetries(segment.id)
   }
 
-  /// Schedules the settlement of the tasks that batches in the `RetryBook` have retried.
+  /// Looks up the batches that have retried the segment's tasks, and schedules an update to settle those dead letters.
   func trackRetries(of segment: UUIDv7, owner: String?) {
     guard store[segment]?.index.pending ?? 0 > 0 || uncopied(in: segment) > 0 else { return }
     for (id, record) in registry.retries.retries(of: segment, for: owner) where registry.isThere(id) {
@@ -76,13 +82,14 @@ final class DeadLetterCopier: @unchecked Sendable {
     if store[id] == nil { batchRetries[id] = nil }
   }
 
-  // MARK: Asking for updates
+  // MARK: Requesting updates
 
-  /// Calls `then` once the log has the failures up to `seq`, or the update has failed.
+  /// Calls `then` once the log contains the failures up to the result with sequence number `seq`, or the update has
+  /// failed.
   func update(_ segment: UUIDv7, through seq: Int, _ then: @escaping (Problem?) -> Void) {
     let isCopied = store[segment]?.index.through ?? 0 >= seq || uncopied(in: segment) == 0
     guard !isCopied || hasUnsettledRetries(segment) else { return then(nil) }
-    // An update in progress may have begun before these results came.
+    // Check again afterwards, because an update in progress may have started before these results arrived.
     (updates[segment] ?? begin(segment)).wait { [self] problem in
       if let problem { then(problem) } else { update(segment, through: seq, then) }
     }
@@ -92,7 +99,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     if !mayRelease(segment) { schedule(segment.id) }
   }
 
-  /// Allows the updates that have failed another attempt.
+  /// Lets failed updates be attempted again, and starts the pending ones. Called periodically.
   func sweep() {
     for segment in failures.keys { failures[segment]?.awaitsSweep = false }
     for segment in batchRetries.keys { schedule(segment) }
@@ -118,14 +125,15 @@ final class DeadLetterCopier: @unchecked Sendable {
     }
   }
 
-  // MARK: One update
+  // MARK: Running an update
 
-  /// Its first step is in a later turn, so that the caller can wait for it, and is never reentered.
+  /// Starts an update on a later event loop iteration, so that the caller can first join the wait list, and is never
+  /// reentered.
   @discardableResult private func begin(_ segment: UUIDv7) -> WaitList {
     let waiters = WaitList(on: loop, within: CoordinatorLimits.deadLetterWait)
     updates[segment] = waiters
     loop.execute { [self] in
-      // Their tasks have all failed by now, so this copy has them.
+      // The tasks that these batches retried have all failed already, so the following copy includes them.
       let retries = batchRetries[segment] ?? [:]
       copy(segment) { [self] problem in
         guard problem == nil else { return finish(segment, problem) }
@@ -178,8 +186,12 @@ final class DeadLetterCopier: @unchecked Sendable {
     beginScheduled()
   }
 
-  /// An unreadable segment must not stay for ever. On a full disk, producers wait for the space of an acknowledged one,
-  /// so that goes at once. A failing journal deletes nothing.
+  /// Records a failed update, and decides whether the segment may be released without a copy:
+  ///
+  /// - After one retention interval it may, so that an unreadable segment does not stay forever. This does not apply
+  ///   while the journal fails for a reason other than a full disk.
+  /// - On a full disk, a segment that a consumer has acknowledged may be released immediately, because producers are
+  ///   waiting for its space.
   private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holds: Bool) {
     if failures[segment] == nil {
       log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])

@@ -2,15 +2,18 @@ import Batch
 import Clockwork
 import Net
 
-/// The dead letters of one segment, stored as a pool: the shell of a `DeadLetterIndex`.
+/// The dead letters (copies of failed tasks) of one segment, which is one of the batches that make up a queue.
+///
+/// The journal stores the log as a pool (a durable list of numbered items). This class performs the reads and writes,
+/// and `DeadLetterIndex` tracks each item's state.
 ///
 /// Guarded by: the loop's thread.
 final class DeadLetterLog {
-  /// Items in ascending order. One without bytes is corrupt.
+  /// Items in ascending order. `bytes` is nil for a corrupt item.
   typealias Items = [(item: Int, bytes: ArraySlice<UInt8>?)]
 
   let name: DeadLetterLogName
-  /// Some records of what was retried may be lost.
+  /// Whether the log is corrupt, in which case some records of retries may be lost.
   let isDamaged: Bool
   private(set) var index: DeadLetterIndex
   private(set) var isRemoved = false
@@ -30,12 +33,13 @@ final class DeadLetterLog {
     self.writer = writer
   }
 
-  /// That of its pool.
+  /// The ID of the pool that stores the log.
   var id: UUIDv7 { journal.id }
   var byteCount: Int { journal.byteCount }
   var isPinned: Bool { pins > 0 }
 
-  /// Keeps it from being deleted. A deletion would complete its writes without making them durable.
+  /// Prevents deletion of the log until `unpin` is called. A deletion would complete pending writes without making them
+  /// durable.
   func pin() { pins += 1 }
 
   func unpin() {
@@ -43,7 +47,9 @@ final class DeadLetterLog {
     if pins == 0 { onUnpinned(self) }
   }
 
-  /// - Parameter then: called once the items are durable, or none of them is kept.
+  /// Appends the failures among the segment's results up to sequence number `seq`.
+  ///
+  /// - Parameter then: called with nil once the items are durable, or with an error if none was stored.
   func append(_ items: [ArraySlice<UInt8>], through seq: Int, at time: Int64, _ then: @escaping (Problem?) -> Void) {
     let offer = ItemOffer(items, .once, from: .results(of: name.segment, through: seq, workedAt: time))
     PoolIntake(id: id, name: name.text, writer: writer).add(offer) { [self, count = items.count] problem in
@@ -52,9 +58,11 @@ final class DeadLetterLog {
     }
   }
 
+  /// Records that the segment's results up to `seq` contain no more failures to copy.
   func skip(through seq: Int) { index.skip(through: seq) }
 
-  /// Takes effect at once, and calls `then` when it is durable.
+  /// Moves pending items to a final state. The change takes effect immediately, and `then` is called once it is
+  /// durable.
   func settle(_ items: [Int], as state: DeadLetterIndex.State, _ then: @escaping () -> Void = {}) {
     let settlements = index.settle(items, as: state)
     pin()
@@ -66,7 +74,7 @@ final class DeadLetterLog {
     writer.feed(.barrier(id, request))
   }
 
-  /// Reads the first of these items, and more up to about so many bytes.
+  /// Reads a prefix of `items`: at least one item, and up to about `bytes` bytes.
   func read(_ items: [Int], upTo bytes: Int, _ then: @escaping (Result<Items, UnreadableLog>) -> Void) {
     journal.read(items, upTo: bytes) { read in
       then(

@@ -2,27 +2,32 @@ import Batch
 import Clockwork
 import Loop
 
-/// The dead letter logs of all queues, from their creation to their deletion.
+/// Owns the dead letter logs of all queues, from creation to deletion. A queue is a chain of batches (segments), and
+/// each segment's dead letter log holds copies of its failed tasks.
 ///
-/// A log stays until its segment is durably gone. Otherwise a restart would copy tasks again that were retried.
+/// A log is kept at least until its segment's deletion is durable. If it were deleted earlier, a restarted coordinator
+/// would copy already retried tasks again.
+///
 /// Guarded by: the loop's thread.
 final class DeadLetterStore {
   private let book: BatchBook
   private let loop: EventLoop
-  /// By segment.
+  /// By segment ID.
   private var logs: [UUIDv7: DeadLetterLog] = [:]
   private var segmentsByQueue: [UUIDv7: Set<UUIDv7>] = [:]
-  /// The segments whose logs have outlived them, and those whose queue is gone.
+  /// The segments that were deleted but whose logs remain.
   private var erased: Set<UUIDv7> = []
+  /// The segments whose logs remain although their queue was removed.
   private var orphans: Set<UUIDv7> = []
   private(set) var retention: DeadLetterRetention
-  /// Logs that nobody needs. They are deleted a bounded number at a time.
+  /// Logs that are no longer needed. They are deleted a bounded number at a time.
   private var garbage = FIFO<DeadLetterLog>()
   private var nextStep: LoopTimer?
-  /// The times in the IDs of what the start could not read. A log's ID has the time of its segment's.
+  /// The timestamps in the IDs of the batches and logs that were unreadable at startup. A log's ID has the same
+  /// timestamp as its segment's ID, so a match means that the segment may have an unreadable log.
   private var unreadableTimes: Set<Int64> = []
   private var random = SystemRandomNumberGenerator()
-  /// Reports dead letters that are lost: their queue, their segment, their number and the cause.
+  /// Called when dead letters are lost, with the log's name (its queue and segment), the number lost, and the cause.
   var onDropped: (DeadLetterLogName, _ count: Int, _ cause: String) -> Void = { _, _, _ in }
 
   init(_ book: BatchBook, on loop: EventLoop) {
@@ -36,7 +41,7 @@ final class DeadLetterStore {
 
   func logs(of queue: UUIDv7) -> [DeadLetterLog] { (segmentsByQueue[queue] ?? []).compactMap { logs[$0] } }
 
-  /// Creates the log if the segment has none.
+  /// Returns the segment's log, creating it if necessary.
   func open(_ name: DeadLetterLogName) -> DeadLetterLog {
     if let log = logs[name.segment] { return log }
     let id = UUIDv7(at: name.segment.time, using: &random)
@@ -47,13 +52,14 @@ final class DeadLetterStore {
     return log
   }
 
-  /// Prepares a walk over the log's items that are in this state.
+  /// Returns a reader for the log's items that are in `state`.
   ///
-  /// - Parameter select: returns nil for a letter that is not wanted. It may be called off the event loop.
+  /// - Parameter select: maps a dead letter to a value, or to nil to skip it. May be called off the event loop.
   func walk<Value>(
     _ log: DeadLetterLog, _ state: DeadLetterIndex.State, select: @escaping @Sendable (DeadLetter) -> Value?
   ) -> DeadLetterWalk<Value> {
-    // A retry adds a piece at once, which must be a small part of a segment.
+    // A retry adds each piece (group of items read together) to the queue at once, so a piece must be much smaller than
+    // a segment.
     let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, book.keep.bytes / 64)
     return DeadLetterWalk(log, state, in: self, pieceBytes: pieceBytes, on: loop, select: select)
   }
@@ -67,15 +73,17 @@ final class DeadLetterStore {
     }
   }
 
-  // MARK: The start
+  // MARK: Startup
 
-  /// Call it before the batches are restored.
+  /// Restores the logs, which the journal stores as pools (durable lists of items). Call this before the batches are
+  /// restored.
   func restore(_ pools: [PoolRecovery]) {
     unreadableTimes = Set(unreadableIDs.map(\.time.milliseconds))
     let found = pools.compactMap { recovery in recovery.manifest.map { (manifest: $0, recovery: recovery) } }
     for (manifest, recovery) in found.sorted(by: { $0.manifest.createdAt < $1.manifest.createdAt }) {
       guard let name = DeadLetterLogName(manifest.name) else { continue }
-      // A segment is copied again while its log is unreadable. The later log is the one that was in use.
+      // A segment gets a second log if its first one is unreadable. If the first is later repaired, keep the newer log,
+      // because that one was in use.
       let repaired = logs[name.segment]
       if let repaired { garbage.append(repaired) }
       if !recovery.damage.isEmpty {
@@ -89,14 +97,14 @@ final class DeadLetterStore {
     }
   }
 
-  /// Call it once all batches are restored.
+  /// Call this once all batches are restored.
   ///
-  /// - Parameter queues: those that have a readable segment.
+  /// - Parameter queues: the IDs of the queues that have a readable segment.
   func start(queues: Set<UUIDv7>) {
     let unreadable = Set(unreadableIDs)
     for (segment, log) in logs where !book.isThere(segment) && !unreadable.contains(segment) {
       if !queues.contains(log.name.queue) {
-        // The queue may be among the unreadable batches.
+        // The queue may still exist, with its segments among the unreadable batches.
         guard book.unreadablePaths.isEmpty else { continue }
         orphans.insert(segment)
       }
@@ -112,7 +120,7 @@ final class DeadLetterStore {
 
   // MARK: Deletion
 
-  /// The journal has completed the batch's deletion.
+  /// Call this when the journal has finished deleting the batch.
   func batchErased(_ id: UUIDv7) {
     guard let log = logs[id], !book.journal.engine.hasFailedToDrop(id) else { return }
     erased.insert(id)
@@ -128,7 +136,8 @@ final class DeadLetterStore {
     sweep()
   }
 
-  /// A retry rotates its queue, which must not cost the dead letters that it has yet to read.
+  /// Exempts the queue's logs from retention during a retry. A retry adds tasks and so can cause older segments to be
+  /// deleted, which must not drop the dead letters that it has yet to read.
   func spare(_ queue: UUIDv7) { retention.spared.insert(queue) }
 
   func stopSparing(_ queue: UUIDv7) {
@@ -136,12 +145,13 @@ final class DeadLetterStore {
     sweep()
   }
 
-  /// Items whose records are corrupt can be neither shown nor retried.
+  /// Discards items whose records are corrupt, because they can be neither shown nor retried.
   func dropCorrupt(_ items: [Int], of log: DeadLetterLog) {
     onDropped(log.name, items.count, "their records are corrupt")
     log.settle(items, as: .dismissed)
   }
 
+  /// Once a log's segment is deleted, either discards the log or makes it subject to the retention limits.
   private func review(_ log: DeadLetterLog) {
     let segment = log.name.segment
     guard logs[segment] === log, erased.contains(segment) else { return }
@@ -161,7 +171,7 @@ final class DeadLetterStore {
     garbage.append(log)
   }
 
-  /// Deletes the logs that nobody needs, and those that exceed `--keep`.
+  /// Deletes the logs that are no longer needed, and those that exceed the retention limits (`--keep`).
   func sweep() {
     for _ in 0..<CoordinatorLimits.droppedAtOnce {
       if let log = garbage.popFirst() {
@@ -176,7 +186,8 @@ final class DeadLetterStore {
     nextStep = loop.schedule(after: CoordinatorLimits.retentionStep) { [weak self] in self?.sweep() }
   }
 
-  /// A pinned log comes back to retention when it is unpinned.
+  /// Drops a log that exceeds the retention limits. A pinned log (one that is in use) is skipped, and is considered
+  /// again when it is unpinned.
   private func drop(_ name: DeadLetterLogName, _ cause: DeadLetterRetention.Cause) {
     retention.remove(name)
     guard let log = logs[name.segment], !log.isPinned else { return }

@@ -2,13 +2,14 @@ import Batch
 import Loop
 import Net
 
-/// Reads the items of a log that are in one state, a piece at a time.
+/// Iterates over the dead letters (copies of a queue's failed tasks) in one log that are in a given state. It reads
+/// them in pieces of bounded size.
 ///
-/// Guarded by: the loop's thread; each turn hands it to the next.
+/// Guarded by: the loop's thread; each step schedules the next.
 final class DeadLetterWalk<Value: Sendable>: @unchecked Sendable {
-  /// Never empty.
+  /// The selected items of one read. Never empty.
   typealias Piece = [(item: Int, value: Value)]
-  /// A problem ends the walk.
+  /// Handles one piece, and then calls `next` with nil to continue, or with an error to stop.
   typealias Visit = (Piece, _ next: @escaping (Problem?) -> Void) -> Void
 
   private let log: DeadLetterLog
@@ -21,7 +22,7 @@ final class DeadLetterWalk<Value: Sendable>: @unchecked Sendable {
   private var done: (Problem?) -> Void = { _ in }
   private var nextItem = 0
 
-  /// - Parameter select: returns nil for a letter that is not wanted. It may be called beside the loop.
+  /// - Parameter select: maps a dead letter to a value, or to nil to skip it. May be called off the event loop.
   init(
     _ log: DeadLetterLog, _ state: DeadLetterIndex.State, in store: DeadLetterStore, pieceBytes: Int,
     on loop: EventLoop,

@@ -3,18 +3,22 @@ import Clockwork
 import Loop
 import Net
 
-/// The dead letters of one queue, and the rules by which each is retried only once.
+/// The dead letters (copies of failed tasks) of one queue. This class ensures that each is retried only once. A queue
+/// is a chain of batches (segments), and each segment has its own dead letter log.
 ///
-/// A retry is durable with its addition, whose key names the items. A start reads only the keys of the newest segments,
-/// so the queue does not rotate until the log has settled those items too.
+/// A retry adds the tasks to the queue with an idempotency key that lists their log items, and then settles those items
+/// (marks them as retried in the log). After a crash between these steps, startup settles the items from the key.
+/// Startup reads only the keys of the newest segments, so the queue must not rotate to a new segment until the items
+/// are settled.
+///
 /// Guarded by: the loop's thread.
 final class DeadLetters {
   let store: DeadLetterStore
   let copier: DeadLetterCopier
-  /// How many were lost since this coordinator started.
+  /// The number of dead letters lost since this coordinator started.
   private(set) var dropped = 0
   private(set) var droppedAt: Instant?
-  /// A retry or a discard is in progress.
+  /// Whether a retry or a discard is in progress.
   private(set) var isLocked = false
   var onRetrySettled: () -> Void = {}
   private let queue: UUIDv7
@@ -22,7 +26,8 @@ final class DeadLetters {
   private let registry: BatchBook
   private let loop: EventLoop
   private var unsettledRetries = 0
-  /// The start has found pending items, which a key may name.
+  /// Whether startup found pending items. The idempotency keys must then be loaded, because they may show that some
+  /// items were retried.
   private var needsKeys = false
 
   init(
@@ -45,13 +50,14 @@ final class DeadLetters {
     droppedAt = loop.now
   }
 
-  /// Including the failures that are not copied yet.
+  /// The number of pending dead letters, including failed tasks that are not copied to a log yet.
   func count(in chain: QueueChain) -> Int {
     store.logs(of: queue).reduce(0) { $0 + $1.index.pending }
       + chain.segments.reduce(0) { $0 + copier.uncopied(in: $1) }
   }
 
-  /// The segments that have some, kept or not, each with the last `seq` that it has now. The oldest is first.
+  /// The segments that have pending dead letters, oldest first, including deleted segments. `through` is the sequence
+  /// number of the last result to consider.
   func segments(in chain: QueueChain) -> [(id: UUIDv7, through: Int)] {
     var through: [UUIDv7: Int] = [:]
     for log in store.logs(of: queue) where log.index.pending > 0 { through[log.name.segment] = log.index.through }
@@ -59,22 +65,23 @@ final class DeadLetters {
     return through.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }
 
-  // MARK: The start
+  // MARK: Startup
 
-  /// Call it after `QueueKeys.restore`.
+  /// Call this after `QueueKeys.restore`.
   func start() {
     needsKeys = store.logs(of: queue).contains { $0.index.pending > 0 }
     whenReady { _ in }
   }
 
-  /// Calls `body` once the logs know of all retries before the start.
+  /// Calls `body` once the logs reflect all retries made before the coordinator started.
   func whenReady(_ body: @escaping (Problem?) -> Void) {
     if needsKeys { keys.whenLoaded(body) } else { body(nil) }
   }
 
-  // MARK: Retries by the queue
+  // MARK: Retries within the queue
 
-  /// For a retry or a discard of these segments' dead letters, which must end with `unlock`.
+  /// Takes exclusive access for a retry or a discard of these segments' dead letters. The caller must call `unlock`
+  /// afterwards. Throws if another retry or discard is in progress.
   func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
     let drafts = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter {
       [registry] in !registry.isThere($0.id)
@@ -92,8 +99,8 @@ final class DeadLetters {
   /// Adds the tasks of these items to an open segment of the queue.
   ///
   /// - Parameters:
-  ///   - added: called once they are durable, or none of them is kept.
-  ///   - settled: called after a successful addition, once the next one may follow.
+  ///   - added: called with nil once the tasks are durable, or with an error if none was stored.
+  ///   - settled: called after a successful addition, once the items are settled and the next retry may start.
   func retry(
     _ tasks: [(item: Int, task: TaskSpec)], of log: DeadLetterLog, in intake: BatchIntake,
     added: @escaping (Problem?) -> Void, settled: @escaping () -> Void
@@ -125,10 +132,11 @@ final class DeadLetters {
     if unsettledRetries == 0 { onRetrySettled() }
   }
 
-  // MARK: Retries by a batch
+  // MARK: Retries in a separate batch
 
-  /// Finds the indexes of the segment's tasks that the queue has retried. The caller must enter its own retry into the
-  /// `RetryBook` in the same turn, which keeps the queue from retrying more of them meanwhile.
+  /// Finds the indexes of the segment's tasks that were already retried within the queue. The caller must record its
+  /// own retry in the `RetryBook` in the same event loop iteration, which prevents the queue from retrying more of them
+  /// in the meantime.
   func findRetried(in segment: UUIDv7, _ then: @escaping (Result<Set<Int>, Problem>) -> Void) {
     guard let log = store[segment] else {
       return then(isLocked ? .failure(QueueProblem.retryInProgress) : .success([]))

@@ -2,18 +2,21 @@ import Batch
 import Loop
 import Net
 
-/// Appends the failures among a segment's results so far to its log, from where the last copy ended.
+/// Copies the failed tasks of a segment (one of the batches that make up a queue) to the segment's dead letter log. It
+/// continues from where the previous copy ended, up to the latest result at the time it is created.
 ///
-/// Guarded by: the loop's thread; each turn hands it to the next.
+/// Guarded by: the loop's thread; each step schedules the next.
 final class SegmentCopy: @unchecked Sendable {
   private let segment: BatchRecord
   private let log: DeadLetterLog
   private let book: BatchBook
   private let loop: EventLoop
   private let done: (Problem?) -> Void
+  /// The sequence number of the last result to examine.
   private let last: Int
-  /// The last result that was read, and the failures up to it that are not in the log yet.
+  /// The sequence number of the last result that was read.
   private var seq: Int
+  /// The failures that were read but are not in the log yet.
   private var failures: ArraySlice<ResultLine> = []
 
   init(
@@ -58,7 +61,7 @@ final class SegmentCopy: @unchecked Sendable {
   }
 
   private func append(_ items: [ArraySlice<UInt8>], through seq: Int) {
-    // The tasks of a deleted batch would look corrupt.
+    // If the segment was deleted in the meantime, its tasks would wrongly appear to be corrupt.
     guard book.isThere(segment.id) else { return done(.unreadable) }
     if let trouble = book.journal.engine.trouble { return done(.noSpace(trouble)) }
     log.append(items, through: seq, at: book.worked.now) { [self] problem in

@@ -4,7 +4,8 @@ import Loop
 import Messages
 import Net
 
-/// One request that a standby streams to the active coordinator, once, and the response that it passes back.
+/// One request to add tasks to a queue, which a standby coordinator streams to the active coordinator. The standby
+/// relays the response to the client, and never retries the request.
 ///
 /// Guarded by: the loop's thread.
 final class ForwardedRequest {
@@ -18,19 +19,20 @@ final class ForwardedRequest {
     "Content-Type", "Location", "Retry-After", "WWW-Authenticate", "Accept-Encoding",
   ]
   private static let responseBytes = 1 << 20
-  /// About what an upload queues before the caller is paused.
+  /// Roughly how many bytes an upload buffers before reading from the client is paused.
   private static let bufferBytes = 320 << 10
 
   private let exchange: HTTPExchange
+  /// Builds the error response from a cause. Used only if the tasks were certainly not added.
   private let refusal: (String) -> Problem
   private let length: Int?
   private let upload: HTTPUpload
-  /// Nil once it has ended.
+  /// The outgoing request. Nil once it has ended.
   private var transfer: HTTPTransfer?
   private var received = 0
-  /// An addition is atomic, so nothing is added before its last byte.
+  /// Whether the whole body was passed on. Adding tasks is atomic, so none can have been added before the last byte.
   private var hasWholeBody = false
-  /// Why the caller's body was not passed on.
+  /// Why the client's request body could not be passed on.
   private var bodyError: HTTPError?
   private var head: HTTPClientResponse.Head?
   private var body: [UInt8] = []
@@ -53,7 +55,7 @@ final class ForwardedRequest {
     request.headers.add(Self.header, standby)
     request.body = .upload(upload)
     request.maxBodyBytes = Self.responseBytes
-    // Both servers cut off a body that comes too slowly.
+    // No overall timeout is needed, because both servers abort a request whose body arrives too slowly.
     request.timeout = nil
     request.idleTimeout = .seconds(60)
     transfer = client.start(request) { [self] in
@@ -99,11 +101,11 @@ final class ForwardedRequest {
   private func finish(_ result: Result<HTTPClientTiming, HTTPClientError>) {
     if let bodyError { return exchange.respond(bodyError) }
     if case .failure(let error) = result {
-      // Any response would claim to know whether the tasks were added.
+      // If the tasks may have been added, drop the connection, because any response would claim to know the outcome.
       guard error.isKnownUnprocessed || !hasWholeBody else { return exchange.abort() }
       return refuse(error.message)
     }
-    // A released coordinator redirects after it has stepped down.
+    // Released versions of the coordinator respond with a redirect after stepping down.
     guard let head, head.status != 307 else { return refuse("it is no longer active") }
     exchange.respond(status: head.status, headers: head.headers.only(Self.responseHeaders), body: body)
   }
@@ -115,7 +117,7 @@ final class ForwardedRequest {
 }
 
 extension HTTPHeaders {
-  /// Byte for byte, because a value may not be UTF-8.
+  /// Returns only the named headers. Values are copied byte for byte, because they may not be valid UTF-8.
   fileprivate func only(_ names: [String]) -> HTTPHeaders {
     let wanted = names.map { $0.lowercased() }
     var headers = HTTPHeaders()

@@ -4,8 +4,10 @@ import HTTP
 import Loop
 import Net
 
-/// Forwards additions to a queue from a standby to the active coordinator. A script that does not follow redirects
-/// would take a 307 for success, and lose its task.
+/// Forwards requests that add tasks to a queue from a standby coordinator to the active one. They are not redirected,
+/// because a script that does not follow redirects would mistake a 307 for success, and lose its task.
+///
+/// It also probes the active coordinator's `/healthz`, to detect whether forwarding is possible at all.
 ///
 /// Guarded by: the loop's thread.
 final class Forwarder: @unchecked Sendable {
@@ -18,7 +20,7 @@ final class Forwarder: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private var reachability = Reachability()
-  /// Nil while a probe is in progress.
+  /// The earliest time for the next probe. Nil while a probe is in progress.
   private var nextProbe: Instant? = .zero
   private var inFlight: [ObjectIdentifier: ForwardedRequest] = [:]
 
@@ -34,16 +36,18 @@ final class Forwarder: @unchecked Sendable {
 
   var hasNoRoute: Bool { reachability.hasNoRoute }
 
-  /// Call it after each look at the lease.
+  /// Call this with the active coordinator's URL each time the standby has checked which coordinator is active.
   func observe(_ active: String?) {
     let previous = reachability.url
     reachability.observe(active)
-    // A coordinator that was replaced is probably frozen, and would keep its callers waiting.
+    // Cancel the requests to a coordinator that was replaced, because it is probably frozen and would keep the clients
+    // waiting.
     if reachability.url != previous { for request in Array(inFlight.values) { request.cancel() } }
     if let active, !reachability.wasReached, let nextProbe, loop.now >= nextProbe { probe(active) }
   }
 
-  /// - Parameter refusal: makes the response if the active coordinator has certainly added nothing, from the cause.
+  /// - Parameter refusal: builds the error response from a cause. Used only if the active coordinator has certainly
+  ///   added no tasks.
   func forward(_ exchange: HTTPExchange, to active: String, refusal: @escaping (String) -> Problem) {
     observe(active)
     guard let request = request(exchange.request.pathAndQuery, at: active, method: "POST") else {
@@ -59,9 +63,10 @@ final class Forwarder: @unchecked Sendable {
 
   private static let unverifiable = "it is not a known member, or its TLS settings differ"
 
-  /// Without this coordinator's certificate, so that the caller gets none of its rights.
+  /// Builds a request to the active coordinator. It omits this coordinator's client certificate, so that the client
+  /// does not gain this coordinator's privileges.
   ///
-  /// - Returns: nil if the peer could not be verified, or a token would travel unencrypted.
+  /// - Returns: nil if the peer could not be verified, or a token would be sent unencrypted.
   private func request(_ target: String, at active: String, method: String) -> HTTPClientRequest? {
     guard active.hasPrefix(scheme) else { return nil }
     var request = HTTPClientRequest(active + target, method: method)
@@ -75,7 +80,8 @@ final class Forwarder: @unchecked Sendable {
     return request
   }
 
-  /// A coordinator's URL has its address if its certificate lists that, and otherwise its name.
+  /// Finds the coordinator with this URL. The URL contains the coordinator's address if its certificate lists that
+  /// address, and otherwise its name.
   private func member(at url: String) -> (name: String, http: Authority)? {
     let candidates = membership.members.filter { member in
       guard member.meta.role == .coordinator, let http = member.meta.http else { return false }

@@ -1,16 +1,18 @@
 import Clockwork
 
-/// Decides whether a standby has no route to the active coordinator, as opposed to a temporary failure.
+/// Decides whether a standby coordinator has no network route to the active one, as opposed to a temporary failure.
 ///
-/// Coordinators need no HTTP connection to each other, and a firewall may block it. Clients may still reach both, so
-/// such a standby must redirect them.
+/// Coordinators do not need HTTP connections to each other, so a firewall may block them. Clients may still reach both,
+/// so such a standby must redirect requests instead of forwarding them.
 struct Reachability {
-  /// The URL of the last active coordinator.
+  /// The URL of the most recent active coordinator.
   private(set) var url: String?
   private(set) var wasReached = false
+  /// The period over which probes (health check requests) have failed without a success.
   private var failures: Range<Instant>?
 
-  /// A dead coordinator would have lost its lease by then.
+  /// Whether probes have failed for longer than the lease that makes a coordinator active. A dead coordinator would
+  /// have lost its lease by then, so this one must be alive but unreachable.
   var hasNoRoute: Bool { failures.map { $0.upperBound - $0.lowerBound > DatabaseLimits.lease } ?? false }
 
   /// - Parameter active: nil while no coordinator is known to hold the lease.
