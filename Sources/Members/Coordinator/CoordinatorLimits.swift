@@ -1,138 +1,174 @@
-/// The coordinator's bounds, in one place.
+/// The coordinator's size limits, timeouts and intervals.
+///
+/// Terms used here:
+///   - A turn is one iteration of the event loop. Per-turn limits keep one job from blocking the loop.
+///   - An open batch accepts more tasks after its submission.
+///   - A pool is a named collection of items, which are inputs that a batch turns into tasks with a template.
+///   - A queue is a long-lived chain of open batches, called segments. Its dead letters are copies of its failed tasks.
+///   - Retention is the deletion of ended batches by age or total size.
 enum CoordinatorLimits {
-  /// That run at once with one token of the role `submit`.
+  /// The number of batches that one token with the role `submit` may have running at once.
   static let batchesByToken = 1_000
-  /// A JSON body; a stream of lines may be as long as it likes.
+  /// The size of a JSON request body. An NDJSON body is streamed and has no size limit.
   static let jsonBodyBytes = 64 << 20
-  /// The body of a change to a batch, the keys whose limits may be changed, and how long the answer waits for the disk.
+  /// The size of a `PATCH` body that changes a batch or a queue.
   static let changeBytes = 64 << 10
+  /// The number of rate-limit keys (hosts or custom strings) whose limits can be overridden in one batch.
   static let changedLimits = 1_000
+  /// How long a `PATCH` request waits for its change to become durable.
   static let changeAnswer: Duration = .seconds(10)
-  /// Faults of a refused submission that are told.
+  /// The number of validation errors that are reported for a rejected submission.
   static let faultsTold = 10
-  /// Tasks of a JSON body that are checked before the loop turns to others.
+  /// How many tasks of a JSON body, and how many bytes of them, are validated in one turn.
   static let tasksPerTurn = 2_000
   static let taskBytesPerTurn = 1 << 20
-  /// More bytes of lines are read beside the loop.
+  /// An NDJSON chunk or line that is larger than this is parsed off the event loop.
   static let linesReadAtOnce = 8 << 10
-  /// What one call brings an open batch at most, and all that are under way together: they are held in memory until
-  /// they are whole. Each task counts for so many bytes more than its own.
+  /// The bytes of tasks or items that one request may add to an open batch, a queue or a pool. They are buffered in
+  /// memory until the request is complete.
   static let callBytes = 64 << 20
+  /// The bytes that all such requests may buffer together.
   static let gatheredBytes = 256 << 20
+  /// The overhead that is counted for each buffered task or item, in addition to its own size.
   static let gatheredTaskBytes = 256
-  /// Idempotency keys of such calls that are remembered of a batch.
+  /// The number of idempotency keys remembered for the requests that add to one batch.
   static let additionKeys = 100_000
-  /// Tasks of a batch with pools that are made before nodes have room for them: what is not made stays with the pools.
+  /// The number of tasks that a batch creates from pool items ahead of the nodes' capacity. Further items stay in their
+  /// pools.
   static let pooledTasksWaiting = 10_000
-  /// Tasks that are made of items at once, and about how many bytes of either are held for it.
+  /// The number of tasks that are created from pool items in one step.
   static let pooledTasksAtOnce = 1_000
+  /// The approximate bytes of items or tasks that one step reads into memory.
   static let pooledBytes = 8 << 20
-  /// Batches for which that is done at once.
+  /// The number of batches that create tasks from pool items concurrently.
   static let feedersAtOnce = 4
-  /// After what went wrong, items are taken up again so soon.
+  /// The delay before a failed transfer between a pool and a batch is retried.
   static let feedRetry: Duration = .milliseconds(500)
-  /// Items whose task failed without effect go back after this: a host that is started again has the time for it.
+  /// The delay before an item returns to its pool after its task failed without side effects. The delay gives a remote
+  /// host time to restart.
   static let itemRest: Duration = .seconds(5)
-  /// Results that are read at once for the pool that their batch feeds.
+  /// The bytes of results that are read in one step to copy them into a pool.
   static let deliveredBytes = 1 << 20
   static let pools = 10_000
   static let queues = 1_000
-  /// Dead letters that are read at once, and segments whose failures are copied at once without a request.
+  /// The bytes of dead letters that are read in one step.
   static let deadLetterPieceBytes = 512 << 10
+  /// The number of segments whose failed tasks are copied to dead letters concurrently in the background.
   static let segmentsCopiedAtOnce = 2
-  /// How long a request waits for the copy of one segment, or for one settlement.
+  /// How long a request waits for one segment's failed tasks to be copied, or for dead letters to be durably marked as
+  /// retried or discarded.
   static let deadLetterWait: Duration = .seconds(60)
   static let poolNameBytes = 64
-  /// Bytes of tasks in one exchange: what is over goes in another.
+  /// The bytes of tasks in one shard request. The remaining tasks go into another shard.
   static let shardBodyBytes = 8 << 20
-  /// A line of a node's answer: a value of any size that the node lets through.
+  /// The size of one result line in a node's response. It is large enough for any value that a node allows.
   static let resultLineBytes = 256 << 20
-  /// A longer one is read beside the loop.
+  /// A result line that is larger than this is parsed off the event loop.
   static let resultLineAtOnce = 1 << 20
-  /// And so are further bytes of results in one turn of the loop, unless they are so few that handing them over takes
-  /// as long; so much of one answer may wait for that.
+  /// The bytes of results that are parsed on the event loop in one turn. Further bytes are parsed on another thread.
   static let resultBytesInTurn = 32 << 10
+  /// A response chunk up to this size is not worth handing to another thread, because the handoff takes as long as
+  /// parsing it.
   static let resultBytesKept = 512
+  /// The bytes of one shard response that may wait to be parsed before the transfer is paused.
   static let resultBytesUnread = 256 << 10
-  /// Results with more bytes are written beside the loop, and so are further ones in one turn.
+  /// A group of results that is larger than this is encoded for the journal off the event loop.
   static let resultBytesAtOnce = 1 << 20
+  /// The number of results that are encoded on the event loop in one turn. Further results are encoded on another
+  /// thread.
   static let resultsWrittenInTurn = 32
   /// A steady trickle of results is committed at this interval.
   static let commitInterval: Duration = .milliseconds(100)
-  /// Memory for the ids of dispatched tasks, and for results that followers read next.
+  /// The size of the cache for the IDs of dispatched tasks.
   static let cachedIDBytes = 16 << 20
+  /// The size of the cache for the newest results, which streaming clients read next.
   static let recentResultBytes = 16 << 20
-  /// Bytes of a node's refusal that are read.
+  /// How much of the body of a node's error response is read.
   static let refusalBytes = 16 << 10
-  /// How soon the journal is asked again for what it could not read, and how often before a reader's answer, which has
-  /// begun, is broken off; one that has not is 503.
+  /// The delay before a failed journal read is retried.
   static let readRetry: Duration = .milliseconds(500)
+  /// The number of failed journal reads in a row after which a streaming response is aborted. A response that has not
+  /// started gets status 503 instead.
   static let readTries = 20
-  /// Bytes of results that are read at once for a reader.
+  /// The bytes of results that one journal read fetches for a client.
   static let readBytes = 128 << 10
-  /// Long results are read in groups up to both of these limits. One by one, a reader would never catch up.
+  /// Large results are read in groups, up to both of these limits. A client would never catch up if they were read one
+  /// by one.
   static let longRead = (results: 16, bytes: 768 << 10)
-  /// Results that a summary or a search looks at before the loop turns to others.
+  /// The number of results that a summary or a search examines in one turn.
   static let resultsPerTurn = 2_000
-  /// Different values that a summary counts one by one.
+  /// The number of distinct values that a result summary counts separately.
   static let summaryGroups = 1_000
-  /// Attempts remembered for a batch beside its results.
+  /// The number of earlier attempts that are remembered for a batch, in addition to its results.
   static let attemptsNoted = 100_000
-  /// A node says something on each exchange once a second; after so long a silence the exchange is given up.
+  /// A shard request is abandoned after its response has been idle this long. A healthy node writes to each response
+  /// once a second.
   static let exchangeSilence: Duration = .seconds(15)
-  /// As many as the scheduler opens, and some for what is short.
+  /// The connections to one node: enough for all the shards that the scheduler sends at once, plus some for short
+  /// requests.
   static let exchangesPerNode = 1_280
-  /// Shards whose results are durable are told to their nodes with the next shard, so many at once, or by themselves
-  /// after so long. Beyond so many for a node, the oldest are not told.
+  /// The number of shards that one request acknowledges. The coordinator acknowledges a shard to its node once the
+  /// results are durable, usually as part of the next shard request.
   static let acknowledgementsAtOnce = 64
+  /// If no shard request follows within this time, the acknowledgements are sent in a request of their own.
   static let acknowledgeWithin: Duration = .seconds(2)
+  /// The number of unsent acknowledgements for one node. Beyond that, the oldest are dropped.
   static let acknowledgementsWaiting = 1_024
-  /// How long a coordinator that closes waits for nodes to acknowledge shards of non-repeatable tasks.
+  /// How long a coordinator that is shutting down waits for nodes to confirm that they received shards of
+  /// non-repeatable tasks (tasks that must not run twice).
   static let transitWait: Duration = .milliseconds(500)
-  /// A node's answer to what is short.
+  /// The timeout of a short control request to a node.
   static let nodeAnswer: Duration = .seconds(10)
-  /// A node's list of the shards that it holds.
+  /// The size of a node's response that lists the shards that it holds.
   static let keptListBytes = 64 << 20
-  /// Ended batches that stay in memory, and how many leave it at once at most.
+  /// The number of ended batches that stay in memory. Older ones are evicted and kept only on disk.
   static let endedInMemory = 1_000
+  /// The number of ended batches that are evicted from memory in one step.
   static let shelvedAtOnce = 16
-  /// Memory for what ended batches show of their last quarter of an hour: the oldest lose it first.
+  /// The memory for the activity charts of ended batches, which cover their last 15 minutes. The oldest batches lose
+  /// theirs first.
   static let activityBytes = 16 << 20
   /// Batches that a listing scans in one turn.
   static let batchesSwept = 50_000
-  /// Batches and idempotency keys that retention deletes in one turn: each is work for the disk.
+  /// The number of batches and idempotency keys that retention deletes in one turn, because each deletion costs disk
+  /// I/O.
   static let droppedAtOnce = 200
-  /// An idempotency key is remembered for so many milliseconds after its batch has ended, whatever became of that.
+  /// How long an idempotency key is remembered after its batch has ended, even if the batch is deleted.
   static let keysKept: Int64 = 86_400_000
-  /// Batches that are too old are looked for at least so often.
+  /// The longest interval between two checks for expired batches.
   static let retentionInterval: Duration = .seconds(60)
-  /// And so often while there are more.
+  /// The interval between retention steps while more remains to be deleted.
   static let retentionStep: Duration = .milliseconds(200)
-  /// What a batch costs beside its tasks and results.
+  /// The storage that is counted for each batch, in addition to its tasks and results.
   static let batchBytes = 4 << 10
-  /// While there is no room for results, it is looked for so often.
+  /// How often the coordinator checks for free space while the journal is too full for results.
   static let roomInterval: Duration = .milliseconds(200)
-  /// How long closing waits for answers that are on their way.
+  /// How long a shutdown waits for responses and results that are being written.
   static let closeWait: Duration = .seconds(1)
-  /// Bytes of a group's name in a summary.
+  /// The length of a group's name in a result summary.
   static let groupBytes = 200
-  /// How long a cancelling request waits for the nodes before it is answered with what is known.
+  /// How long a cancellation request waits for the nodes before the coordinator responds with the current state.
   static let cancelAnswer: Duration = .seconds(2)
+  /// The page size of a listing without `?limit=`.
   static let listedBatches = 100
-  /// Of the dashboard's stream: who may look at once, batches in its list, and bytes of a frame that tells what is new.
+  /// The number of dashboard event streams that can be open at once.
   static let viewers = 500
+  /// The number of batches in the dashboard's list.
   static let shownBatches = 20
+  /// The target size of one incremental update in the dashboard's event stream.
   static let frameBytes = 8_000
-  /// Batches that ran another one's failures again, as that one names them.
+  /// The number of retry batches (which rerun its failed tasks) that a batch lists in `retried_as`.
   static let retriesTold = 20
+  /// The largest `?limit=` of a listing.
   static let listedBatchesMost = 1_000
   static let idempotencyKeyBytes = 256
   static let callbackURLBytes = 2_048
-  /// Of a callback's answer, of which the status alone is of use.
+  /// The size of the response body of a callback (webhook). Only the status code is used.
   static let callbackAnswerBytes = 64 << 10
   static let nameBytes = 256
-  /// Unreachable or outdated nodes that a batch or the dashboard names.
+  /// The number of unreachable or outdated nodes that are named in a batch's status or on the dashboard.
   static let nodesListed = 3
-  /// Leases that are examined for a silent holder when a batch is shown.
+  /// The number of leases (a node's right to send requests to a rate-limited host) that are checked for an unresponsive
+  /// holder when a batch's status is shown.
   static let leasesExamined = 2_000
 }

@@ -5,7 +5,11 @@ import Loop
 import Messages
 import Net
 
-/// `POST /batches/{id}/tasks` and `POST /batches/{id}/close`.
+/// Handles `POST /batches/{id}/tasks` and `POST /batches/{id}/close`, which add tasks to an open batch (one that
+/// accepts more tasks after its submission) and close it.
+///
+/// A batch's `intake` writes the added tasks to the journal and remembers the requests' idempotency keys. A batch with
+/// `manifest.joining` rejects additions, because it creates its tasks from pools (named collections of input items).
 ///
 /// Guarded by: the loop's thread.
 final class AdditionEndpoint {
@@ -52,7 +56,8 @@ final class AdditionEndpoint {
     }
   }
 
-  /// A batch that has ended takes nothing, but says of a call that it took what it said then.
+  /// Handles a request to a batch that has ended. Such a batch accepts no tasks, but a repeat of a request that it
+  /// accepted earlier still gets that request's receipt (the indexes assigned to its tasks).
   private func answerAgain(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, of batch: BatchRecord
   ) throws(Problem) {
@@ -64,7 +69,8 @@ final class AdditionEndpoint {
     }
   }
 
-  /// The key was used before: the same call is answered as it was, another one is refused.
+  /// Handles a reused idempotency key. An identical request gets the original receipt, and a different request is
+  /// rejected.
   private func compare(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with earlier: BatchManifest.Addition, _ batch: BatchRecord
   ) {
@@ -82,6 +88,7 @@ final class AdditionEndpoint {
   }
 }
 
+/// Adapts an open batch to `AdditionTarget`, the destination of a request that adds tasks.
 private struct OpenBatch: AdditionTarget {
   let batch: BatchRecord
   let intake: BatchIntake
@@ -91,7 +98,8 @@ private struct OpenBatch: AdditionTarget {
   var defaults: [UInt8]? { batch.manifest.defaults }
   var refusal: Problem? { nil }
 
-  /// Without its code, which would use up the exemption of a Python program before its first task.
+  /// The batch's size in the journal, without uploaded code. Small batches are exempt from the storage quota, and a
+  /// Python program's code could otherwise use up that exemption before its first task.
   var heldBytes: Int { batch.journal.account.footprint.stored - writer.machine.code(of: batch.id).byteCount }
 
   var overQuota: Problem {

@@ -1,32 +1,37 @@
 import Batch
 import Net
 
-/// Refuses tasks for open batches and items for pools before they fill the store, so that accepted tasks have space
-/// for their results, and other users for their batches.
+/// Rejects additions to open batches and pools (named collections of input items) before they fill the journal. This
+/// leaves space for the results of accepted tasks, and for other users' batches.
+///
+/// A `Footprint` is the journal space that data uses, plus the space reserved for its future results.
 ///
 /// Guarded by: the loop's thread.
 final class AdditionQuota {
   private let journal: Journal
+  /// 15/16 of the retention size limit (`--keep`), in bytes.
   private let limit: Int
-  /// A batch or pool that holds less has not filled the store, and its producer is not refused.
+  /// A batch or pool smaller than this is not what filled the journal, so additions to it are always admitted.
   private let exemptBytes: Int
-  /// The journal takes several turns to write a large request. Counting it twice meanwhile is the safer error.
+  /// Admitted requests that are not committed yet. The journal writes a large request in several steps, so a part of it
+  /// may be counted twice for a while, which errs on the safe side.
   private var uncommitted = Footprint.zero
 
   init(journal: Journal, keep: Retention) {
     (self.journal, limit, exemptBytes) = (journal, keep.bytes - keep.bytes / 16, keep.bytes / 64)
   }
 
-  /// - Parameter heldBytes: of the batch or the pool that the request adds to.
+  /// - Parameter heldBytes: the current size of the batch or pool that the request adds to.
   func admits(_ request: Footprint, heldBytes: @autoclosure () -> Int) -> Bool {
     request == .zero || (journal.running + uncommitted + request).total <= limit || heldBytes() < exemptBytes
   }
 
-  /// Counts an admitted request until `release`, which follows its commit or its failure.
+  /// Counts an admitted request against the quota. Call `release` once the request is committed or has failed.
   func reserve(_ request: Footprint) { uncommitted += request }
   func release(_ request: Footprint) { uncommitted -= request }
 
-  /// The code is that of a full coordinator, which clients already retry. `instance` tells the two apart.
+  /// The error for a request that exceeds the quota. It reuses the code `full` of a full coordinator, which clients
+  /// already retry. The `instance` field distinguishes the two errors.
   static func refusal(instance: String, fix: String) -> Problem {
     Problem(
       status: 503, code: "full", title: "The storage limit is nearly reached; nothing was stored",

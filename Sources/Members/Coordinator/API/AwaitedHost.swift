@@ -2,16 +2,20 @@ import Batch
 import Clockwork
 import JSON
 
-/// `awaited` in a batch's document: one host that holds the batch up, and why.
+/// The `awaited` field of a batch's JSON status: one remote host that the batch is waiting for, and the reason.
+///
+/// The scheduler identifies a host only by a numeric key. `KeyNames` finds the name by reading one of the host's tasks
+/// from the journal.
 struct AwaitedHost {
-  /// A shorter batch is spared the journal read that finds a host's name.
+  /// A younger batch reports no host, which saves the journal read for the host's name.
   private static let minimumAge = Duration.seconds(1)
 
   private let host: String
-  /// Nil for a response.
+  /// Nil if the batch is waiting for the host's response.
   private let reason: WaitingReason?
 
-  /// Also nil while the host's name is being read; a later call has it.
+  /// Returns nil if the batch is not waiting for a host, or while the host's name is still being read. A later call
+  /// then finds the name.
   init?(of batch: BatchRecord, _ dispatcher: Dispatcher, _ keyNames: KeyNames, at now: Instant) {
     guard batch.outcome == nil, now - batch.createdInstant >= Self.minimumAge else { return nil }
     let progress = dispatcher.progress(of: batch)
@@ -20,7 +24,7 @@ struct AwaitedHost {
     var retried: Int?
     switch reason {
     case .capacity, .taskType, .tags, .nodeSuspect, .paused, .delay: return nil
-    // A task between two attempts is in no queue.
+    // A task that is backing off between attempts is in no scheduler queue, so look among the failing attempts.
     case .backoff:
       retried = batch.failingAttempts(progress, at: now)?.groups.lazy.flatMap(\.examples).first {
         dispatcher.task($0, of: batch)?.waitingFor?.name == reason?.name

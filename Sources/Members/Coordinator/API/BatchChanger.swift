@@ -13,7 +13,12 @@ struct ChangeRequest {
   let batches: () -> [BatchRecord]
 }
 
-/// Applies a `ChangeRequest` to a batch or to a queue's segments, and responds once a restart would know of it.
+/// Applies a `ChangeRequest` to a batch, or to the segments of a queue (the batches that make up the queue). Responds
+/// once the change is durable.
+///
+/// A batch is in doubt, and paused, if another coordinator may already have run some of its tasks. Resuming such a
+/// batch decides whether to resend or abandon those tasks, and makes this coordinator take over the nodes through
+/// `Fencing`.
 ///
 /// Guarded by: the loop's thread.
 struct BatchChanger {
@@ -54,7 +59,9 @@ struct BatchChanger {
     }
   }
 
-  /// - Returns: the batch's new secrets; empty if they stay as they are.
+  /// Validates the change for one batch.
+  ///
+  /// - Returns: the batch's new secrets, or an empty set if they do not change.
   private func check(_ document: ChangeDocument, for batch: BatchRecord) throws(Problem) -> Secrets {
     var all = batch.change
     all.merge(document.change)

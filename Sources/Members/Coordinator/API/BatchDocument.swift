@@ -4,14 +4,15 @@ import JSON
 import Loop
 import Messages
 
-/// The parts of a batch's JSON document that need no state of the coordinator. `BatchRenderer` writes the whole.
+/// Writes the parts of a batch's JSON status that do not depend on the coordinator's state. `BatchRenderer` writes the
+/// complete document.
 enum BatchDocument {
-  /// A batch that is being cancelled runs until its last task has ended.
+  /// The `state` field. A batch that is being cancelled is `running` until its last task has ended.
   static func state(of batch: BatchRecord) -> String {
     batch.outcome.map { $0.progress.isCancelled ? "cancelled" : "done" } ?? "running"
   }
 
-  /// The parts of a total.
+  /// Writes the number of tasks in each state.
   static func write(_ counts: TaskCounts, into object: inout JSONWriter) {
     object.member("ok", counts.ok)
     object.member("error", counts.error)
@@ -21,9 +22,9 @@ enum BatchDocument {
     object.member("queued", counts.waiting)
   }
 
-  /// Of an ended batch whose record the disk does not give now.
+  /// A placeholder document for an ended batch whose record currently cannot be read from disk.
   static func unreadable(_ id: UUIDv7) -> [UInt8] {
-    // A UUIDv7 begins with its birth: RFC 9562, section 5.7.
+    // A UUIDv7 starts with its creation time (RFC 9562, section 5.7).
     let birth = Timestamp(milliseconds: Int64(id.high >> 16)).rfc3339
     var writer = JSONWriter()
     writer.object {
@@ -52,7 +53,8 @@ enum BatchDocument {
     }
   }
 
-  /// Tasks that end each second, and how many seconds it will take; nil where nobody can say.
+  /// Returns the tasks completed per second (`rate`) and the estimated seconds remaining (`left`). `left` is nil if
+  /// there is no basis for an estimate.
   static func pace(of batch: BatchRecord, _ progress: BatchProgress, at now: Instant) -> (rate: Double, left: Double?) {
     let rate: Double
     if let outcome = batch.outcome {

@@ -4,45 +4,52 @@ import JSON
 import Messages
 import Net
 
-/// A batch that is being submitted: its tasks go straight into the journal.
+/// A batch that is still being submitted. Its tasks are written to the journal as they arrive.
+///
+/// A task's optional `once` key deduplicates it within the batch. A pool is a named collection of input items. A retry
+/// is a new batch that reruns tasks of an earlier batch.
 ///
 /// Guarded by: the loop's thread.
 final class BatchDraft {
   let id: UUIDv7
   let journal: BatchJournal
   private(set) lazy var tasks = TaskDraft { [unowned self] in append($0) }
+  /// The scheduler's compact table of the tasks so far.
   @exclusivity(unchecked) private var table = TaskTable()
-  /// Tasks that were dropped for their `once` key.
+  /// The number of tasks that were dropped because their `once` key was already used.
   private(set) var duplicates = 0
   var name: String?
   var callbackURL: String?
-  /// The story that it belongs to, where its submission does not say.
+  /// The W3C trace context to use if the submission has none.
   var trace: TraceParent?
-  /// Whose tasks run once more, and which.
+  /// For a retry, the earlier batch and the selection of its tasks.
   var retry: BatchManifest.Retry?
+  /// Maps tasks of earlier batches to the tasks of this batch that retry them.
   var retryLinks: [RetryLink] = []
-  /// Its `stop_after`, and the changes to the batch whose tasks run once more.
+  /// The initial setting overrides: the submission's `stop_after` or, for a retry, the changes made to the earlier
+  /// batch.
   var change = BatchChange()
   var secrets = Secrets()
   /// The batch that `?inherit=` names.
   var ancestor: BatchRecord?
-  /// The name of the pool that gets the values of its results.
+  /// The name of the pool that receives the values of the batch's results.
   var resultsTo: String?
-  /// What its tasks are made of; nil where they are submitted.
+  /// The task template and the names of the pools whose items fill it in. Nil if the client submits the tasks directly.
   var joining: (template: JSONValue, take: [String])? { didSet { tasks.mayBeEmpty = joining != nil } }
-  /// Whether more tasks may come later; then it may begin without any.
+  /// Whether more tasks may be added later. An open batch may start empty.
   var isOpen = false { didSet { tasks.mayBeEmpty = isOpen } }
 
   init(id: UUIDv7, journal: BatchJournal) { (self.id, self.journal) = (id, journal) }
 
-  /// Without duplicates.
+  /// The number of tasks, excluding duplicates.
   var total: Int { tasks.count - duplicates }
 
   private func append(_ task: TaskSpec) {
     if journal.appendTask(task) { table.append(task) } else { duplicates += 1 }
   }
 
-  /// Copies another batch's once keys, context and code. Call it after the last task, whose own key may be among them.
+  /// Copies another batch's `once` keys, context (a JSON value shared by all tasks) and uploaded code. Call this after
+  /// the last task is added, because a task whose own key was already copied would be dropped as a duplicate.
   func inheritHistory(of batch: BatchRecord?, amendment: TaskAmendment? = nil, _ done: @escaping (Problem?) -> Void) {
     guard let batch, batch.hasHistory else { return done(nil) }
     var history = GrowthHistory()
@@ -55,7 +62,8 @@ final class BatchDraft {
     }
   }
 
-  /// The draft then no longer holds the table: it is large, and the scheduler changes it.
+  /// Moves the task table out of the draft. The table is large and the scheduler mutates it, so a second reference
+  /// would force a copy.
   func takeTable(isOpen: Bool) -> TaskTable {
     table.isOpen = isOpen
     return exchange(&table, with: TaskTable())

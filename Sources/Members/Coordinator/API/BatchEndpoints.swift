@@ -5,7 +5,8 @@ import JSON
 import Loop
 import Net
 
-/// `/batches`, `/batches/{id}` and `/batches/{id}/tasks/{index}`.
+/// Handles `/batches`, `/batches/{id}` and `/batches/{id}/tasks/{index}`: lists, shows, cancels and deletes batches,
+/// and shows single tasks.
 ///
 /// Guarded by: the loop's thread.
 final class BatchEndpoints {
@@ -36,7 +37,7 @@ final class BatchEndpoints {
     }
   }
 
-  /// Newest first; `next` is the `?after=` of the following page.
+  /// Lists batches, newest first. The response's `next` field is the `?after=` value for the next page.
   func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
     let state = try query.choice("state", of: ["running", "done", "cancelled"])
@@ -47,6 +48,7 @@ final class BatchEndpoints {
       guard let id = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
       after = id
     }
+    // Segments are the batches that make up a queue.
     let segments = try query.choice("segments", of: ["true", "false"]) != "false"
     BatchListing(exchange, registry, renderer, state: state, segments: segments, limit: limit, after: after).go()
   }
@@ -70,10 +72,11 @@ final class BatchEndpoints {
     }
   }
 
-  /// Cancels, and answers once all is settled or two seconds have passed; `?purge=true` deletes what has ended.
+  /// Cancels a batch, and responds once it has ended or after two seconds. With `?purge=true`, deletes an ended batch
+  /// instead.
   func delete(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let isPurge = try RequestQuery(exchange).flag("purge")
-    // One that cannot be read can be deleted.
+    // A batch that was evicted from memory is deleted without loading it, so this works even if it is unreadable.
     if isPurge, let id, registry.isShelved(id) { return purge(id, exchange) }
     let batch = try find(id, exchange)
     if isPurge {
@@ -94,15 +97,17 @@ final class BatchEndpoints {
 
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
     log.audit(.purgeBatch, id.text, by: exchange)
+    // If the batch is part of a queue, first copy its failed tasks to the queue's dead letters.
     let remove = { [registry] in registry.remove(id) { exchange.respond(status: 204) } }
     if let queues = registry.queues { queues.updateDeadLetters(of: id, remove) } else { remove() }
   }
 }
 
-/// The answer to a cancelling request: given when the batch has ended, or after a while with what is known. Not before
-/// the wish is durable, for a coordinator that is started again must know it too.
+/// A cancellation request that is waiting for its response. The response is sent when the batch has ended, or after a
+/// timeout with the current state. Success is never reported before the cancellation is durable, because it must
+/// survive a restart.
 ///
-/// Guarded by: the loop's thread. It lives in its batch's followers and its timer.
+/// Guarded by: the loop's thread. The batch's list of observers (`follow`) and the timer keep this object alive.
 private final class CancelAnswer: BatchFollower {
   private let batch: BatchRecord
   private let journal: Journal
@@ -110,7 +115,7 @@ private final class CancelAnswer: BatchFollower {
   private let loop: EventLoop
   private var exchange: HTTPExchange?
   private var timer: LoopTimer?
-  /// Whether the wish is durable.
+  /// Whether the cancellation is durable in the journal.
   var isKept = false
 
   init(_ batch: BatchRecord, _ journal: Journal, _ renderer: BatchRenderer, _ exchange: HTTPExchange) {

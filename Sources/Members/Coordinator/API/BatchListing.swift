@@ -4,18 +4,19 @@ import JSON
 import Loop
 import Net
 
-/// A page of `GET /batches` in the making: ended ones are read from the disk, one after another, and a search for few
-/// among very many takes several turns of the loop.
+/// Builds one page of `GET /batches`. Ended batches that were evicted from memory are read from disk one at a time. A
+/// search through many batches is spread over several event loop iterations.
 ///
-/// Guarded by: the loop's thread; each turn hands it to the next.
+/// Guarded by: the loop's thread.
 final class BatchListing: @unchecked Sendable {
   private let exchange: HTTPExchange
   private let registry: BatchBook
   private let renderer: BatchRenderer
   private let state: String?
+  /// Whether to list segments, the batches that make up a queue.
   private let includesSegments: Bool
   private let limit: Int
-  /// Where the search goes on: before this one.
+  /// The scan continues with the batches that are older than this ID.
   private var place: UUIDv7?
   private var ids: [UUIDv7] = []
   private var documents: [[UInt8]] = []
@@ -32,7 +33,7 @@ final class BatchListing: @unchecked Sendable {
     (self.state, self.limit, place) = (state, limit, after)
   }
 
-  /// One more than is shown tells whether there are more.
+  /// Collects the IDs for the page, plus one more to find out whether another page follows.
   func go() {
     guard exchange.isOpen else { return }
     let (found, last) = registry.list(
@@ -50,12 +51,12 @@ final class BatchListing: @unchecked Sendable {
     guard documents.count < min(limit, ids.count) else { return answer() }
     registry.find(ids[documents.count]) { [self] batch in
       guard let batch else {
-        // Dropped since it was found, or it cannot be read now.
+        // The batch was deleted after the scan, or currently cannot be read.
         guard registry.isShelved(ids[documents.count]) else {
           ids.remove(at: documents.count)
           return later()
         }
-        // One that cannot be read must not hide the others.
+        // Use a placeholder, so that one unreadable batch does not fail the page.
         documents.append(BatchDocument.unreadable(ids[documents.count]))
         return later()
       }
@@ -64,7 +65,7 @@ final class BatchListing: @unchecked Sendable {
     }
   }
 
-  /// Not from within the call: a thousand of them would stand upon each other.
+  /// Continues in a later event loop iteration, because direct recursion could nest a thousand calls deep.
   private func later() { exchange.loop.execute { self.describeNext() } }
 
   private func answer() {

@@ -4,7 +4,10 @@ import JSON
 import Loop
 import Messages
 
-/// Writes a batch's JSON document, as `GET /batches/{id}` returns it.
+/// Writes a batch's JSON status, as `GET /batches/{id}` returns it.
+///
+/// A key is a host or custom string whose tasks share a rate limit, and a lease is a node's right to run tasks of a
+/// key. `Fencing` holds tasks back while another coordinator may still be using the nodes.
 ///
 /// Guarded by: the loop's thread.
 final class BatchRenderer {
@@ -37,9 +40,11 @@ final class BatchRenderer {
     return writer.bytes
   }
 
+  /// Writes the status as one JSON object.
+  ///
   /// - Parameters:
-  ///   - receipt: in the response to a request that brought tasks.
-  ///   - isDetailed: whether to search the batch's tasks for what holds it up, which is too costly for a list.
+  ///   - receipt: the indexes assigned to newly added tasks, for the response to the request that added them.
+  ///   - isDetailed: whether to search the batch's tasks for the cause of a delay, which is too costly for a listing.
   func write(
     _ batch: BatchRecord, receipt: TaskReceipt? = nil, isDetailed: Bool = false,
     into writer: inout JSONWriter
@@ -146,7 +151,8 @@ final class BatchRenderer {
     if ["task_type", "where"].contains(reason.name) { writeUnreachableNodes(into: &writer) }
   }
 
-  /// The scheduler does not know the task types and tags of such a node, which may be the one that the tasks need.
+  /// Lists unreachable nodes. The scheduler does not know their task types and tags, so one of them may be the node
+  /// that the waiting tasks need.
   private func writeUnreachableNodes(into writer: inout JSONWriter) {
     let unreachable = nodes.findings.unreachable.prefix(CoordinatorLimits.nodesListed)
     guard !unreachable.isEmpty else { return }
@@ -172,7 +178,7 @@ final class BatchRenderer {
     if let outcome = batch.outcome { writer.string(outcome.finishedAt.rfc3339) } else { writer.null() }
   }
 
-  /// Writes a lease of an unresponsive node that holds up a task of the batch, if there is any.
+  /// If a task of the batch is blocked by a lease that an unresponsive node holds, writes that lease.
   private func writeSilentLease(of batch: BatchRecord, into document: inout JSONWriter) {
     let silent = Dictionary(leases.silentLeases.map { ($0.key, $0) }) { first, _ in first }
     guard !silent.isEmpty,

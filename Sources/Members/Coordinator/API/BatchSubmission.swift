@@ -3,9 +3,10 @@ import JSON
 import Messages
 import Net
 
-/// One submission as it arrives.
+/// Receives the body of one `POST /batches` request. It applies the body's settings to the new batch, and then has the
+/// endpoint accept or reject the batch. `Draft` validates and collects the tasks.
 ///
-/// Guarded by: the loop's thread. Its reading keeps it alive.
+/// Guarded by: the loop's thread. The `TaskReading` that reads the body keeps this object alive.
 final class BatchSubmission<Draft: LineDraft>: TaskTaker {
   let draft: Draft
   private let exchange: HTTPExchange
@@ -26,7 +27,7 @@ final class BatchSubmission<Draft: LineDraft>: TaskTaker {
 
   var obstacle: Problem? { room.obstacle(journal) }
 
-  /// What comes faster than the disk takes it waits with its sender.
+  /// Pauses the upload while tasks arrive faster than the journal can write them.
   func taken(from reading: TaskReading<BatchSubmission>) {
     guard batch.journal.pendingBytes > JournalLimits.submissionBytes else { return }
     reading.pause()
@@ -51,6 +52,7 @@ final class BatchSubmission<Draft: LineDraft>: TaskTaker {
     }
   }
 
+  /// Validates a task template against `take`, the names of the pools (collections of input items) that fill it in.
   private static func check(_ template: JSONValue, _ take: [String], _ defaults: TaskFields?) throws(Problem) {
     do throws(TaskSpecError) { _ = try TaskTemplate(template, taking: take, defaults: defaults) } catch {
       let error = error.prefixed(JSONPointer(tokens: ["template"]))

@@ -1,13 +1,14 @@
-/// What the calls that bring tasks and items hold in memory together, until each of them is whole.
+/// The memory budget shared by all requests that add tasks, pool items or code. Each such request is buffered until it
+/// is complete.
 ///
 /// Guarded by: the loop's thread.
 final class CallRoom {
   private let most: Int
   var held = 0
 
-  /// - Parameter memory: what the coordinator is to get along with. One call of the largest size fits in any case.
+  /// - Parameter memory: the coordinator's total memory budget in bytes. One request of the maximum size always fits.
   init(memory: Int) { most = min(CoordinatorLimits.gatheredBytes, max(CoordinatorLimits.callBytes, memory / 4)) }
 
-  /// Nothing more is read until one of them has ended.
+  /// Whether the budget is exceeded. Requests are then rejected until enough buffered ones have finished.
   var isFull: Bool { held > most }
 }

@@ -4,7 +4,8 @@ import HTTP
 import Loop
 import Net
 
-/// `DELETE /batches/{id}/tasks/{index}` and `DELETE /batches/{id}/tasks`.
+/// Handles `DELETE /batches/{id}/tasks/{index}` and `DELETE /batches/{id}/tasks`, which cancel individual tasks.
+/// `ResultKeeper` writes results, including those of cancelled tasks, to the journal.
 ///
 /// Guarded by: the loop's thread.
 final class CancellationEndpoint {
@@ -25,20 +26,20 @@ final class CancellationEndpoint {
     self.log = log
   }
 
-  /// Responds with the task once it is known how the cancellation went, or after a while with 202.
+  /// Cancels one task. Responds with the task once the outcome is known, or with status 202 after a timeout.
   func cancel(_ index: Int, of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     try cancel([index], listed: "\(index)", of: batch, exchange)
     awaitOutcome(of: index, in: batch, exchange, until: exchange.loop.now + CoordinatorLimits.cancelAnswer)
   }
 
-  /// Does not wait: the tasks' results show how it went.
+  /// Cancels the tasks in `?index=` and responds immediately. The tasks' results show the outcome.
   func cancelMany(of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let list = RequestQuery(exchange)["index"] ?? ""
     try cancel(try Self.indexes(list), listed: list, of: batch, exchange)
     exchange.respond(status: 202, json: renderer.bytes(of: batch))
   }
 
-  /// - Parameter list: the indexes for the audit log; nil when a request that was logged is applied again.
+  /// - Parameter list: the indexes as text for the audit log, or nil when an already logged request is applied again.
   private func cancel(
     _ indexes: [Int], listed list: String?, of batch: BatchRecord, _ exchange: HTTPExchange
   ) throws(Problem) {
@@ -52,12 +53,13 @@ final class CancellationEndpoint {
     dispatcher.feed(.cancelTasks(batch.id, TaskCancellation(indexes, isConditional ? .ifQueued : .always)))
   }
 
-  /// Polls, because a node's report that the task has started is no event of the batch.
+  /// Waits for the outcome by polling, because a batch does not notify its observers when a task starts.
   private func awaitOutcome(
     of index: Int, in batch: BatchRecord, _ exchange: HTTPExchange, until deadline: Instant,
     pause: Duration = .milliseconds(1)
   ) {
     guard let progress = dispatcher.task(index, of: batch), !progress.state.hasEnded else {
+      // The task has ended. Respond once its result is durable.
       keeper.mark(batch) { [self] in respond(200, index, batch, exchange) }
       return keeper.flush(batch)
     }
@@ -69,7 +71,7 @@ final class CancellationEndpoint {
           detail: "It keeps running; without ?if=queued it is interrupted.", instance: exchange.request.path))
     }
     guard exchange.loop.now < deadline else { return respond(202, index, batch, exchange) }
-    // A task that is queued again has lost the request.
+    // A task that was requeued has lost its pending cancellation, so cancel it again.
     if !progress.isBeingCancelled { try? cancel([index], listed: nil, of: batch, exchange) }
     exchange.loop.schedule(after: pause) { [self] in
       awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 5 / 4, Self.longestPoll))

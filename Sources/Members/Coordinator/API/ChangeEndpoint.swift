@@ -9,7 +9,8 @@ import Net
 /// The body of `PATCH /batches/{id}` and `PATCH /queues/{name}`.
 struct ChangeDocument: Equatable {
   private(set) var isPaused: Bool?
-  /// On resuming a batch in doubt, its unfinished non-repeatable tasks are sent.
+  /// Whether resuming the batch resends its unfinished non-repeatable tasks (tasks that must not run twice). This
+  /// applies to a batch that was paused because another coordinator may already have run them.
   private(set) var resends = false
   let change: BatchChange
   private(set) var secrets = Secrets()
@@ -76,7 +77,8 @@ struct ChangeDocument: Equatable {
   }
 }
 
-/// `PATCH /batches/{id}`.
+/// Handles `PATCH /batches/{id}`, which pauses or resumes a running batch, or changes its settings. Limits are set per
+/// key, which is a host or custom string whose tasks share a rate limit.
 ///
 /// Guarded by: the loop's thread.
 final class ChangeEndpoint {
@@ -92,7 +94,7 @@ final class ChangeEndpoint {
     self.changer = changer
   }
 
-  /// Changes a batch that runs, and answers once a coordinator that is started again would know of it.
+  /// Changes a running batch, and responds once the change is durable.
   func change(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     try exchange.requireJSONBody()
     exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { [self] result in
@@ -112,7 +114,8 @@ final class ChangeEndpoint {
         detail: "Only a running batch can be changed.",
         instance: exchange.request.path)
     }
-    // The target of redirects is in no task, but has a lease.
+    // Reject unknown keys. A host that is reached only by redirects appears in no task, but is known because a node
+    // holds a lease on it (the right to send it requests).
     let named = batch.isOpen ? [] : document.change.limits.keys.filter { $0 != BatchOverride.wildcardKey }
     let keys = named.filter { !leases.isLeased(key: $0) }.sorted()
     if let key = dispatcher.scheduler.unknownKeys(among: keys, in: batch.id).first {

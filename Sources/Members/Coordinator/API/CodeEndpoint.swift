@@ -6,11 +6,12 @@ import Loop
 import Messages
 import Net
 
-/// `PUT /batches/{id}/code/{hash}`: stores code in an open batch's task log.
+/// Handles `PUT /batches/{id}/code/{hash}`, which uploads code that a batch's tasks run on the nodes. The batch must be
+/// open (still accepting tasks). Its `intake` appends the code to the journal, in the same way as added tasks.
 ///
 /// Guarded by: the loop's thread.
 final class CodeEndpoint {
-  /// The code of running batches stays in memory.
+  /// The limit for the code of all running batches, which stays in memory.
   private static let totalBytes = 256 << 20
 
   private let dispatcher: Dispatcher

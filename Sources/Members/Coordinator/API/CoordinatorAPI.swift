@@ -6,24 +6,28 @@ import JSON
 import Loop
 import Net
 
-/// The coordinator's HTTP API: finds what a request is about and hands it there.
+/// The coordinator's HTTP API. It checks each request and routes it to its endpoint.
+///
+/// A pool is a named collection of input items for tasks. A queue is a long-lived chain of batches, called segments.
+/// `Fencing` ensures that only one coordinator process uses the nodes at a time.
 ///
 /// Guarded by: the loop's thread, on which the server calls it.
 final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
-  /// What the API shows of the process around it.
+  /// Callbacks through which the API reaches the rest of the process, such as cluster membership and metrics.
   struct Surroundings {
     /// The body of `GET /status`.
     let status: () -> [UInt8]
-    /// Writes what `GET /metrics` tells.
+    /// Writes the body of `GET /metrics`.
     let metrics: (inout MetricsWriter) -> Void
     let nodes: (HTTPExchange) -> Void
     let node: (HTTPExchange, _ name: String) -> Void
+    /// Handles `/keys`, which manages the gossip encryption keys.
     let keys: (HTTPExchange) -> Void
     let taskTypes: (HTTPExchange) -> Void
     var nodeDrain: (HTTPExchange, _ name: String) -> Void = { exchange, _ in exchange.respond(.starting) }
-    /// The cluster's members now.
+    /// Returns the cluster's current members.
     var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
-    /// Why it may get no batches although it runs; nil when all is well.
+    /// Returns the reason that the coordinator is not ready for batches, or nil if it is ready.
     var unready: () -> Problem? = { nil }
     /// Whether the journal is in PostgreSQL.
     var hasDatabase = false
@@ -35,9 +39,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private let fencing: Fencing
   private let renderer: BatchRenderer
   private let log: Log
-  /// `GET /openapi.json`, made when it is first asked for: a coordinator starts sooner without it.
+  /// The body of `GET /openapi.json`. It is built on first use to keep startup fast.
   private lazy var description = CoordinatorDescription.json()
-  /// Nil until the coordinator has found its place in the cluster.
+  /// Nil until the coordinator has joined the cluster.
   private var surroundings: Surroundings?
   private(set) var isDraining = false
 
@@ -57,10 +61,10 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     endpoints.dashboard.begin(surroundings)
   }
 
-  /// The surroundings hold the service, which holds this API.
+  /// Breaks a reference cycle: `surroundings` retains the coordinator service, which retains this API.
   func close() { surroundings = nil }
 
-  /// The journal got into trouble, or out of it.
+  /// Called when the journal starts failing or recovers.
   func journalChanged() {
     let journal = registry.journal
     if let trouble = journal.engine.trouble { journal.writer.refusePending(trouble) }
@@ -68,7 +72,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     endpoints.backups.journalChanged()
   }
 
-  /// New batches are refused from here on.
+  /// Starts rejecting new batches, in preparation for shutdown.
   func drain() {
     isDraining = true
     pools.drain()
@@ -79,7 +83,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     return route.template.role(isSafe: request.isSafe)
   }
 
-  /// Who may submit, and no more, may change what he has submitted himself.
+  /// Ensures that a caller with only the `submit` role changes only its own batches.
   private func checkOwner(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
     guard let caller = exchange.caller, caller.role < .operate, !exchange.request.isSafe, let id = route.batch else {
       return
@@ -91,13 +95,14 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     if batch.manifest.owner != caller.name { throw .others("batch", caller) }
   }
 
-  /// While another coordinator is in charge, this one is not ready, and its batches and pools are read-only.
+  /// While another coordinator is in charge, this one reports that it is not ready, and its batches and pools are
+  /// read-only.
   private func checkStanding(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
     guard let refusal = fencing.refusal else { return }
     switch (route, fencing.standing) {
     case (.ready, _): throw refusal
     case (.login, _), (.keys, _), (.nodeDrain, _): break
-    // The operator's choices.
+    // If this coordinator's data is stale, an operator can still take over, or change or cancel batches and queues.
     case (.takeover, .stale), (.batch, .stale): break
     case (.queue, .stale) where exchange.request.method != "PUT": break
     default: if !exchange.request.isSafe { throw refusal }
@@ -117,9 +122,10 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       return exchange.respond(json: Self.alive)
     }
     if DashboardPage.isWanted(at: route, by: exchange) { return DashboardPage.respond(to: exchange) }
+    // An ended batch that was evicted from memory must first be loaded from disk.
     guard let id = route.batch, registry.isShelved(id) else { return serve(exchange, route, surroundings) }
     registry.find(id) { [self] batch in
-      // One that cannot be read can be deleted.
+      // An unreadable batch can still be deleted.
       if batch == nil, registry.isShelved(id), exchange.request.method != "DELETE" {
         exchange.respond(.unreadable)
       } else {
@@ -226,6 +232,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private static let alive = Array(#"{"status":"alive"}"#.utf8)
 }
 
+/// Error responses that several endpoints share.
 extension Problem {
   static let starting = Problem(
     status: 503, code: "starting", title: "The coordinator is starting",
@@ -241,7 +248,9 @@ extension Problem {
     detail: "It is shutting down and accepts no new batches; use another coordinator, or retry after it restarts.",
     retryAfter: 10)
 
-  /// - Parameter kind: batch or queue.
+  /// The error for a caller that does not own the resource.
+  ///
+  /// - Parameter kind: "batch" or "queue".
   static func others(_ kind: String, _ caller: Caller) -> Problem {
     Problem(
       status: 403, code: "forbidden", title: "The \(kind) belongs to another token",
@@ -273,7 +282,7 @@ extension Problem {
       detail: "Nothing was stored: \(trouble.text). Running batches pause and resume automatically.", retryAfter: 10)
   }
 
-  /// For `/readyz`: a request of another kind may still be served.
+  /// The `/readyz` response while the journal is failing. Requests that do not write may still succeed.
   static func unready(_ trouble: JournalTrouble) -> Problem {
     Problem(
       status: 503, code: trouble.code, title: noSpace(trouble).title,

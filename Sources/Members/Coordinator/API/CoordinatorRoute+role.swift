@@ -1,9 +1,11 @@
 import Net
 
+/// Access control for the API's routes.
 extension CoordinatorRoute.Template {
-  /// What a request takes at a locked coordinator; nil: nothing. Who may submit may change what he has submitted.
+  /// The role that a request needs on a secured coordinator, or nil if it needs no credentials. `CoordinatorAPI` also
+  /// checks that a caller with the `submit` role changes only what it submitted.
   ///
-  /// - Parameter isSafe: it changes nothing.
+  /// - Parameter isSafe: whether the request's method is read-only, such as `GET`.
   func role(isSafe: Bool) -> AccessRole? {
     switch self {
     case .alive, .ready, .login: nil
@@ -14,9 +16,9 @@ extension CoordinatorRoute.Template {
     case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose, .queue, .queueTasks, .queueAck,
       .queueErrors, .queueRetry:
       isSafe ? .read : .submit
-    // Pools are nobody's own: who deletes one takes it from all.
+    // A pool (a shared collection of input items) has no owner, so deleting one affects all users.
     case .pool, .nodeDrain, .keys, .takeover: isSafe ? .read : .operate
-    // It has the credentials of every task.
+    // A backup contains the credentials of every task.
     case .backup: .operate
     }
   }

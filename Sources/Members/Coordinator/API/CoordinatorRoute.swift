@@ -1,30 +1,38 @@
 import Clockwork
 
-/// The paths that a coordinator answers, and the methods that each knows.
+/// The paths of the coordinator's HTTP API, and the methods that each allows.
+///
+/// A pool is a named collection of input items for tasks. A queue is a long-lived chain of batches that keeps accepting
+/// tasks.
 enum CoordinatorRoute: Equatable {
-  /// The page that shows all of it.
+  /// The dashboard's HTML page.
   case dashboard
-  /// One of the page's files.
+  /// A static file of the dashboard.
   case asset(String)
+  /// The event stream that updates the dashboard.
   case clusterEvents
+  /// The list of the cluster's current problems.
   case problems
-  /// What tasks turn to.
+  /// The remote hosts that tasks send requests to.
   case hosts
   case batches
-  /// Nil for what is no batch's id: answered as a batch that is not there.
+  /// In this case and the following ones, the ID is nil if the path has no valid batch ID. The response is then 404.
   case batch(UUIDv7?)
   case results(UUIDv7?)
   case summary(UUIDv7?)
   case events(UUIDv7?)
   case errors(UUIDv7?)
+  /// Creates a batch that reruns failed tasks.
   case retry(UUIDv7?)
+  /// Lists the batches that have rerun this batch's tasks.
   case retries(UUIDv7?)
+  /// Previews which tasks a retry would rerun.
   case retryable(UUIDv7?)
   case activity(UUIDv7?)
-  /// All of a batch as one file for people.
+  /// A self-contained HTML report of a batch.
   case report(UUIDv7?)
   case task(UUIDv7?, index: String)
-  /// More tasks for an open batch; or the one with a name.
+  /// Adds tasks to a batch, cancels tasks, or searches for a task by its ID.
   case tasks(UUIDv7?)
   case close(UUIDv7?)
   case code(UUIDv7?, hash: String)
@@ -43,8 +51,10 @@ enum CoordinatorRoute: Equatable {
   case nodes
   case node(String)
   case nodeDrain(String)
+  /// The gossip encryption keys.
   case keys
   case backup
+  /// An operator's order to take the nodes over from another coordinator process.
   case takeover
   case taskTypes
   case status
@@ -54,7 +64,7 @@ enum CoordinatorRoute: Equatable {
   case openAPI
   case login
 
-  /// - Parameter parts: the path between its slashes, percent-decoded.
+  /// - Parameter parts: the percent-decoded path segments.
   init?(_ parts: [String]) {
     switch (parts.count, parts.first) {
     case (0, _): self = .dashboard
@@ -106,7 +116,7 @@ enum CoordinatorRoute: Equatable {
     }
   }
 
-  /// The batch that it is about.
+  /// The ID of the batch that the route refers to, if any.
   var batch: UUIDv7? {
     switch self {
     case .batch(let id), .results(let id), .summary(let id), .events(let id), .task(let id, _), .tasks(let id),
@@ -167,7 +177,7 @@ enum CoordinatorRoute: Equatable {
     }
   }
 
-  /// A route without what stands in it: what `/openapi.json` describes.
+  /// A route without its path parameters, as `/openapi.json` describes it.
   enum Template: CaseIterable {
     case dashboard, asset, clusterEvents, problems, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose

@@ -1,9 +1,10 @@
 import HTTP
 import Net
 
-/// The dashboard where a browser asks for it: its page, the files that this loads, and a batch as one file.
+/// Serves the dashboard to browsers: its HTML page, its static files, and self-contained batch reports.
 enum DashboardPage {
-  /// Whether it is the answer where programs get JSON: it shows the view of its address.
+  /// Whether to serve the dashboard page at a URL where API clients get JSON. The page shows the view that matches its
+  /// URL.
   static func isWanted(at route: CoordinatorRoute, by exchange: HTTPExchange) -> Bool {
     switch route {
     case .batches, .batch, .task, .nodes, .node, .hosts: prefersHTML(exchange.request)
@@ -13,7 +14,8 @@ enum DashboardPage {
     }
   }
 
-  /// The `Accept` of Java's `HttpURLConnection`, which release 0.6.0 serves JSON at the URLs of queues.
+  /// The start of the default `Accept` header of Java's `HttpURLConnection`. It prefers HTML, but release 0.6.0 serves
+  /// such clients JSON at queue URLs, so they must still get JSON.
   private static let javaDefault = "text/html, image/gif, image/jpeg,"
 
   private static func prefersHTML(_ request: HTTPRequestHead) -> Bool {
@@ -22,13 +24,13 @@ enum DashboardPage {
 
   static func respond(to exchange: HTTPExchange) {
     let page = DashboardFiles.page(at: exchange.request.path, for: exchange.caller)
-    // The page names its caller, so no cache may show it after a logout.
+    // The page shows the caller's name, so a cache must not serve it after a logout.
     respond(to: exchange, type: "text/html; charset=utf-8", caching: "no-store", page)
   }
 
   static func respond(to exchange: HTTPExchange, asset name: String) throws(Problem) {
     guard let file = DashboardFiles.asset(name) else { throw .notFound(exchange.request.path) }
-    // Another version of the program has other files under the same names.
+    // Caches must revalidate, because another release serves different files under the same names.
     respond(to: exchange, type: file.type, caching: "no-cache", file.bytes)
   }
 
@@ -40,7 +42,9 @@ enum DashboardPage {
     exchange.respond(status: 200, headers: headers, body: body)
   }
 
-  /// - Parameter data: as `DashboardFiles.report` wants them.
+  /// Responds with a batch report as an HTML download.
+  ///
+  /// - Parameter data: the JSON that `DashboardFiles.report` embeds in the page.
   static func respond(to exchange: HTTPExchange, withReport data: [UInt8], of batch: String) {
     let headers: HTTPHeaders = [
       "Content-Type": "text/html; charset=utf-8",

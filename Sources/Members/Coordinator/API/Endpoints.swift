@@ -1,4 +1,5 @@
-/// The endpoints of the coordinator's HTTP API, each created with only the parts that it uses.
+/// Creates and holds the endpoints of the coordinator's HTTP API. Each endpoint gets only the dependencies that it
+/// uses.
 ///
 /// Guarded by: the loop's thread.
 struct Endpoints {
@@ -18,8 +19,8 @@ struct Endpoints {
   let dashboard: DashboardFeed
 
   /// - Parameters:
-  ///   - memory: the coordinator's memory budget in bytes, which bounds the request bodies that it holds.
-  ///   - folder: the journal's data directory, for backups. Nil for a journal in memory.
+  ///   - memory: the coordinator's memory budget in bytes, which limits the request bodies that it buffers.
+  ///   - `folder`: the journal's data directory, for backups. Nil for a journal in memory.
   init(of service: CoordinatorService, memory: Int, folder: JournalFolder?) {
     let dispatcher = service.dispatcher
     let registry = service.registry

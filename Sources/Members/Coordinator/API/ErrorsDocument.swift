@@ -3,13 +3,15 @@ import Clockwork
 import JSON
 import Messages
 
-/// `GET /batches/{id}/errors` as JSON.
+/// The JSON body of `GET /batches/{id}/errors`. It groups similar errors, both of failed tasks and of failing attempts
+/// (those whose tasks are still being retried). `NodeBlame` names a node that probably caused a group's errors.
 struct ErrorsDocument {
   private static let mostFailing = 20
 
   private let batch: BatchRecord
   private let errors: ErrorGroups
-  /// Those of results, then those of failing attempts. Redaction replaces them one for one.
+  /// The groups of failed tasks, followed by the groups of failing attempts. A caller that redacts credentials must
+  /// keep their number and order.
   var groups: [JSONValue]
 
   init(_ errors: ErrorGroups, of batch: BatchRecord, _ dispatcher: Dispatcher, at now: Instant) {

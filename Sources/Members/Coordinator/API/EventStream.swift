@@ -4,16 +4,17 @@ import JSON
 import Loop
 import Net
 
-/// `/batches/{id}/events`: a batch's progress as server-sent events (WHATWG HTML, section 9.2), at most four a second,
-/// and a last one of the kind `end`.
+/// Serves `/batches/{id}/events`: a batch's progress as server-sent events (WHATWG HTML, section 9.2). It sends at most
+/// four events a second, and a final event of type `end`.
 ///
-/// Guarded by: the loop's thread. The exchange and the batch's followers keep it alive.
+/// Guarded by: the loop's thread. The HTTP exchange and the batch's list of observers (`follow`) keep this object
+/// alive.
 final class EventStream: BatchFollower, @unchecked Sendable {
   private static let interval: Duration = .milliseconds(250)
-  /// So that proxies between do not take a quiet stream for a dead one.
+  /// The longest time between events, so that proxies do not close an idle stream.
   private static let heartbeat: Duration = .seconds(15)
 
-  /// What the last event is called; the others are called by the number of results that there were.
+  /// The ID of the final event. The ID of any other event is the number of results so far.
   private static let lastID = "end"
 
   private let exchange: HTTPExchange
@@ -33,7 +34,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
   }
 
   private func start() {
-    // A browser comes back when a stream has ended, for ever, unless it is told to stay away.
+    // A browser reconnects whenever an event stream ends. Only status 204 stops it.
     if batch.outcome != nil, exchange.request.headers["Last-Event-ID"] == Self.lastID {
       return exchange.respond(status: 204)
     }
@@ -55,7 +56,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
 
   private func tell() {
     let isLast = batch.outcome != nil
-    // Who does not keep up skips what is between.
+    // A slow client skips intermediate events.
     if isLast || !exchange.isCongested {
       let id = isLast ? Self.lastID : "\(batch.resultCount)"
       var bytes = Array("event: \(isLast ? "end" : "progress")\ndata: ".utf8)
@@ -84,7 +85,7 @@ final class EventStream: BatchFollower, @unchecked Sendable {
     }
   }
 
-  /// Whether the timer that is set is for news, not for a heartbeat.
+  /// Whether the pending timer is for a progress update rather than a heartbeat.
   private var isSoon = false
 
   private func end() {

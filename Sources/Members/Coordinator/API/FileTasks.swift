@@ -3,23 +3,26 @@ import Loop
 import Net
 import Tables
 
-/// Converts an uploaded URL list, table, workbook, archive or sitemap to NDJSON tasks, with the code that
-/// `ignareo submit` uses. The dashboard's form relies on this to read input as the command does.
+/// Converts an uploaded URL list, table, workbook, archive or sitemap to tasks, with the same code as `ignareo submit`.
+/// The dashboard's upload form relies on this to interpret files as that command does.
 ///
 /// Guarded by: `thread`, where all of its state is used.
 final class FileTasks: @unchecked Sendable {
+  /// One step of the conversion's output.
   enum Piece: Sendable {
+    /// A chunk of NDJSON tasks.
     case lines([UInt8])
-    /// All of the file.
+    /// The entire file as one JSON submission.
     case document([UInt8])
     case end
   }
 
-  /// One thread for all uploads: only one archive is expanded at a time, and no other work waits for it.
+  /// All uploads share one thread, so only one archive is decompressed at a time and no other work is blocked.
   private static let thread = try? BackgroundThread("task-files")
   private static let pieceBytes = 64 << 10
 
   private let name: String
+  /// The input that has not been converted yet.
   private var text: ArraySlice<UInt8>
   private var maker: TaskMaker?
   private var hasEnded = false
@@ -28,12 +31,13 @@ final class FileTasks: @unchecked Sendable {
 
   init(_ bytes: [UInt8], named name: String) { (text, self.name) = (bytes[...], name) }
 
-  /// The memory that a file holds until its last task is converted. An archive may expand to the limit.
+  /// The memory to reserve for a file until its last task is converted. An archive counts as the maximum body size,
+  /// because it may decompress to that much.
   static func heldBytes(for file: [UInt8]) -> Int {
     ZipArchive.begins(file) ? CoordinatorLimits.jsonBodyBytes : file.count
   }
 
-  /// Calls `then` on the loop.
+  /// Converts the next piece in the background, and calls `then` on the event loop.
   func next(on loop: EventLoop, then: @escaping (Result<Piece, Problem>) -> Void) {
     let convert: @Sendable () -> Result<Piece, Problem> = { [self] in
       do throws(TableError) { return .success(try next()) } catch {
@@ -55,7 +59,7 @@ final class FileTasks: @unchecked Sendable {
     guard maker?.isText == true else { return try nextPiece().map(Piece.lines) ?? .end }
     var json: [UInt8] = []
     while let piece = try nextPiece() { json += piece }
-    // NDJSON of more than one task is no JSON value.
+    // Text that is not a single JSON value is treated as NDJSON with several tasks.
     guard let value = try? JSONValue.parse(json) else {
       (text, isNDJSON) = (json[...], true)
       return try next()
@@ -75,7 +79,7 @@ final class FileTasks: @unchecked Sendable {
     }
   }
 
-  /// Replaces the text of an archive or a sitemap by its content, and detects the format.
+  /// Detects the file's format. For an archive or a sitemap, first replaces `text` with the extracted content.
   private func open() throws(TableError) -> TaskMaker {
     var (name, origin) = (name, TextOrigin.file)
     if ZipArchive.begins(Array(text.prefix(4))) {

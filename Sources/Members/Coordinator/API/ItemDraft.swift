@@ -3,18 +3,19 @@ import JSON
 import Messages
 import Net
 
-/// Items that are being brought to a pool: any JSON values, gathered until the call is whole.
+/// Collects the items that one request adds to a pool (a named collection of inputs for tasks). An item is any JSON
+/// value. The items are buffered in memory until the request is complete.
 ///
 /// Guarded by: the loop's thread.
 final class ItemDraft: LineDraft {
   private(set) var items: [ArraySlice<UInt8>] = []
-  /// What the items hold in memory.
+  /// The memory that the items use, including a fixed overhead for each.
   private(set) var bytes = 0
-  /// The items' size in the journal, with that of their future tasks and results.
+  /// The items' size in the journal, plus the space reserved for their future tasks and results.
   private(set) var footprint = Footprint.zero
   private var faults: [Problem.ErrorDetail] = []
   private var isTooLarge = false
-  /// Told of each more that is held.
+  /// Called with the memory size of each item that is buffered.
   private let hold: (_ bytes: Int) -> Void
 
   init(_ hold: @escaping (_ bytes: Int) -> Void) { self.hold = hold }
@@ -43,9 +44,9 @@ final class ItemDraft: LineDraft {
   }
 
   private func take(_ value: JSONValue) {
-    // A call with a fault keeps nothing.
+    // A request with an error stores nothing.
     guard faults.isEmpty else { return }
-    // Else one item would keep all of what arrived with it.
+    // Copy the bytes, because a slice would retain the entire network buffer.
     items.append(Array(value.bytes)[...])
     let more = value.bytes.count + CoordinatorLimits.gatheredTaskBytes
     bytes += more
@@ -59,7 +60,7 @@ final class ItemDraft: LineDraft {
   }
 
   var problem: Problem? {
-    // None at all is no fault: a source that has nothing today still begins its pool, which can then be closed.
+    // An empty request is valid. It lets a producer without items create its pool and then close it.
     faults.first.map { .faults(faults, $0, isTooLarge: isTooLarge, one: "An item") }
   }
 }

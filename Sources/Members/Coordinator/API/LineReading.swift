@@ -2,32 +2,36 @@ import Batch
 import Messages
 import Net
 
-/// Reads the lines of a body, piece by piece, on any thread: each by itself, as its draft wants it.
+/// Splits an NDJSON request body into lines as its chunks arrive, and parses each line with a `Reader`. It can be used
+/// on any thread.
 struct LineReading<Value: Sendable>: Sendable {
   typealias Reader = @Sendable (ArraySlice<UInt8>) -> Result<Value, TaskSpecError>
 
-  /// What the pieces so far held, until it is taken.
+  /// The parsed lines that `takeFound` has not returned yet.
   private(set) var found: [(line: Int, value: Result<Value, TaskSpecError>)] = []
-  /// Of the decoded body: gzipped or not, it is the same submission. Nil where nobody will ask for it.
+  /// The digest of the decompressed body, so compression does not affect idempotency checks. Nil if no digest is
+  /// needed.
   private(set) var digest: BodyDigest?
   private var lines = LineSplitter(limit: TaskLimits.maxBytes)
 
   init(_ digest: BodyDigest?) { self.digest = digest }
 
-  /// Whether to read these bytes, or the line that ends in them, takes longer than a loop should.
+  /// Whether parsing this chunk, or the buffered line that ends in it, would block the event loop for too long.
   func isLong(with bytes: [UInt8]) -> Bool {
     bytes.count > CoordinatorLimits.linesReadAtOnce
       || lines.bufferedBytes > CoordinatorLimits.linesReadAtOnce && bytes.contains(UInt8(ascii: "\n"))
   }
 
-  /// - Returns: whether all of it could be cut into lines; behind one that is too long nothing can.
+  /// Parses the lines that end in this chunk.
+  ///
+  /// - Returns: false if a line is too long. Parsing cannot continue after such a line.
   mutating func take(_ bytes: [UInt8], _ read: Reader) -> Bool {
     digest?.update(bytes[...])
     do throws(LineSplitter.TooLong) { try lines.feed(bytes) { found.append(($1, read($0))) } } catch { return fail() }
     return true
   }
 
-  /// The last line may lack its line break.
+  /// Parses the last line, which may lack a line break. Returns false if that line is too long.
   mutating func finish(_ read: Reader) -> Bool {
     do throws(LineSplitter.TooLong) { try lines.finish { found.append(($1, read($0))) } } catch { return fail() }
     return true
@@ -39,7 +43,7 @@ struct LineReading<Value: Sendable>: Sendable {
   }
 
   mutating func takeFound() -> [(line: Int, value: Result<Value, TaskSpecError>)] {
-    // The next piece has about as many lines.
+    // Keep the capacity, because the next chunk has about as many lines.
     defer { found.removeAll(keepingCapacity: true) }
     return found
   }

@@ -2,7 +2,8 @@ import Batch
 import Clockwork
 import JSON
 
-/// `GET /pools/{name}` as JSON.
+/// The JSON body of `GET /pools/{name}`. A pool is a named collection of items, which are inputs that batches turn into
+/// tasks. Its items are either used once, or lent (reusable by a limited number of tasks at a time).
 enum PoolDocument {
   static func bytes(of pool: PoolRecord, _ book: PoolBook) -> [UInt8] {
     var writer = JSONWriter()
@@ -10,8 +11,8 @@ enum PoolDocument {
     return writer.bytes
   }
 
-  /// Of items that are used once: `items = free + leased + used + failed`. Of items that are lent, `free` are those
-  /// with a loan left and `leased` is how many loans there are.
+  /// For single-use items, `items = free + leased + used + failed`. For lent items, `free` counts the items that one
+  /// more task can borrow, and `leased` counts the current loans.
   static func write(_ pool: PoolRecord, _ book: PoolBook, into writer: inout JSONWriter) {
     let state = book.state(of: pool)
     assert(

@@ -4,7 +4,11 @@ import HTTP
 import JSON
 import Net
 
-/// `/pools`, `/pools/{name}`, `/pools/{name}/items` and `/pools/{name}/close`.
+/// Handles `/pools`, `/pools/{name}`, `/pools/{name}/items` and `/pools/{name}/close`.
+///
+/// A pool is a named collection of items, which are inputs that batches turn into tasks. Its items are either used once
+/// or lent (reusable). A batch feeds a pool if its results become the pool's items. A batch that is still being
+/// submitted holds a claim on each pool that it names. A pool's `intake` writes new items to the journal.
 ///
 /// Guarded by: the loop's thread.
 final class PoolEndpoints {
@@ -32,7 +36,7 @@ final class PoolEndpoints {
     exchange.respond(json: PoolDocument.bytes(of: try find(name, exchange), book))
   }
 
-  /// By name; `next` is the `?after=` of the following page.
+  /// Lists pools by name. The response's `next` field is the `?after=` value for the next page.
   func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
     let limit = try query.whole(
@@ -90,11 +94,13 @@ final class PoolEndpoints {
     TaskReading(exchange, options, for: call).start()
   }
 
+  /// The error response while the journal cannot be written.
   fileprivate var trouble: Problem? { journal.engine.trouble.map { .noSpace($0) } }
 
   fileprivate var isFull: Bool { !registry.makeRoom() }
 
-  /// The key was used before: the same call is answered as it was, another one is refused.
+  /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
+  /// rejected.
   private func compare(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, _ name: String
   ) {
@@ -105,10 +111,11 @@ final class PoolEndpoints {
   }
 }
 
-/// One call as it arrives: its items are gathered in memory, so that a call with a fault leaves nothing, not even a
-/// pool.
+/// One request that adds items to a pool. The items are buffered in memory, so an invalid request stores nothing and
+/// does not create the pool.
 ///
-/// Guarded by: the loop's thread. Its reading keeps it alive, and then the pool's intake.
+/// Guarded by: the loop's thread. The `TaskReading` that reads the body keeps this object alive, and afterwards the
+/// pool's intake does.
 private final class ItemCall: TaskTaker {
   let draft: ItemDraft
   private let exchange: HTTPExchange
@@ -125,7 +132,8 @@ private final class ItemCall: TaskTaker {
 
   private var isReusable: Bool { use != nil || endpoint.book[name]?.isLent == true }
 
-  /// Reusable items cause no tasks by themselves.
+  /// The journal space that the request needs. Reusable items do not create tasks by themselves, so no space is
+  /// reserved for tasks and results.
   private var footprint: Footprint { isReusable ? Footprint(stored: draft.footprint.stored) : draft.footprint }
 
   var obstacle: Problem? {
@@ -156,7 +164,7 @@ private final class ItemCall: TaskTaker {
       ItemOrigin.call(BatchManifest.Addition($0, digest: digest.kept))
     }
     let items = draft.takeItems()
-    // Who brings the first ones says how they are used.
+    // The first request that contains items decides whether the pool's items are single-use or reusable.
     let use = use ?? (items.isEmpty ? .undecided : .once)
     endpoint.quota.reserve(footprint)
     pool.intake.add(ItemOffer(items, use, from: origin)) { [self, footprint] problem in
@@ -193,7 +201,7 @@ extension Problem {
       detail: "\(who). Wait for that to finish, or cancel it.", instance: path)
   }
 
-  /// What the batch gives later would be lost.
+  /// A pool cannot be closed while a batch feeds it, because the batch's later results would be lost.
   fileprivate static func poolIsFed(_ name: String, by batch: UUIDv7) -> Problem {
     Problem(
       status: 409, code: "pool_in_use", title: "The pool receives the results of a batch",

@@ -5,11 +5,12 @@ import JSON
 import Loop
 import Net
 
-/// `/batches/{id}/activity`, and `/batches/{id}/report`, which has that inside.
+/// Handles `/batches/{id}/activity` (a batch's recent history, for charts) and `/batches/{id}/report` (an HTML report
+/// that includes the activity).
 ///
 /// Guarded by: the loop's thread.
 final class ReportEndpoints {
-  /// Failed tasks that a report shows whole: one of each kind, the most frequent ones'.
+  /// The number of failed tasks that a report shows in full: one for each of the most frequent kinds of error.
   private static let mostExamples = 20
 
   private let dispatcher: Dispatcher
@@ -35,7 +36,7 @@ final class ReportEndpoints {
     gatherActivity(of: batch) { exchange.respond(json: $0) }
   }
 
-  /// All that is known of the batch as a page that needs no server.
+  /// Responds with the batch's status, errors and activity as a self-contained HTML page.
   func report(_ batch: BatchRecord, _ exchange: HTTPExchange) {
     results.gatherErrors(of: batch, for: exchange, redacts: true) { [self] errors in
       let kinds = (batch.errors?.groups ?? []).sorted { $0.count > $1.count }.prefix(Self.mostExamples)
@@ -59,11 +60,11 @@ final class ReportEndpoints {
 
   private func gatherActivity(of batch: BatchRecord, _ then: @escaping ([UInt8]) -> Void) {
     let activity = BatchActivity(batch, dispatcher.scheduler, nodeMarks: nodes.marks, at: loop.now)
-    // What cannot be read now lacks its name, and nothing else.
+    // The tasks are read only for their names. If the read fails, only those names are missing.
     batch.journal.readTasks(activity.tasks) { read in then(activity.json((try? read.get()) ?? JournalTasks())) }
   }
 
-  /// One after another; those that cannot be read now are left out.
+  /// Renders the tasks one at a time, and omits any that cannot be read.
   private func gatherTasks(
     _ indexes: [Int], of batch: BatchRecord, found: [(Int, [UInt8])] = [],
     _ then: @escaping ([(Int, [UInt8])]) -> Void

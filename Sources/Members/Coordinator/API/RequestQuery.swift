@@ -1,7 +1,7 @@
 import HTTP
 import Net
 
-/// Reads the parameters of a request's target; each says what it wants to whoever sends something else.
+/// Parses a request's query parameters. An invalid value throws a 400 error that describes the expected value.
 struct RequestQuery {
   private let query: Query
 
@@ -11,7 +11,7 @@ struct RequestQuery {
 
   subscript(name: String) -> String? { query[name] }
 
-  /// `?follow=true`, or the name alone.
+  /// Parses a Boolean such as `?follow=true`. The name without a value means true.
   func flag(_ name: String) throws(Problem) -> Bool {
     switch query[name] {
     case nil, "false", "0": return false

@@ -5,7 +5,10 @@ import JSON
 import Loop
 import Net
 
-/// `/batches/{id}/results` and `/batches/{id}/summary`.
+/// Handles `/batches/{id}/results`, `/batches/{id}/summary` and `/batches/{id}/errors`.
+///
+/// A result's `seq` is its position in completion order, starting at 1. Redaction masks credentials for callers that
+/// may not see them.
 ///
 /// Guarded by: the loop's thread.
 final class ResultEndpoints {
@@ -82,12 +85,13 @@ final class ResultEndpoints {
     respond()
   }
 
-  /// Failures, alike ones together.
+  /// Responds with the batch's errors, grouped by similarity.
   func listErrors(_ batch: BatchRecord, _ exchange: HTTPExchange) {
     gatherErrors(of: batch, for: exchange, redacts: exchange.needsRedaction) { exchange.respond(json: $0) }
   }
 
-  /// Only of a batch that had ended under an earlier release are the results read.
+  /// Builds the JSON of the batch's error groups. The groups are normally kept up to date as results arrive. Only a
+  /// batch that ended under an earlier release needs a scan of its results.
   func gatherErrors(
     of batch: BatchRecord, for exchange: HTTPExchange, redacts: Bool, _ then: @escaping ([UInt8]) -> Void
   ) {
@@ -120,9 +124,10 @@ final class ResultEndpoints {
   }
 }
 
-/// Reads all results of a batch for one answer: a piece each turn of the loop, and what is long beside it.
+/// Scans all results of a batch to build one response. It reads one chunk per event loop iteration, and processes large
+/// chunks on a background thread.
 ///
-/// Guarded by: the loop's thread; each turn hands it to the next, or to the thread that looks at a piece.
+/// Guarded by: the loop's thread, except while a background thread processes a chunk. The two never run at once.
 private final class ResultWalk: @unchecked Sendable {
   private let batch: BatchRecord
   private let exchange: HTTPExchange
@@ -130,7 +135,8 @@ private final class ResultWalk: @unchecked Sendable {
   private let answer: () -> Void
   private var seq = 0
 
-  /// - Parameter take: looks at a result; it may touch nothing that is the loop's.
+  /// - Parameter take: called for each result. It may run on a background thread, so it must not access event loop
+  ///   state.
   init(
     _ batch: BatchRecord, _ exchange: HTTPExchange, take: @escaping (JSONValue) -> Void,
     then answer: @escaping () -> Void
@@ -144,7 +150,7 @@ private final class ResultWalk: @unchecked Sendable {
     let last = batch.resultCount
     batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
-      // Without one, what is left cannot be read: the answer tells of the rest.
+      // An empty read means that the remaining results are unreadable. The response then covers only those read so far.
       seq = lines.last?.seq ?? last
       guard exchange.needsRedaction else { return look(at: lines) }
       ResultRedaction(lines: lines, of: batch, on: exchange.loop) { [self] redacted in

@@ -3,7 +3,8 @@ import JSON
 import Loop
 import Messages
 
-/// Redacts results or errors, each with the credentials of its own task, which it reads from the journal in slices.
+/// Masks credentials in results or errors. Each document is redacted with the credentials of its own task. The tasks
+/// are read from the journal a slice at a time, to limit memory use.
 ///
 /// Guarded by: the loop's thread.
 final class ResultRedaction: @unchecked Sendable {
@@ -15,7 +16,7 @@ final class ResultRedaction: @unchecked Sendable {
   private var pending: ArraySlice<(task: Int, document: JSONValue)>
   private var redacted: [JSONValue] = []
 
-  /// - Parameter done: gets nil if the journal cannot be read now.
+  /// - Parameter done: called with the redacted documents, or with nil if the journal cannot be read.
   init(
     _ documents: [(task: Int, document: JSONValue)], of batch: BatchRecord, on loop: EventLoop,
     done: @escaping ([JSONValue]?) -> Void
@@ -44,7 +45,7 @@ final class ResultRedaction: @unchecked Sendable {
         (task: tasks[$0.task].map { JSONValue(trusted: $0.bytes) } ?? .null, document: $0.document)
       }
       let redact: @Sendable () -> [JSONValue] = { pairs.map { RedactedTask($0.task).redactor.document($0.document) } }
-      // Redaction is much slower than parsing, so it always leaves the loop.
+      // Redaction is much slower than parsing, so it always runs off the event loop.
       BackgroundThread.offloadIfLarge(.max, on: loop, redact) { [self] in
         redacted += $0
         loop.execute { self.run() }

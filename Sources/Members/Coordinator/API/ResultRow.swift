@@ -1,7 +1,8 @@
 import JSON
 import Tables
 
-/// A result as a row of CSV (RFC 4180). Programs written for the first release read `null` where a value is null.
+/// Formats a result as a CSV row (RFC 4180). A JSON null is written as `null`, because programs written for the first
+/// release expect that.
 enum ResultRow {
   static let columns = [
     "seq", "index", "id", "status", "value", "error_code", "error_message", "node", "attempts", "queued_ms",

@@ -3,10 +3,11 @@ import HTTP
 import JSON
 import Net
 
-/// Which results a reader wants, and how they look.
+/// The status filter and the output format that a client requested for a batch's results.
 struct ResultSelection: Sendable {
   enum Format: Equatable { case lines, csv }
 
+  /// The statuses to include, or nil for all.
   let statuses: Set<TaskState>?
   let format: Format
 
@@ -34,10 +35,10 @@ struct ResultSelection: Sendable {
 
   var contentType: String { format == .csv ? "text/csv; charset=utf-8; header=present" : "application/x-ndjson" }
 
-  /// What comes before the first result.
+  /// The bytes that precede the first result: the CSV header row, or nothing for NDJSON.
   var header: [UInt8] { format == .csv ? Array((ResultRow.columns.joined(separator: ",") + "\r\n").utf8) : [] }
 
-  /// Results' lines as they are wanted.
+  /// Formats result lines in the requested format.
   func render(_ lines: [ResultLine]) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(lines.reduce(0) { $0 + $1.bytes.count })

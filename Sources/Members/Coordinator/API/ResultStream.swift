@@ -5,11 +5,15 @@ import JSON
 import Loop
 import Net
 
-/// Results on their way to a reader, in the order of completion or of index.
+/// Streams a batch's results to a client, in completion order or index order. A result's `seq` is its position in
+/// completion order, starting at 1.
 ///
-/// Nothing is queued for a reader: when he has taken what was written, the next piece is read from the journal. One who
-/// stalls holds nobody up.
-/// Guarded by: the loop's thread. The exchange and the batch's followers keep it alive.
+/// Nothing is queued for a client. The next chunk is read only after the client has consumed the previous one, so a
+/// stalled client blocks nothing else. `ResultKeeper` writes results to the journal and caches the newest ones.
+/// `Fencing` reports whether this coordinator has lost the right to use the nodes.
+///
+/// Guarded by: the loop's thread. The HTTP exchange and the batch's list of observers (`follow`) keep this object
+/// alive.
 final class ResultStream: BatchFollower, @unchecked Sendable {
   enum Order { case completion(after: Int), index(from: Int) }
 
@@ -30,7 +34,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   /// Shorter lines are joined into one chunk; longer ones are not worth the copy.
   private static let joinedLineBytes = 8 << 10
-  /// Lets a client tell a quiet batch from a frozen coordinator, and keeps proxies from closing the connection.
+  /// Heartbeats let a client distinguish an idle batch from a frozen coordinator, and keep proxies from closing the
+  /// connection.
   private static let heartbeatInterval = Duration.seconds(3)
 
   private let exchange: HTTPExchange
@@ -47,7 +52,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private var isOver = false
   private var isPumping = false
   private var awaitsDrain = false
-  /// The journal has been asked for the next piece.
+  /// Whether the next chunk is being read or prepared.
   private var isReading = false
   private var failedReads = 0
   private var heartbeat: LoopTimer?
@@ -77,11 +82,12 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     var headers = headers
     headers.add("Content-Type", selection.contentType)
     headers.add("Cache-Control", "no-store")
-    // Who asks for the head alone is not kept waiting for the body's end.
+    // A `HEAD` request gets its response immediately, without waiting for the batch to end.
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
     exchange.startStream(status: 200, headers: headers)
     keeper.readers += 1
     batch.reads.streams += 1
+    // Retention needs the time of the last read. `worked` is a clock that advances only while a coordinator runs.
     batch.reads.latest = registry.worked.now
     exchange.onAbort { [self] in end() }
     exchange.write(selection.header)
@@ -100,7 +106,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   func batchMoved(_ batch: BatchRecord) { pump() }
 
-  /// Writes as much as the reader takes, in turns, so that a long stream does not hold up the loop.
+  /// Writes until the client's buffer is full. It yields after 16 chunks, so that a long stream does not block the
+  /// event loop.
   private func pump() {
     guard !isOver, !isPumping, !awaitsDrain, !isReading else { return }
     isPumping = true
@@ -125,23 +132,25 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     }
   }
 
-  /// Asks for the next piece. False when there is none for now.
+  /// Starts reading the next chunk. Returns false if no results are available yet.
   private func step() -> Bool {
-    // What ends without its batch is no end for its reader, who asks again: nobody waits here for tasks that may come.
+    // During shutdown, do not wait for tasks that might still be added to an idle batch. The client sees that the batch
+    // has not ended, and reconnects.
     let wasOver = batch.outcome != nil || dispatcher.isDraining && batch.isIdle
     let hasNext =
       switch position {
       case .seq(let seq): readNext(after: seq)
       case .index(let index): readNext(from: index)
       }
-    // In the order of index, all results come from the journal.
+    // A stream in index order reads only from the journal, so it needs none of the cached results.
     let read = if case .seq(let seq) = position { seq } else { Int.max }
     keeper.didRead(batch, through: read)
     guard !hasNext else { return true }
     if wasOver || !follows {
       finish()
     } else if fencing.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
-      // The batch has not ended and will not continue here. An aborted response tells the client so.
+      // The batch has not ended and cannot continue on this coordinator. Aborting the response signals that to the
+      // client.
       end()
       exchange.abort()
     }
@@ -166,7 +175,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     return true
   }
 
-  /// In the order of index: waits for the next one while its batch runs, and leaves out what has no result else.
+  /// Reads the next chunk in index order. When following a running batch, it waits at the first task without a result.
+  /// In all other cases it skips such tasks.
   private func readNext(from first: Int) -> Bool {
     guard first < batch.total else { return false }
     let last = batch.resultCount
@@ -177,13 +187,14 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     batch.journal.readResults(of: range, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let (lines, next)) = read else { return readLater() }
       position = .index(next)
-      // What is not durable yet is not there for a reader.
+      // Clients must not see results that are not durable yet.
       take(lines.filter { $0.seq <= last })
     }
     return true
   }
 
-  /// The journal could not be read. An answer that breaks off tells its reader that he has not got all.
+  /// Retries a failed journal read after a delay. After too many failures it aborts the response, so that the client
+  /// knows that the results are incomplete.
   private func readLater() {
     failedReads += 1
     guard failedReads < CoordinatorLimits.readTries else {
@@ -211,7 +222,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private func send(_ chosen: [ResultLine]) {
     let bytes = chosen.reduce(0) { $0 + $1.bytes.count }
     guard selection.format == .lines else {
-      // Rows of long values take a while.
+      // Formatting large values as CSV is slow.
       let render: @Sendable () -> [UInt8] = { [selection] in selection.render(chosen) }
       return BackgroundThread.offloadIfLarge(bytes, on: exchange.loop, render) { [self] in write([$0[...]]) }
     }

@@ -2,7 +2,7 @@ import Batch
 import JSON
 import Messages
 
-/// Results counted by a field, and their errors by code with an example each.
+/// Counts a batch's results by the value of one field, and their errors by code, with an example for each code.
 struct ResultSummary {
   /// The errors of one code.
   private struct Errors {
@@ -12,8 +12,11 @@ struct ResultSummary {
     var worthRetrying = 0
     /// Errors whose tasks had attempts left, but may have been executed.
     var notRepeatable = 0
+    /// The count and an example for each HTTP status code.
     var statuses: [Int: (count: Int, example: JSONValue)] = [:]
 
+    /// Creates the entry for a single error. An example in `known`, the earlier errors of the same code, is reused to
+    /// avoid a copy.
     init(_ result: JSONValue, _ error: JSONValue, known: Errors?) {
       let status = error["http"]?["status"]?.int
       (count, example) = (1, status.flatMap { known?.statuses[$0]?.example } ?? result.detached)
@@ -50,6 +53,7 @@ struct ResultSummary {
 
   /// The members of a result that a summary reads, found in one pass.
   private struct Members {
+    /// The top-level member that contains the field to count by.
     private(set) var grouped: JSONValue?
     private(set) var hasNode = false
     private(set) var arrival: JSONValue?
@@ -74,23 +78,23 @@ struct ResultSummary {
     }
   }
 
-  /// The field's path inside a result; empty counts by status.
+  /// The path, within a result, of the field to count by. The default is `status`.
   private let path: [String]
   private(set) var results = 0
-  /// By the field's text, in the order of first sight.
+  /// The number of results for each value of the field, keyed by the value's text.
   private var groups: [String: Int] = [:]
-  /// Results whose field has a value beyond the number of groups that are told.
+  /// The number of results whose value got no group, because the limit on groups was reached.
   private var others = 0
   private var errors: [String: Errors] = [:]
   /// When the first and the last task started, in milliseconds after the batch's acceptance.
   private var starts: ClosedRange<Double>?
-  /// The count and the worst lateness of tasks with a start time.
+  /// For tasks with a scheduled start time: how many started late, and the worst delay in milliseconds.
   private var late: (count: Int, worst: Double)?
   private(set) var warnings = WarningCounts()
 
   init(by path: [String]) { self.path = path.isEmpty ? ["status"] : path }
 
-  /// Counts by status, without looking at the values.
+  /// Counts results by status, without parsing the successful ones. `ends` supplies their timing and warnings.
   init(_ lines: [ResultLine], of ends: [TaskEnd]) {
     self.init(by: [])
     results = lines.count { $0.status == .ok }
@@ -102,7 +106,7 @@ struct ResultSummary {
     }
   }
 
-  /// Adds later results. Both summaries count by status.
+  /// Merges a summary of later results. Both summaries must count by status.
   mutating func add(_ later: ResultSummary) {
     results += later.results
     warnings.add(later.warnings)
@@ -139,7 +143,8 @@ struct ResultSummary {
     errors[code] = errors[code]?.adding(added) ?? added
   }
 
-  /// A task that failed for the answer's status has no value: its status counts all the same.
+  /// A task that failed because of its HTTP status has no `value`. For a path such as `value.status`, this finds the
+  /// field in the error's HTTP response instead, so that the task is still counted.
   private func answered(_ result: JSONValue) -> JSONValue? {
     path.count == 2 && path[0] == "value" ? result["error"]?["http"]?[path[1]] : nil
   }
@@ -163,7 +168,7 @@ struct ResultSummary {
     }
   }
 
-  /// The name of a value's group, cut so that a summary stays small.
+  /// The group name for a value, truncated to keep the summary small.
   private static func text(_ value: JSONValue) -> String {
     let text = value.string ?? value.text
     guard text.utf8.count > CoordinatorLimits.groupBytes else { return text }
@@ -176,7 +181,7 @@ struct ResultSummary {
     return String(cut) + "…"
   }
 
-  /// A path's step into an array is a number.
+  /// Returns the value at `path`. A numeric path component indexes into an array.
   private static func field(_ path: ArraySlice<String>, of value: JSONValue) -> JSONValue? {
     value.at(JSONPointer(tokens: Array(path)))
   }

@@ -3,33 +3,38 @@ import JSON
 import Messages
 import Net
 
-/// The wrapper of a JSON submission: `{"name","tasks":[…],"defaults":{…},"callback_url","open":false}`; with
-/// `"template":{…},"take":["pool",…]` instead of tasks, they are made of what is in pools.
+/// The parsed JSON body of a submission: `{"name","tasks":[…],"defaults":{…},"callback_url","open":false}`.
+///
+/// Instead of `tasks`, a body can have `"template":{…},"take":["pool",…]`. The tasks are then created by filling in the
+/// template with items from those pools (named collections of inputs).
 struct SubmissionDocument: Sendable {
+  /// The kind of request that the body belongs to, which determines the fields that it may have.
   enum Purpose: Sendable {
-    /// - Parameter isOpen: what the query says of it.
+    /// A new batch.
+    ///
+    /// - Parameter isOpen: the value of the `?open=` query parameter.
     case batch(isOpen: Bool)
-    /// What an open batch is brought later: tasks and their defaults alone, or just the list.
+    /// More tasks for an existing batch: an object with only `tasks` and `defaults`, or a bare array of tasks.
     case addition
-    /// For a pool: a list of any values.
+    /// Items for a pool: an array of any JSON values.
     case items
   }
 
   private(set) var name: String?
   private(set) var callbackURL: String?
-  /// The name of the pool that gets the values of its results.
+  /// The name of the pool that receives the values of the batch's results.
   private(set) var resultsTo: String?
-  /// Whether more tasks may come later.
+  /// Whether more tasks may be added to the batch later.
   private(set) var isOpen = false
   private(set) var tasks: [JSONValue] = []
   private(set) var defaults: TaskFields?
   private(set) var template: JSONValue?
-  /// Names of pools.
+  /// The names of the pools whose items fill in `template`.
   private(set) var take: [String]?
   private(set) var secrets: JSONValue?
   private(set) var stopAfter: Int?
 
-  /// Whether it is the list of tasks alone.
+  /// Whether the body is a bare array instead of an object.
   private(set) var isBare = false
   private var isAddition = false
   private var isForItems = false
@@ -86,7 +91,7 @@ struct SubmissionDocument: Sendable {
     }
   }
 
-  /// The document's defaults, and below them those of the query.
+  /// Merges the document's task defaults with those from the query string. The document's take precedence.
   func defaults(over query: TaskFields?) throws(Problem) -> TaskFields? {
     guard let defaults else { return query }
     do throws(TaskSpecError) {
@@ -96,7 +101,9 @@ struct SubmissionDocument: Sendable {
     }
   }
 
-  /// Of tens of millions that are no tasks the first ones say enough, and of items more than a call may bring.
+  /// Returns the elements of an array, but stops collecting once the request is certain to be rejected: after enough
+  /// non-objects to fill the error report, or after more items than one request may add. This bounds the memory for an
+  /// array of millions of tiny values.
   private func elements(of list: JSONValue) -> [JSONValue] {
     var (found, senseless): ([JSONValue], Int) = ([], 0)
     list.forEachElement { element in
@@ -153,7 +160,7 @@ struct SubmissionDocument: Sendable {
       }
       tasks = elements(of: value)
     case "defaults":
-      // Each task is made with them: what is longer than a task can be none.
+      // The defaults are merged into every task, so the size limit of a task applies to them too.
       try Self.checkSize(of: value, "the defaults object", at: key)
       do throws(TaskSpecError) {
         defaults = try TaskFields(value)

@@ -6,7 +6,12 @@ import Loop
 import Messages
 import Net
 
-/// `POST /batches`.
+/// Handles the requests that create a batch: `POST /batches` and `POST /batches/{id}/retry`. A retry is a new batch
+/// that reruns tasks of an earlier batch, and its links map the earlier tasks to the new ones.
+///
+/// A `BatchDraft` is a batch that is still being received. A pool is a named collection of input items; a batch can
+/// take items from pools, and feed its results into one. A claim keeps a pool from being deleted until the batch is
+/// committed. `Fencing` reports whether this coordinator is in charge and has current data.
 ///
 /// Guarded by: the loop's thread.
 final class SubmissionEndpoint {
@@ -35,7 +40,8 @@ final class SubmissionEndpoint {
     self.log = log
   }
 
-  /// `GET /batches?idempotency_key=`: what became of a submission whose response was lost.
+  /// Handles `GET /batches?idempotency_key=`, with which a client finds its batch after losing the response to its
+  /// submission.
   func lookUp(key: String, _ exchange: HTTPExchange) throws(Problem) {
     func respond(_ batch: BatchRecord?) {
       var writer = JSONWriter()
@@ -74,7 +80,8 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// Also for operators: a context or an amended proxy would reveal the batch's credentials.
+  /// Ensures that the caller submitted `batch`. This also applies to operators, because inheriting the batch's shared
+  /// context or changing its tasks' proxy would reveal its credentials.
   private static func checkOwner(of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     guard let caller = exchange.caller, batch.manifest.owner != caller.name else { return }
     throw Problem(
@@ -103,9 +110,10 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// Checks and records the draft's links in one turn, so that two clients cannot retry the same task at once.
+  /// Checks that no other batch retries the same tasks, and records the draft's links. Both happen in one synchronous
+  /// step, so that two clients cannot retry the same task at once.
   ///
-  /// - Parameter owner: the token name whose submissions count as rivals.
+  /// - Parameter owner: the name of the token whose other retries count as conflicts.
   func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)
     -> Problem?
   {
@@ -119,7 +127,7 @@ final class SubmissionEndpoint {
     return nil
   }
 
-  /// Makes a new batch of a batch's tasks that failed.
+  /// Creates a new batch from the failed tasks of `batch`.
   func retry(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let (options, isListed) = (try SubmissionOptions(ofRetry: exchange), try RequestQuery(exchange).flag("listed"))
     if isListed { try Self.checkOwner(of: batch, exchange) }
@@ -169,7 +177,7 @@ final class SubmissionEndpoint {
     draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
       pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
     }
-    // Two who ask at once do not both send.
+    // Register the retry before reading its tasks, so that two concurrent requests do not both rerun them.
     registry.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
     let obstacle = { [self] in registry.obstacle(journal) }
     RetriedTasks(of: batch, choice, list, for: draft, exchange, obstacle: obstacle) { [self] problem in
@@ -185,7 +193,7 @@ final class SubmissionEndpoint {
     }.read()
   }
 
-  /// Begins a batch unless its key was used before.
+  /// Creates a draft and passes it to `read`, unless the request's idempotency key was used before.
   private func open(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, _ read: (SubmissionOptions, BatchDraft) -> Void
   ) throws(Problem) {
@@ -203,9 +211,10 @@ final class SubmissionEndpoint {
     read(options, creator.makeDraft())
   }
 
-  // MARK: For a submission
+  // MARK: Accepting or rejecting a submission
 
-  /// Who is told that nothing was kept may send it again: so not before it is gone from the disk.
+  /// Rejects a submission. The response is sent only after the draft is deleted from disk, because the client may
+  /// resubmit as soon as it learns that nothing was stored.
   func refuse(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ problem: Problem) {
     forget(draft)
     journal.drop(draft.id) { [self] in respond(exchange, options, problem) }
@@ -221,7 +230,7 @@ final class SubmissionEndpoint {
     exchange.respond(problem)
   }
 
-  /// The secrets are durable first, so that no accepted batch lacks them.
+  /// Stores the secrets and then commits the batch, so that an accepted batch never lacks its secrets.
   func accept(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ digest: BodyDigest) {
     secrets.store(draft.secrets, for: draft.id) { [self] failure in
       if let failure { return refuse(exchange, options, draft, .secretsNotStored(failure)) }
@@ -242,7 +251,7 @@ final class SubmissionEndpoint {
       manifest.isOpen = true
       manifest.defaults = draft.tasks.defaults.map { Array($0.source.bytes) }
     }
-    /// All that it names.
+    /// All the pools that the batch takes items from or feeds.
     var claimed: [PoolRecord] = []
     var fed: PoolRecord?
     do throws(Problem) {
@@ -282,7 +291,9 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// A retry responds afterwards, because its client may delete the batch, which until then is the only record.
+  /// If `batch` retries tasks of a queue, marks their dead letters (the queue's copies of failed tasks) as retried. A
+  /// retry request gets its response only afterwards, because the client may then delete the batch, which until then is
+  /// the only record of the retry.
   private func settleDeadLetters(retriedBy batch: BatchRecord, _ then: @escaping () -> Void) {
     guard let queues = registry.queues else { return then() }
     if let source = batch.manifest.retry?.of { return queues.updateDeadLetters(of: source, then) }
@@ -302,7 +313,8 @@ final class SubmissionEndpoint {
     results.follow(batch, exchange, headers: ["Location": location])
   }
 
-  /// The key was used before: the same submission gets its batch again, another one is refused.
+  /// Handles a reused idempotency key. An identical submission gets its existing batch, and a different one is
+  /// rejected.
   private func compare(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, of id: UUIDv7
   ) {
@@ -316,8 +328,10 @@ final class SubmissionEndpoint {
   }
 }
 
+/// Admission checks for new batches and tasks.
 extension BatchBook {
-  /// Why it can take no more tasks; nil while it can.
+  /// The reason that the coordinator cannot accept more tasks, or nil if it can. Deletes ended batches if space is
+  /// needed.
   func obstacle(_ journal: Journal) -> Problem? {
     if let trouble = journal.engine.trouble { return .noSpace(trouble) }
     return makeRoom() ? nil : .full

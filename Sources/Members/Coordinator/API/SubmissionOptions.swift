@@ -4,38 +4,49 @@ import JSON
 import Messages
 import Net
 
-/// What a submission says outside its body: its form, its name, its key, its callback, and defaults in the query.
+/// The options that a submission carries in its headers and query string, such as the body's format, the batch name,
+/// the idempotency key, the callback URL and task defaults.
+///
+/// The same type serves requests that add tasks, retry a batch, create a queue, or add items to a pool (a named
+/// collection of inputs for tasks).
 struct SubmissionOptions {
+  /// The format of the request body.
   enum Form: Equatable {
+    /// A single JSON document, or NDJSON.
     case document, lines
-    /// Any input of `ignareo submit`. The name's extension decides where the content is ambiguous.
+    /// A file in any format that `ignareo submit` reads. The name's extension selects the format if the content is
+    /// ambiguous.
     case file(name: String)
   }
 
+  /// The file name to assume for each media type of a file upload.
   private static let fileNames = [
     "application/octet-stream": "input", "text/csv": "input.csv", "text/tab-separated-values": "input.tsv",
   ]
 
   let form: Form
   let coding: ContentCoding
+  /// Whether the response streams the batch's results (`?follow=`).
   let follows: Bool
   let name: String?
-  /// From its header, and not part of `signature`.
+  /// The batch name to use if the submission has none. It comes from a header and is not part of `signature`.
   private(set) var defaultName: String?
   let callbackURL: String?
-  /// The name of the pool that gets the values of its results.
+  /// The name of the pool that receives the values of the batch's results.
   let resultsTo: String?
-  /// Whether more tasks may come later.
+  /// Whether more tasks may be added to the batch later.
   let isOpen: Bool
   let idempotencyKey: String?
-  /// Task fields from the query.
+  /// Default task fields from the query string.
   let defaults: TaskFields?
-  /// How many tasks at a time may hold an item of a pool; nil where the call says nothing of it.
+  /// How many tasks may use one pool item at the same time. Nil if the request has no `?reuse=`.
   let reuse: Int?
   private(set) var stopAfter: Int?
-  /// From their header. They are not part of `signature`, so the same key may come with new ones.
+  /// The secrets from the request's header. They are not part of `signature`, so a repeated request may carry new
+  /// secrets under the same idempotency key.
   private(set) var secrets = Secrets()
-  /// What belongs to the submission beside its body, for telling two under one key apart.
+  /// The body format and the query in canonical form. It is hashed together with the body, to detect a different
+  /// request that reuses an idempotency key.
   var signature: String
 
   init(_ exchange: HTTPExchange) throws(Problem) {
@@ -79,7 +90,7 @@ struct SubmissionOptions {
     signature = Self.signature(form, query)
   }
 
-  /// Those of a call that brings items to a pool: their form, their key, and `?reuse=`.
+  /// The options of a request that adds items to a pool: the body format, the idempotency key and `?reuse=`.
   init(ofItems exchange: HTTPExchange) throws(Problem) {
     let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
     if let other = query.items.first(where: { $0.name != "reuse" }) {
@@ -93,7 +104,7 @@ struct SubmissionOptions {
     signature = Self.signature(form, query)
   }
 
-  /// Those of a retry.
+  /// The options of a request that retries a batch's failed tasks.
   init(ofRetry exchange: HTTPExchange) throws(Problem) {
     let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
     let known = ["status", "code", "host", "index", "new", "resendable", "listed", "inherit", "name"]
@@ -177,7 +188,7 @@ struct SubmissionOptions {
       return try WebURL(url).text
     } catch {
       throw .badRequest(
-        // It is not repeated, for it may hold a password or a token.
+        // The message omits the URL, because it may contain a password or a token.
         "callback_url must be a valid http or https URL, such as https://shop.example/ended: \(error.text).",
         pointer: "/callback_url")
     }
@@ -193,7 +204,8 @@ struct SubmissionOptions {
     }
   }
 
-  /// Each task field can stand in the query: text as it is, everything else as JSON.
+  /// Parses task defaults from the query string. String fields are taken literally, and all other fields are parsed as
+  /// JSON.
   private static func defaults(_ query: RequestQuery, ignoring: [String]) throws(Problem) -> TaskFields? {
     var members: [(String, JSONValue)] = []
     let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit", "retries"] + ignoring
@@ -223,14 +235,15 @@ struct SubmissionOptions {
 }
 
 extension SubmissionOptions {
-  /// The digest of a submission of which nothing has come.
+  /// The initial digest of the request, which covers `signature` but none of the body.
   var digest: BodyDigest {
     var digest = BodyDigest()
     digest.update(ArraySlice(signature.utf8))
     return digest
   }
 
-  /// Reads a body whose key was used before, and says whether it is the same submission.
+  /// Reads the body of a request whose idempotency key was used before, and reports whether it matches the earlier
+  /// request's digest.
   func compareBody(
     of exchange: HTTPExchange, with digest: BatchManifest.Digest, _ then: @escaping (_ isSame: Bool) -> Void
   ) {
@@ -250,7 +263,7 @@ extension Problem {
     status: 409, code: "key_in_use", title: "The submission is still being read",
     detail: "Another request with this Idempotency-Key is in progress; retry when it has finished.", retryAfter: 1)
 
-  /// What the batch did is done: the same again would do it twice.
+  /// The error for an idempotency key whose batch was deleted. Accepting the request again would run its tasks twice.
   static func batchGone(_ key: String) -> Problem {
     Problem(
       status: 410, code: "batch_gone", title: "The batch of this key is no longer kept",

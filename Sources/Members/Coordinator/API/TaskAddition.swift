@@ -5,25 +5,31 @@ import JSON
 import Messages
 import Net
 
-/// An open batch or a queue, for one request that adds tasks to it.
+/// The destination of one request that adds tasks: an open batch (one that accepts more tasks after its submission) or
+/// a queue (a long-lived chain of such batches).
+///
+/// A `TaskOffer` holds the tasks of one request, which the journal stores all or nothing. A `Footprint` is the journal
+/// space that tasks use, plus the space reserved for their results.
 ///
 /// Guarded by: the loop's thread.
 protocol AdditionTarget {
   typealias Accepted = (location: String, document: [UInt8])
 
-  /// JSON. They lie below those of the request.
+  /// The target's task defaults, as JSON. The request's own defaults take precedence.
   var defaults: [UInt8]? { get }
-  /// Why it takes no tasks now, whatever the store's state.
+  /// The reason that the target itself currently rejects tasks, regardless of the journal's state.
   var refusal: Problem? { get }
-  /// Its share of the bytes that retention may not delete.
+  /// The journal bytes that the target uses and that retention may not delete.
   var heldBytes: Int { get }
+  /// The error for a request that exceeds the storage quota.
   var overQuota: Problem { get }
 
   func check(_ task: TaskSpec) throws(TaskSpecError)
-  /// - Parameter completion: called once the tasks are durable, or none of them is kept.
+  /// - Parameter completion: called once all the tasks are durable, or with an error if none was stored.
   func add(_ offer: consuming TaskOffer, _ completion: @escaping (Result<Accepted, Problem>) -> Void)
-  /// - Parameter request: as much of it as was read.
+  /// - Parameter request: the footprint of the part of the request that was read.
   func didRefuse(_ request: Footprint, with problem: Problem)
+  /// Releases the idempotency key of a rejected request, so that the client can use it again.
   func release(key: ScopedKey)
 }
 
@@ -31,11 +37,13 @@ extension AdditionTarget {
   func didRefuse(_ request: Footprint, with problem: Problem) {}
 }
 
-/// One request as it arrives: its tasks are gathered in memory, so that a request with an error leaves nothing.
+/// One request that adds tasks to an `AdditionTarget`. The tasks are buffered in memory, so an invalid request stores
+/// nothing.
 ///
-/// Guarded by: the loop's thread. Its reading keeps it alive, and then its target.
+/// Guarded by: the loop's thread. The `TaskReading` that reads the body keeps this object alive, and afterwards the
+/// target does.
 final class TaskAddition: TaskTaker {
-  /// Shared by all additions.
+  /// The storage and memory checks that all additions share.
   struct Admission {
     let book: BatchBook
     let room: CallRoom
@@ -54,6 +62,8 @@ final class TaskAddition: TaskTaker {
   private let admission: Admission
   private let gathering: Gathering
 
+  /// The tasks received so far, and their size.
+  ///
   /// Guarded by: the loop's thread.
   private final class Gathering {
     var offer = TaskOffer()
@@ -61,7 +71,7 @@ final class TaskAddition: TaskTaker {
     var footprint = Footprint.zero
   }
 
-  /// - Throws: also if it would be refused whatever its body is.
+  /// - Throws: if the defaults are invalid, or if the request would be rejected regardless of its body.
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, to target: some AdditionTarget, _ admission: Admission)
     throws(Problem)
   {

@@ -4,7 +4,10 @@ import JSON
 import Loop
 import Messages
 
-/// Writes a task's JSON document, from the journal and the scheduler's state.
+/// Writes a task's JSON status, from the journal and the scheduler's state.
+///
+/// A task's key is the host or custom string whose tasks share a rate limit. A lease is a node's right to run tasks of
+/// a key, and a silent lease is one held by an unresponsive node.
 ///
 /// Guarded by: the loop's thread.
 final class TaskRenderer {
@@ -20,9 +23,10 @@ final class TaskRenderer {
     self.loop = loop
   }
 
-  /// Gives its JSON; nil where the journal cannot be read now.
+  /// Calls `then` with the task's JSON, or with nil if the journal cannot be read.
   ///
-  /// - Parameter redactsValue: credentials are masked in the result's value too. In everything else they always are.
+  /// - Parameter redactsValue: whether to mask credentials in the result's value. They are always masked in all other
+  ///   fields.
   func read(
     _ index: Int, of batch: BatchRecord, redactsValue: Bool,
     _ then: @escaping ([UInt8]?) -> Void
@@ -34,11 +38,11 @@ final class TaskRenderer {
     batch.journal.readTasks([index]) { [keeper, loop] tasks in
       batch.journal.readResult(of: index) { line in
         guard case .success(let tasks) = tasks, case .success(let line) = line else { return then(nil) }
-        // One that is not durable may be taken back yet: nobody sees it.
+        // Hide a result that is not durable yet, because it may still be lost.
         let result = line.flatMap { $0.seq <= batch.resultCount ? $0 : nil }.map {
           JSONValue(trusted: $0.bytes.dropLast())
         }
-        // A long value is walked through and copied beside the loop.
+        // A large result is parsed and copied off the event loop.
         let count = result?.bytes.count ?? 0
         BackgroundThread.offloadIfLarge(count, on: loop, { result?.fields }) { fields in
           let document = TaskDocument(
@@ -54,23 +58,23 @@ final class TaskRenderer {
   }
 }
 
-/// `GET /batches/{id}/tasks/{index}`: where a task stands, its attempts, and why it waits.
+/// The body of `GET /batches/{id}/tasks/{index}`: a task's state, its attempts, and the reason that it is waiting.
 private struct TaskDocument {
   let batch: BatchRecord
   let index: Int
-  /// Nil where the journal has lost it.
+  /// Nil if the task is missing from the journal.
   let task: JournalTask?
-  /// The members of its result.
+  /// The fields of the task's result, or nil if it has no durable result.
   let result: [String: JSONValue]?
-  /// Nil once its batch has ended.
+  /// Nil once the batch has ended.
   let progress: TaskProgress?
-  /// Where it stands while it waits at its key's limit.
+  /// The task's position in the queue while it waits for its key's rate or concurrency limit.
   var position: QueuePosition?
   let silentLease: SilentLease?
-  /// How long tasks take of late, by their keys.
+  /// Recent task durations for each key.
   let times: KeyTally
 
-  /// The document, with the result as its last member.
+  /// Builds the complete, redacted document from `head`, the task and the result.
   fileprivate static func whole(_ head: [UInt8], _ task: JSONValue?, _ result: JSONValue?, redactsValue: Bool)
     -> [UInt8]
   {
@@ -87,10 +91,10 @@ private struct TaskDocument {
 
   private var spec: TaskSpec? { task.flatMap { try? TaskSpec(JSONValue(trusted: $0.bytes)) } }
 
-  /// All but the task and the result.
+  /// The JSON object with all fields except `task` and `result`.
   fileprivate var head: [UInt8] {
     var writer = JSONWriter()
-    // Until its result is durable, it runs for all to see.
+    // A task that has ended is reported as running until its result is durable.
     let known = progress.map { $0.state.hasEnded ? TaskState.running : $0.state }
     let state = result?["status"]?.string ?? known?.name ?? "queued"
     writer.object {
@@ -115,11 +119,12 @@ private struct TaskDocument {
     position.limit.write(into: &writer)
     writer.member("running", position.running)
     writer.member("ahead", position.ahead)
-    // By its rate, and by how long tasks take where only so many run at once.
+    // Estimate the wait from the rate limit, and from the concurrency limit and the typical task duration. The longer
+    // estimate applies.
     let byRate = position.limit.ratePerSecond.map { Double(position.ahead) / $0 }
     let usual = spec?.key.flatMap { times.usualTime(of: TaskKey($0.utf8), at: MonotonicClock.now) }
     let bySlots = position.limit.concurrency.map { slots in usual.map { Double(position.ahead) * $0 / Double(slots) } }
-    // Before any task has ended nobody knows how long they take.
+    // A concurrency limit allows no estimate until a task has ended, because the duration is unknown.
     guard bySlots != .some(nil), let longest = [byRate, bySlots ?? nil].compactMap(\.self).max() else { return }
     writer.member("eta_s", (longest * 10).rounded() / 10)
   }
@@ -138,7 +143,7 @@ private struct TaskDocument {
   }
 
   private func writeRunning(into writer: inout JSONWriter) {
-    // What its node has not begun is no attempt yet.
+    // A task that its node has not started does not count as an attempt yet.
     guard let progress, progress.state == .running, let node = progress.node, let sentAt = progress.sentAt else {
       return
     }
@@ -147,6 +152,7 @@ private struct TaskDocument {
       $0.member("node", node)
       $0.member("sent_at", batch.timestamp(of: sentAt).rfc3339)
     }
+    // A hedged task also runs on a second node.
     guard let second = progress.secondNode, let sentAt = progress.secondSentAt else { return }
     writer.object {
       $0.member("attempt", progress.attempts + 1)

@@ -4,27 +4,29 @@ import Loop
 import Messages
 import Net
 
-/// Tasks that are being submitted: each goes on as it is read, until there is a fault; the faults are gathered.
+/// Validates the tasks of a submission as they are read, and passes each one to a callback. After the first invalid
+/// task, it only collects validation errors.
 ///
 /// Guarded by: the loop's thread.
 final class TaskDraft: LineDraft {
-  /// Including duplicates.
+  /// The number of tasks passed on, including any that are later dropped as duplicates.
   private(set) var count = 0
+  /// Whether any task has an `id` or `meta` field, which its result must repeat.
   private(set) var hasIDs = false
   private(set) var faults: [Problem.ErrorDetail] = []
   private(set) var isTooLarge = false
-  /// What counts where a task says nothing.
+  /// Default values for the fields that a task omits.
   var defaults: TaskFields?
-  /// Whether none is enough.
+  /// Whether a submission without tasks is valid.
   var mayBeEmpty = false
   private let keep: (TaskSpec) throws(TaskSpecError) -> Void
 
-  /// - Parameter keep: takes or refuses each task while there is no fault.
+  /// - Parameter keep: called with each valid task until the first error. It throws to reject the task.
   init(keep: @escaping (TaskSpec) throws(TaskSpecError) -> Void) { self.keep = keep }
 
   var bytesBesideEach: Int { defaults?.source.bytes.count ?? 0 }
 
-  /// Whether no further fault would be told.
+  /// Whether the maximum number of errors has been collected, so reading further is pointless.
   var isHopeless: Bool { faults.count >= CoordinatorLimits.faultsTold }
 
   var reader: LineReading<TaskSpec>.Reader {
@@ -39,7 +41,7 @@ final class TaskDraft: LineDraft {
     do throws(TaskSpecError) { try add(task) } catch { add(error, line: line) }
   }
 
-  /// - Parameter place: where it stands in the document.
+  /// - Parameter place: the task's location in the JSON body.
   func add(_ value: JSONValue, at place: JSONPointer) {
     do throws(TaskSpecError) {
       try add(TaskSpec(value, defaults: defaults))
@@ -58,14 +60,14 @@ final class TaskDraft: LineDraft {
     guard count < TaskTable.countLimit else {
       throw TaskSpecError(at: JSONPointer(), "a batch has at most \(TaskTable.countLimit) tasks")
     }
-    // A submission with a fault keeps nothing.
+    // A submission with an error stores nothing.
     guard faults.isEmpty else { return }
     hasIDs = hasIDs || spec.hasEcho
     count += 1
     try keep(spec)
   }
 
-  /// Nil for a submission without a fault.
+  /// The error response, or nil if the submission is valid.
   var problem: Problem? {
     guard let first = faults.first else {
       guard count == 0, !mayBeEmpty else { return nil }
@@ -76,7 +78,9 @@ final class TaskDraft: LineDraft {
 }
 
 extension Problem {
-  /// What of a body is wrong.
+  /// The response to a body with validation errors.
+  ///
+  /// - Parameter one: "A task" or "An item", depending on what the body contains.
   static func faults(_ faults: [ErrorDetail], _ first: ErrorDetail, isTooLarge: Bool, one: String) -> Problem {
     let place = first.line.map { "line \($0)" } ?? first.pointer.flatMap { $0.isEmpty ? nil : $0 } ?? "the body"
     let more = faults.count == 1 ? "" : " (and \(faults.count - 1) more, see errors)"

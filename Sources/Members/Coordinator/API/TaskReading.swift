@@ -6,50 +6,51 @@ import Loop
 import Messages
 import Net
 
-/// Nil where no thread is to be had: then the loop reads all lines.
+/// The thread that parses large NDJSON chunks. Nil if it could not be started; the event loop then parses all lines.
 private let lineReader = try? BackgroundThread("task-lines")
 
-/// What becomes of a body's tasks, or of other values that come a line each.
+/// Receives the content of a request body from a `TaskReading`, and accepts or rejects the request. The content is
+/// either tasks or items for a pool (a named collection of inputs for tasks).
 ///
 /// Guarded by: the loop's thread.
 protocol TaskTaker: AnyObject, SendableMetatype {
   associatedtype Draft: LineDraft
 
   var draft: Draft { get }
-  /// Why nothing more can be taken; nil while all is well.
+  /// The reason that the request must be rejected, such as a full journal, or nil if reading can continue.
   var obstacle: Problem? { get }
-  /// What to do with a document that is too large.
+  /// Advice for the client, appended to the error message when the body is too large.
   var smallerForm: String { get }
-  /// Bytes were taken: here a taker that cannot follow holds the sender up.
+  /// Called after each chunk. An implementation that cannot keep up pauses `reading` here.
   func taken(from reading: TaskReading<Self>)
-  /// What a document is for.
+  /// The kind of request, which determines the fields that a JSON body may have.
   var purpose: SubmissionDocument.Purpose { get }
-  /// Takes what a document says beside its tasks.
+  /// Applies the fields of a JSON body other than its tasks.
   func open(_ document: SubmissionDocument) throws(Problem)
-  /// All of it was read and has no fault.
+  /// Called when the entire body has been read and is valid.
   func accept(_ digest: BodyDigest)
   func refuse(_ problem: Problem)
 }
 
-/// Values that are being read, one by one: the faults are gathered.
+/// Collects the values (tasks or items) of a request body one by one, along with their validation errors.
 ///
 /// Guarded by: the loop's thread.
 protocol LineDraft: AnyObject, SendableMetatype {
   associatedtype Value: Sendable
 
-  /// Reads one line, on any thread.
+  /// Parses one NDJSON line. It may be called on any thread.
   var reader: LineReading<Value>.Reader { get }
-  /// Whether no further fault would be told.
+  /// Whether the maximum number of errors has been collected, so reading further is pointless.
   var isHopeless: Bool { get }
-  /// Nil for a body without a fault.
+  /// The error response, or nil if the body is valid.
   var problem: Problem? { get }
 
-  /// What each value is written with besides itself.
+  /// The size of the defaults that are written with every value, in addition to its own bytes.
   var bytesBesideEach: Int { get }
 
-  /// Adds what `reader` has made of a line.
+  /// Adds a value that `reader` has parsed.
   func add(_ value: Value, line: Int)
-  /// - Parameter place: where it stands in the document.
+  /// - Parameter place: the value's location in the JSON body.
   func add(_ value: JSONValue, at place: JSONPointer)
   func add(_ error: TaskSpecError, line: Int?)
 }
@@ -65,25 +66,26 @@ extension LineDraft {
   }
 }
 
-/// A body of tasks as it arrives: lines, each a task, or a JSON document that is read as a whole.
+/// Reads a request body of tasks or items, and passes them to a `TaskTaker`. NDJSON is parsed as it arrives. A JSON
+/// document or an uploaded file is buffered first. Expensive parsing runs off the event loop.
 ///
-/// What takes long is read beside the loop.
-///
-/// Guarded by: the loop's thread. The exchange's handler keeps it alive, and it the taker.
+/// Guarded by: the loop's thread. The HTTP exchange's body handler retains this object, which retains `taker`.
 final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   private let loop: EventLoop
   private let exchange: HTTPExchange
   private let body: DecodedBody
   private let form: SubmissionOptions.Form
   private let taker: Taker
+  /// The request's hash for idempotency checks. Nil if the request has no idempotency key.
   private var digest: BodyDigest?
   private(set) var isOver = false
-  /// Whether the tasks cannot be written as fast as they come.
+  /// Whether reading is paused because tasks arrive faster than they can be written.
   private var isPaused = false
-  /// Of a document: what is checked next, once it may.
+  /// For a JSON document, the slice to validate once reading resumes.
   private var held: Slice?
-  /// Of lines: whether a piece is read beside the loop, and what has come meanwhile.
+  /// Whether a chunk is being parsed or converted off the event loop.
   private var isReading = false
+  /// NDJSON body events that wait while a chunk is being parsed or reading is paused.
   private var unread = FIFO<HTTPExchange.BodyEvent>()
   private lazy var lines = Lines(digest)
   private var file: FileTasks?
@@ -146,9 +148,9 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
 
   private func readLines() {
     body.read { [self] event in
-      // Who is refused may send on until he is told so.
+      // A rejected client may keep sending until it receives the response.
       guard !isOver else { return }
-      // That ends all, also what waits.
+      // A failure ends the request immediately, ahead of any pending events.
       if case .failed = event { return take(event) }
       unread.append(event)
       readOn()
@@ -172,7 +174,8 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     }
   }
 
-  /// Many tasks at once leave the loop no time for what they are submitted to: nodes and their results.
+  /// Parses a chunk. A large chunk is parsed on another thread, so that a big submission leaves the event loop time to
+  /// dispatch tasks and receive results.
   private func take(_ bytes: [UInt8]) {
     let read = taker.draft.reader
     guard lines.isLong(with: bytes), let lineReader else {
@@ -201,9 +204,9 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     }
   }
 
-  /// Adds what was read.
+  /// Adds the parsed lines to the draft. Rejects the request if a line was too long.
   ///
-  /// - Returns: whether to go on.
+  /// - Returns: whether reading can continue.
   private func add(isWhole: Bool) -> Bool {
     let draft = taker.draft
     for (line, read) in lines.takeFound() { draft.add(read, line: line) }
@@ -228,10 +231,11 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     }
   }
 
-  /// Converts one piece at a time, off the loop, so that the journal's backpressure bounds the memory for tasks.
+  /// Converts the file one piece at a time, off the event loop, so that the journal's backpressure limits the memory
+  /// used for tasks.
   private func convertNext() {
     guard let file, !isOver, !isPaused, !isReading else { return }
-    // The server's budget covers the file only while its connection lasts.
+    // The file counts against the server's memory budget only while its connection is open.
     guard exchange.isOpen else { return refuse(.badRequest("The client disconnected.")) }
     isReading = true
     let read = taker.draft.reader
@@ -259,7 +263,8 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
 
   // MARK: A document
 
-  /// - Parameter isHashed: `digest` already covers the request body, from which this document was converted.
+  /// - Parameter isHashed: whether `digest` already covers the request body, because this document was converted from
+  ///   an uploaded file.
   private func read(document body: [UInt8], isHashed: Bool = false) {
     let (purpose, digest) = (taker.purpose, digest)
     let parse: @Sendable () -> Parsed = {
@@ -285,10 +290,10 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     }
   }
 
-  /// A large document is checked in slices, so that the loop serves others in between.
+  /// Validates one slice of a document's tasks. Working in slices lets the event loop serve other requests in between.
   private func check(_ slice: Slice) {
     var (end, sum) = (slice.start, 0)
-    // Each task is written with all that the defaults give it.
+    // The defaults are written with every task, so they count toward each task's size.
     let shared = taker.draft.bytesBesideEach
     while end < slice.tasks.count, end - slice.start < CoordinatorLimits.tasksPerTurn,
       sum < CoordinatorLimits.taskBytesPerTurn
@@ -307,9 +312,12 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
 
   private func later(_ slice: Slice) { loop.execute { slice.reading.check(slice) } }
 
-  /// Guarded by: handed from one turn of the loop to a later one.
+  /// The tasks of a document, and the index at which validation continues.
+  ///
+  /// Guarded by: the loop's thread.
   private struct Slice: @unchecked Sendable {
     let tasks: [JSONValue]
+    /// The JSON pointer tokens of the tasks array within the document.
     let place: [String]
     var start: Int
     let reading: TaskReading
