@@ -21,7 +21,7 @@ final class CoordinatorService: @unchecked Sendable {
   /// Ensures that only one coordinator process uses the nodes. A coordinator is fenced while another one is, or may be,
   /// in charge.
   let fencing: Fencing
-  /// Divides cluster-wide rate and concurrency limits among the nodes that enforce them.
+  /// Enforces cluster-wide rate and concurrency limits by leasing each limit to one node at a time.
   let leases: LeaseBroker
   let controller: BatchController
   let transport: ShardTransport
