@@ -20,7 +20,7 @@ struct Endpoints {
 
   /// - Parameters:
   ///   - memory: the coordinator's memory budget in bytes, which limits the request bodies that it buffers.
-  ///   - `folder`: the journal's data directory, for backups. Nil for a journal in memory.
+  ///   - directory: the journal's data directory, for backups. Nil for a journal in memory.
   init(of service: CoordinatorService, memory: Int, folder: JournalFolder?) {
     let dispatcher = service.dispatcher
     let registry = service.registry
