@@ -6,38 +6,48 @@ import Loop
 import Messages
 import Net
 
-/// The shell of the `LeaseTable`: keeps a channel to every node that enforces limits.
+/// Enforces rate and concurrency limits across the cluster by granting leases to nodes. A lease is the exclusive right
+/// to start requests for one key (a host or a custom string). `LeaseTable` is the state machine that decides. This
+/// class performs its effects, and keeps a channel to every node that enforces limits.
+///
+/// After it starts, a coordinator grants nothing until the nodes have reported the leases that they already hold, or
+/// `adoptionWait` has passed. This phase is called adoption.
 ///
 /// Guarded by: the loop's thread.
 final class LeaseBroker {
+  /// The connection to one node.
   private struct Link {
     let name: String
     let authority: Authority
     let channel: LeaseChannel
     var session: LeaseTable.Session?
-    /// A node that is no longer a member may still run. Its link stays until its leases are known to be unused.
+    /// Whether the node is still a cluster member. A node that has left may still be running, so its link stays until
+    /// its leases are known to be unused.
     var isMember = true
   }
 
   /// How long a coordinator that has started waits for a node to report the leases that it holds.
   private static let adoptionWait = Duration.seconds(5)
 
-  /// True while a database may have elected a successor.
+  /// Returns true while another coordinator may have been elected through the database to replace this one.
   var mayBeReplaced: () -> Bool = { false }
 
   private let loop: EventLoop
   private let client: HTTPClient
   private let calls: MemberRequestBuilder
   private let log: Log
+  /// Returns this coordinator's identity for requests to nodes, or nil once the coordinator is gone.
   private let sender: () -> ShardSender?
   private let expectedNodes: () -> [String]?
+  /// Called when a node rejects this coordinator, because it has accepted another coordinator process.
   private let onRefused: (_ node: String, ClaimHolder) -> Void
   private var table = LeaseTable()
+  /// The links by link number. `LeaseTable` identifies a node by this number.
   private var links: [Int: Link] = [:]
-  /// The latest link of each node name.
+  /// The number of the latest link for each node name.
   private var numbers: [String: Int] = [:]
   private var lastNumber = 0
-  /// Nodes whose leases are known, during adoption.
+  /// The nodes whose leases are known so far, during adoption.
   private var adopted: Set<String> = []
   private var adoptionTimer: LoopTimer?
   private var timer: LoopTimer?
@@ -66,7 +76,7 @@ final class LeaseBroker {
 
   func isLeased(key name: String) -> Bool { table.contains(TaskKey(name.utf8)) }
 
-  /// A sample of the leases that silent nodes keep from others.
+  /// A sample of the leases that unresponsive nodes hold while other nodes need them.
   var silentLeases: [SilentLease] {
     table.keysOfQuietNodes(at: loop.now, upTo: CoordinatorLimits.leasesExamined).compactMap(silentLease)
   }
@@ -78,7 +88,9 @@ final class LeaseBroker {
 
   func enforcesLimits(_ node: String) -> Bool { numbers[node].flatMap { links[$0]?.isMember } ?? false }
 
-  /// - Parameter node: nil for all of them.
+  /// Sends a batch's changed priority and rate limits to nodes.
+  ///
+  /// - Parameter node: the name of one node, or nil for all nodes.
   func send(_ override: BatchOverride, to node: String? = nil) {
     for link in links.values where link.name == node ?? link.name { link.channel.send(override) }
   }

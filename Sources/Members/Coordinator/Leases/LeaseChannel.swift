@@ -5,8 +5,11 @@ import Loop
 import Messages
 import Net
 
-/// The coordinator's end of the lease channel to one node. One poll always waits at the node for reports. Orders travel
-/// in a second poll, which ends the first.
+/// The coordinator's end of the channel over which one node gets leases. A lease is the exclusive right to start
+/// requests for a rate-limited key, such as a host.
+///
+/// The channel uses HTTP long polling. One poll is always pending at the node, which responds with reports (lease
+/// requests and status updates). The coordinator sends orders (lease commands) in a second poll, which ends the first.
 ///
 /// Guarded by: the loop's thread.
 final class LeaseChannel: @unchecked Sendable {
@@ -16,7 +19,7 @@ final class LeaseChannel: @unchecked Sendable {
     case reset
     /// Nothing listens at the node's address any more.
     case refused
-    /// The node obeys another process.
+    /// The node has accepted another coordinator process, and rejects this one.
     case replaced(by: ClaimHolder)
     /// Polls keep failing. Reported once until one succeeds.
     case failing(String)
@@ -24,23 +27,31 @@ final class LeaseChannel: @unchecked Sendable {
 
   private static let firstBackoff = Duration.milliseconds(50)
   private static let longestBackoff = Duration.seconds(1)
+  /// After this many refused connections in a row, the node's process is considered to have exited.
   private static let refusalsOfEndedProcess = 3
+  /// After this many failed polls in a row, `Event.failing` is reported.
   private static let notableFailures = 8
+  /// The delay between a response and the next poll while `evadesProbes` returns true.
   private static let evasivePause = ClaimRequest.probeTimeout + .seconds(1)
 
-  /// A node reports a coordinator as active if it polls again within the probe's timeout. While this is true it polls
-  /// later, so that an elected successor does not take it for a twin. The node's leases are still renewed.
+  /// Returns whether to delay polls, because a successor may have been elected.
+  ///
+  /// A successor asks nodes to probe whether this coordinator is still active, which a node concludes if a poll arrives
+  /// within the probe's timeout. Polling later keeps the successor from mistaking this coordinator for a second active
+  /// one. The delayed polls still renew the node's leases.
   var evadesProbes: () -> Bool = { false }
 
   private let client: HTTPClient
   private let loop: EventLoop
   private let makeRequest: () -> HTTPClientRequest?
   private let onEvent: (Event) -> Void
-  /// Random, because it must differ from the sessions of earlier processes. 0 while the channel is closed.
+  /// The session ID, or 0 while the channel is closed. It is random, because it must differ from the sessions of
+  /// earlier processes.
   private var session = 0
   private var stream = LeaseStream<LeaseOrder>()
+  /// The latest timestamp received from the node. Each poll echoes it, which renews the node's leases.
   private var stamp = 0
-  /// By batch, until the node has confirmed them.
+  /// Changes to the priority and rate limits of batches, by batch ID, until the node has confirmed them.
   private var overrides: [String: BatchOverride] = [:]
   private var polls: [Int: HTTPTransfer] = [:]
   private var lastResponse: Instant?
@@ -49,7 +60,7 @@ final class LeaseChannel: @unchecked Sendable {
   private var refusals = 0
   private var timer: LoopTimer?
 
-  /// - Parameter makeRequest: nil once the coordinator is gone.
+  /// - Parameter makeRequest: creates the request for a poll, or returns nil once the coordinator is gone.
   init(
     client: HTTPClient, on loop: EventLoop, makeRequest: @escaping () -> HTTPClientRequest?,
     onEvent: @escaping (Event) -> Void
@@ -80,7 +91,8 @@ final class LeaseChannel: @unchecked Sendable {
     pollSoon()
   }
 
-  /// After this turn, so that its orders share one request.
+  /// Schedules a poll for after the current event loop iteration at the earliest, so that the orders of one iteration
+  /// share a request.
   private func pollSoon() {
     guard timer == nil, session != 0 else { return }
     let delay = failures == 0 ? .zero : min(Self.longestBackoff, Self.firstBackoff * (1 << min(failures - 1, 8)))

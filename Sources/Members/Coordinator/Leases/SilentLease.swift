@@ -3,13 +3,15 @@ import Clockwork
 import JSON
 import Messages
 
-/// `silent_lease` in the document of a batch or a task: a node that does not respond, and still has the lease of a key
-/// that other nodes need. The lease cannot be taken from it, because it may be sending requests.
+/// The `silent_lease` member in the JSON of a batch or a task. It describes an unresponsive node that still holds a
+/// lease which other nodes need. A lease is the exclusive right to start requests for a rate-limited key, such as a
+/// host. The lease cannot be revoked before it expires, because the node may still be sending requests.
 struct SilentLease {
   let key: TaskKey
   let node: String
+  /// The time since the node last responded.
   let silence: Duration
-  /// Until the lease expires.
+  /// The time until the lease expires.
   let left: Duration
 
   /// - Parameter name: the host or custom key, if it is known.

@@ -1,7 +1,7 @@
 import Messages
 import Net
 
-/// A coordinator's `GET /openapi.json`.
+/// The OpenAPI document that a coordinator serves at `GET /openapi.json`.
 enum CoordinatorDescription {
   static func json() -> [UInt8] {
     OpenAPIDocument(role: "coordinator", version: Release.version).json(

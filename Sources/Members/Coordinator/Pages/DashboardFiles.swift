@@ -1,13 +1,14 @@
 import Net
 import Pages
 
-/// The dashboard's files, which are inside the program.
+/// The web dashboard's static files, which are embedded in the executable.
 enum DashboardFiles {
-  /// Every page is this one: it shows the view of its URL.
+  /// The HTML of the dashboard. The same page serves every URL, and its script shows the view for that URL.
   ///
   /// - Parameters:
-  ///   - path: of the request. Links to assets are made relative to it, so that they work under a proxy's sub-path.
-  ///   - caller: the page shows only the buttons that this role may use; nil on an unauthenticated cluster.
+  ///   - path: the request's path. Links to assets are made relative to it, so that they work under a proxy's sub-path.
+  ///   - caller: the authenticated user, whose role determines which buttons the page shows; nil on an unauthenticated
+  ///     cluster.
   static func page(at path: String = "/", for caller: Caller? = nil) -> [UInt8] {
     let root = String(repeating: "../", count: path.utf8.dropFirst().count { $0 == UInt8(ascii: "/") })
     let account = caller.map { #" data-caller="\#(HTMLText.escaped($0.name))" data-role="\#($0.role.rawValue)""# }
@@ -16,7 +17,7 @@ enum DashboardFiles {
       .replacing("<body>".utf8, with: "<body\(account ?? "")>".utf8)
   }
 
-  /// A style sheet, a script or a picture; nil for a name that there is not.
+  /// Returns a style sheet, script or image with its content type, or nil if there is no such asset.
   static func asset(_ name: String) -> (type: String, bytes: [UInt8])? {
     guard let ending = name.split(separator: ".").last.map(String.init), let type = types[ending],
       let bytes = files[name]
@@ -24,21 +25,23 @@ enum DashboardFiles {
     return (type, bytes)
   }
 
-  /// A batch as one file that opens without a server.
-  /// - Parameter data: `{"at":TIME,"batch":…,"errors":…,"activity":…,"examples":{"INDEX":TASK}}`, the answers of the
-  ///   API as they are. All but `batch` may be missing; `examples` are the tasks that `errors` names first.
+  /// Builds a report on a batch as a single HTML file that opens without a server.
+  ///
+  /// - Parameter data:
+  ///   `{"at":TIME,"batch":…,"errors":…,"activity":…,"examples":{"INDEX":TASK}}`, containing unmodified API responses. Only `batch` is required. `examples` holds the first tasks that `errors`
+  ///   lists.
   static func report(_ data: [UInt8]) -> [UInt8] {
     var page = Array(reportHead.utf8)
     for name in ["style.css", "parts.css", "batch.css"] { page += files[name] ?? [] }
     page += Array("</style>\n<script type=\"application/json\" id=\"data\">".utf8)
-    // Only strings have this sign in JSON, and nothing else could end the element.
+    // Escape `<`, the only character that could end the script element. In JSON it occurs only inside strings.
     for byte in data { if byte == UInt8(ascii: "<") { page += Array("\\u003c".utf8) } else { page.append(byte) } }
     page += Array("</script>\n<script type=\"module\">\n".utf8)
     for name in reportScripts { page += joined(files[name] ?? []) }
     return page + Array("</script>\n</head>\n<body></body>\n</html>\n".utf8)
   }
 
-  /// What report.js needs, each file behind those that it imports.
+  /// report.js and its dependencies. Each file comes after the files that it imports.
   static let reportScripts = [
     "problemtexts.js", "queuetexts.js", "texts.js", "dom.js", "format.js", "api.js", "dialog.js", "sum.js",
     "canvas.js", "names.js", "heat.js", "failures.js", "waits.js", "details.js", "report.js",
@@ -55,7 +58,8 @@ enum DashboardFiles {
 
     """
 
-  /// A module as a part of one larger script: a page from a disk may load no other file.
+  /// Strips a module's `import` lines and `export` keywords, so that modules can be concatenated into one script. A
+  /// page that is opened from disk is not allowed to load other modules.
   private static func joined(_ module: [UInt8]) -> [UInt8] {
     let (taken, shared) = (Array("import ".utf8), Array("export ".utf8))
     var script: [UInt8] = []

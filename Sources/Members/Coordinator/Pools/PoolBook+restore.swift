@@ -2,11 +2,14 @@ import Batch
 import Clockwork
 import Loop
 
-/// What an earlier coordinator left of pools.
+/// Restoring pools from the journal at startup. A pool is a collection of input values (items). Batches take items from
+/// pools to build tasks, and can deliver their results to a pool as new items.
 extension PoolBook {
   /// - Parameters:
-  ///   - taken: those from which ended batches took.
-  ///   - batches: what running ones tell of items.
+  ///   - pools: the pools that were read from the journal.
+  ///   - taken: the IDs of the pools from which ended batches took items.
+  ///   - batches: the running batches, whose logs record the items that they took.
+  ///   - isWhole: whether every batch was readable.
   func restore(_ pools: [JournalOpening.FoundPool], taken: Set<UUIDv7>, _ batches: [BatchRecovery], isWhole: Bool) {
     let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, isWhole: isWhole)
     for id in restored.withheld {
@@ -27,7 +30,8 @@ extension PoolBook {
     hold(pool, recovery.pool())
   }
 
-  /// A batch that runs still: its tasks without a result hold their items, and its results go on to their pool.
+  /// Restores a running batch. Its unfinished tasks hold their items again, and delivery of its results to a pool
+  /// resumes.
   func restore(_ batch: BatchRecord, _ recovery: borrowing BatchRecovery) {
     guard let found else { return }
     begin(batch)

@@ -2,18 +2,20 @@ import Batch
 import Clockwork
 import Loop
 
-/// Pools that are of no more use make way.
+/// Retention of pools: deletes the pools that are used up. A pool is a collection of input values (items) from which
+/// batches build tasks.
 extension PoolBook {
-  /// Whether it is of no more use: nobody takes from it, and nothing is left to be taken.
+  /// Whether the pool can be deleted: it is closed, its single-use items are all consumed, no write is pending, and no
+  /// batch takes from it, adds to it or is about to.
   func isUsedUp(_ pool: PoolRecord) -> Bool {
     let state = state(of: pool)
     return state.isExhausted && !state.isLent && pool.claims == 0 && pool.intake.isIdle && batches(of: pool).isEmpty
       && batches(feeding: pool).isEmpty
   }
 
-  /// Drops pools that were used up for as long as ended batches are kept.
+  /// Deletes the pools that have been used up for longer than the retention period of ended batches.
   ///
-  /// - Parameter now: how long coordinators have worked, in milliseconds.
+  /// - Parameter now: the total time that coordinators have run with this journal, in milliseconds.
   func dropOld(at now: Int64) {
     for pool in byName.values {
       pool.usedUpSince = isUsedUp(pool) ? pool.usedUpSince ?? now : nil
@@ -22,7 +24,8 @@ extension PoolBook {
     while dropUsedUp(since: now - age) {}
   }
 
-  /// Drops the oldest one that is used up, or was so already then; false when there is none.
+  /// Deletes the oldest pool that is used up. If `time` is given, the pool must have been used up since before then.
+  /// Returns false if there is no such pool.
   func dropUsedUp(since time: Int64?) -> Bool {
     let pool = byName.values.filter { pool in
       guard let time else { return isUsedUp(pool) }

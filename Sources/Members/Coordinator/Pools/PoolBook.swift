@@ -5,9 +5,14 @@ import Loop
 import Messages
 import Net
 
-/// All pools, and the batches that take from them: the shell of the machine that joins items into tasks.
+/// The registry of all pools and of the batches that take from them. A pool is a collection of input values (items),
+/// which are either used once or lent to tasks repeatedly. A batch with a task template takes one item from each of its
+/// pools to build a task.
 ///
-/// Guarded by: the loop's thread; each entry asserts it.
+/// `PoolMachine` is the state machine that assigns items to batches, and this class performs its effects. Each such
+/// batch has a `PoolFeeder`, which builds the tasks. Feeders take turns, so that only a few run at once.
+///
+/// Guarded by: the loop's thread, which `feed` asserts.
 final class PoolBook: @unchecked Sendable {
   let registry: BatchBook
   let loop: EventLoop
@@ -19,21 +24,22 @@ final class PoolBook: @unchecked Sendable {
   var byName: [String: PoolRecord] = [:]
   private var byID: [UUIDv7: PoolRecord] = [:]
   private var feeders: [UUIDv7: PoolFeeder] = [:]
-  /// By batch, how its results come into their pool.
+  /// The delivery of each batch's results to its destination pool, by batch ID.
   var deliveries: [UUIDv7: ResultDelivery] = [:]
-  /// How long items rest whose task failed without effect.
+  /// How long items are held back before they return to their pool, after their task failed without side effects.
   var itemRest = CoordinatorLimits.itemRest
-  /// By a pool's name, the keys of calls that brought items.
+  /// The idempotency keys of the requests that added items, by pool name.
   var keys: [String: AdditionKeys] = [:]
   private var inputs: [PoolMachine.Input] = []
+  /// Whether `feed` is running. A reentrant call only queues its input.
   private var isFeeding = false
   private var isRefillPlanned = false
   private var isDraining = false
-  /// Feeders that wait for their turn, and how many have it.
+  /// The feeders that are waiting for their turn.
   private var line: [PoolFeeder] = []
   private var running = 0
   private var retry: LoopTimer?
-  /// What was read of pools, until all batches are restored.
+  /// The pools as recovered from the journal. Nil once all batches are restored.
   var found: RestoredPools?
   private var random = SystemRandomNumberGenerator()
 
@@ -55,24 +61,25 @@ final class PoolBook: @unchecked Sendable {
 
   subscript(name: String) -> PoolRecord? { byName[name] }
 
-  /// By name.
+  /// All pools, sorted by name.
   var all: [PoolRecord] { byName.values.sorted { $0.name < $1.name } }
 
   func state(of pool: PoolRecord) -> Pool { machine[pool.id] ?? Pool() }
 
-  /// Whether it has, or may still get, items that are for one use.
+  /// Whether the pool has single-use items left, or may still get some.
   func hasUnusedItems(_ pool: PoolRecord) -> Bool { !pool.isLent && !state(of: pool).isExhausted }
 
   func batches(of pool: PoolRecord) -> [UUIDv7] { machine.batches(of: pool.id) }
 
-  /// Includes the batches that its items have become, where a pool of URLs has most of its bytes.
+  /// The bytes that a pool occupies in the journal. This includes the batches built from its single-use items, which
+  /// account for most of the bytes of a pool of URLs.
   func storedBytes(of name: String) -> Int {
     guard let pool = byName[name] else { return 0 }
     let takers = pool.isLent ? [] : batches(of: pool).compactMap { registry[$0] }
     return takers.reduce(pool.journal.account.footprint.stored) { $0 + $1.journal.account.footprint.stored }
   }
 
-  /// The pool of this name, made where there is none.
+  /// Returns the pool with this name, and creates it if it does not exist.
   func open(_ name: String) throws(Problem) -> PoolRecord {
     if let pool = byName[name] { return pool }
     guard byName.count < CoordinatorLimits.pools else { throw .tooManyPools }
@@ -89,7 +96,7 @@ final class PoolBook: @unchecked Sendable {
     feed(.poolAdded(pool.id, state))
   }
 
-  /// Calls `then` once no later coordinator can find it.
+  /// Deletes a pool, and calls `then` once the deletion is durable.
   func remove(_ pool: PoolRecord, _ then: @escaping () -> Void = {}) {
     byName[pool.name] = nil
     byID[pool.id] = nil
@@ -98,7 +105,7 @@ final class PoolBook: @unchecked Sendable {
     journal.writer.feed(.removePool(pool.id, journal.writer.request { _ in then() }))
   }
 
-  /// Items of all pools: those that are free, and those that tasks hold.
+  /// The number of pools, and the total numbers of their items that are free and that tasks hold.
   var totals: (pools: Int, free: Int, leased: Int) {
     byName.values.reduce(into: (byName.count, 0, 0)) { sums, pool in
       let state = state(of: pool)
@@ -106,7 +113,8 @@ final class PoolBook: @unchecked Sendable {
     }
   }
 
-  /// Why its items may not be used so; nil when they may.
+  /// Returns the error for a request that sets the named pool to the mode `use` (single-use or lent), or nil if that
+  /// mode is allowed.
   func obstacle(to use: Pool.Use?, of name: String) -> Problem? {
     guard let use else { return nil }
     guard let pool = byName[name] else { return nil }
@@ -119,7 +127,7 @@ final class PoolBook: @unchecked Sendable {
     return endless.map { .neverEnds(batch: $0, pool: name) }
   }
 
-  /// Items of a call are durable.
+  /// Called when added items have become durable.
   private func added(_ count: Int, to id: UUIDv7, _ origin: ItemOrigin?) {
     guard let pool = byID[id] else { return }
     if case .call(let addition)? = origin { keys[pool.name, default: AdditionKeys([])].bind(addition) }
@@ -127,27 +135,30 @@ final class PoolBook: @unchecked Sendable {
     feed(.itemsAdded(pool.id, count))
   }
 
+  /// The state of an idempotency key for adding items to the named pool, or nil if the key is unused.
   func use(ofKey key: ScopedKey, _ name: String) -> AdditionKeys.Use? { keys[name]?[key] }
   func reserve(key: ScopedKey, _ name: String) { keys[name, default: AdditionKeys([])].reserve(key) }
   func release(key: ScopedKey, _ name: String) {
     keys[name]?.release(key)
-    // A pool that never came to be leaves nothing.
+    // Leave no entry for a pool that was never created.
     if keys[name]?.isEmpty == true { keys[name] = nil }
   }
 
   // MARK: Batches
 
-  /// The pools of a batch that is being submitted: they are kept until it is there.
+  /// Opens the pools of a batch that is being submitted, and protects them from deletion until `release` is called.
   func claim(_ names: [String]) throws(Problem) -> [PoolRecord] {
     guard !names.allSatisfy({ byName[$0]?.isLent == true }) else {
       throw .takesOnlyLent(names)
     }
     for pool in names.compactMap({ byName[$0] }) where hasUnusedItems(pool) {
+      // The journal may be a stale copy, in which case another coordinator may already have used these items.
       if fencing.dataDoubt.covers(pool: pool.id) { throw .poolInDoubt(pool.name) }
     }
     var pools: [PoolRecord] = []
     for name in names {
-      // What the batch before it left empty is this one's answer, once: there is nothing to do.
+      // Replace a used-up pool only if a batch has already taken from it. The first batch to take from a pool that its
+      // producer left empty must see that empty pool, and end with nothing to do.
       if byName[name]?.wasTaken == true { renewIfUsedUp(name) }
       pools.append(try open(name))
     }
@@ -159,8 +170,8 @@ final class PoolBook: @unchecked Sendable {
     for pool in pools { pool.claims -= 1 }
   }
 
-  /// A batch begins, or goes on: of one with a template the tasks are made, and of one that feeds a pool the results
-  /// go there.
+  /// Starts or resumes a batch's use of pools: delivers its results if it has a destination pool, and builds its tasks
+  /// if it has a template.
   func begin(_ batch: BatchRecord) {
     deliverResults(of: batch)
     guard let joining = batch.manifest.joining else { return }
@@ -178,7 +189,8 @@ final class PoolBook: @unchecked Sendable {
     planRefill()
   }
 
-  /// Nil for what no coordinator accepted.
+  /// Parses the batch's task template. Returns nil if it has none, or if it is invalid, which a template that a
+  /// coordinator has accepted should never be.
   private func template(of batch: BatchRecord) -> TaskTemplate? {
     guard let joining = batch.manifest.joining else { return nil }
     let defaults = batch.manifest.defaults.flatMap { try? TaskFields(JSONValue(trusted: $0[...])) }
@@ -186,10 +198,10 @@ final class PoolBook: @unchecked Sendable {
       JSONValue(trusted: joining.template[...]), taking: joining.sources.map(\.name), defaults: defaults)
   }
 
-  /// The tasks of a batch that no node has received yet. Nil while the batch is being recovered.
+  /// The number of a batch's tasks that no node has received yet. Nil while the batch is being recovered.
   func waitingTasks(of batch: UUIDv7) -> Int? { dispatcher.waitingTasks(of: batch) }
 
-  /// Names of a batch's pools that have no item for it.
+  /// The names of the batch's pools that currently have no item for it.
   func missing(of batch: UUIDv7) -> [String] { machine.missing(of: batch).map { byID[$0]?.name ?? "?" } }
 
   func ended(_ feeder: PoolFeeder) {
@@ -228,9 +240,10 @@ final class PoolBook: @unchecked Sendable {
     }
   }
 
-  // MARK: Turns
+  // MARK: Scheduling feeders
 
-  /// What the scheduler took leaves room for more; asked once a turn of the loop.
+  /// Reports each feeder's capacity to the machine, at most once per event loop iteration. Capacity grows as the
+  /// scheduler sends tasks to nodes.
   private func planRefill() {
     guard !feeders.isEmpty, !isRefillPlanned, !isDraining else { return }
     isRefillPlanned = true
@@ -240,7 +253,8 @@ final class PoolBook: @unchecked Sendable {
     }
   }
 
-  /// Whether tasks may be made: there is room for them, and nobody is going down.
+  /// Whether tasks may be created: the journal is writable, the coordinator is not shutting down, and there is storage
+  /// space. Reading this property may delete ended batches to free space.
   var hasRoom: Bool { journal.engine.trouble == nil && !isDraining && registry.makeRoom() }
 
   func queue(_ feeder: PoolFeeder) {
@@ -253,7 +267,8 @@ final class PoolBook: @unchecked Sendable {
     while running < CoordinatorLimits.feedersAtOnce, !line.isEmpty {
       let feeder = line.removeFirst()
       running += 1
-      // A round may end at once, and others would pile up on it.
+      // Defer the call, because a feeder may finish synchronously, and `runNext` would then recurse for each waiting
+      // feeder.
       loop.execute { [self] in
         feeder.run { [self] in
           running -= 1
@@ -263,7 +278,7 @@ final class PoolBook: @unchecked Sendable {
     }
   }
 
-  /// Those who have something to do get a turn after a while.
+  /// Queues all feeders that have work, after a delay.
   func queueLater() {
     guard retry?.isPending != true, !isDraining else { return }
     retry = loop.schedule(after: CoordinatorLimits.feedRetry) { [weak self] in
@@ -278,7 +293,7 @@ final class PoolBook: @unchecked Sendable {
     for feeder in feeders.values where feeder.hasWork { queue(feeder) }
   }
 
-  /// Makes no more tasks: what is in the pools stays there.
+  /// Stops creating tasks for shutdown. Unused items stay in their pools.
   func drain() {
     isDraining = true
     for (id, feeder) in feeders {
@@ -294,7 +309,8 @@ final class PoolBook: @unchecked Sendable {
     registry.hasUsedUp = { false }
   }
 
-  /// For a closed journal. Feeders and deliveries hold this object, so that a read which ends late still finds it.
+  /// Breaks the reference cycles after the journal is closed. Feeders and deliveries retain this object, so that it
+  /// outlives any read that completes late.
   func detachBatches() {
     isDraining = true
     (feeders, deliveries, line) = ([:], [:], [])

@@ -5,30 +5,34 @@ import Loop
 import Messages
 import Net
 
-/// Makes one batch's tasks of the items that the machine took for it: reads the items, fills in the template, and hands
-/// the tasks to the batch's intake, whose record of them is also the record that the items were taken.
+/// Builds one batch's tasks from pools, which are collections of input values (items). `PoolMachine` assigns one item
+/// from each source pool to each task. In each round, the feeder reads some assigned items, fills in the batch's task
+/// template, and passes the tasks to the batch's intake, which writes them to the journal. The same journal record also
+/// marks the items as taken.
 ///
 /// Guarded by: the loop's thread.
 final class PoolFeeder: @unchecked Sendable {
-  /// Until it ends, which lets go of this.
+  /// The batch also retains this feeder. That cycle is broken when the batch ends.
   private let batch: BatchRecord
   private let book: PoolBook
-  /// Nil for what no coordinator of this version accepted.
+  /// Nil if this release cannot parse the batch's stored template.
   private let template: TaskTemplate?
-  /// In the template's order; nil for a pool whose log cannot be read.
+  /// The source pools, in the template's order. An element is nil if that pool's log cannot be read.
   let sources: [PoolRecord?]
-  /// Taken, and not made into tasks yet: one item of each source a task.
+  /// Assigned items that have not become tasks yet. Each element is for one task, and has one item from each source.
   private var takes: [[ItemUse]] = []
-  /// Tasks that are on their way into the batch.
+  /// The number of tasks that are being written to the journal.
   private var underWay = 0
-  /// How many are made at once: fewer where items are large.
+  /// The maximum number of tasks built in one round. It shrinks when items are large.
   private var atOnce = CoordinatorLimits.pooledTasksAtOnce
-  /// Whether a round is under way: one at a time, for it takes from the front of what it finds.
+  /// Whether a round is running. Rounds must not overlap, because each one works on the first elements of `takes`.
   private var isRunning = false
-  /// How often its takes were given back: what a round has read of them before is void.
+  /// How many times the assigned items were returned to their pools. A round discards the items that it has read if
+  /// this count changed in the meantime.
   private var returns = 0
   private var wantsClosing = false
-  /// Items of tasks that failed without effect, and when they go back: what was down for one is down for the next.
+  /// The outcomes of tasks that failed without side effects, and when their items return to the pools. The return is
+  /// delayed, because the outage that failed one task would probably fail the next one too.
   private var resting: [(due: Instant, ends: [(index: Int, end: ItemsEnd)])] = []
   private var restTimer: LoopTimer?
 
@@ -39,7 +43,7 @@ final class PoolFeeder: @unchecked Sendable {
 
   var id: UUIDv7 { batch.id }
 
-  /// Tasks that may be made for it, so that nodes have always some to take and no more.
+  /// The number of additional tasks that may be built. The limit keeps nodes supplied without creating a large backlog.
   var room: Int {
     guard let waiting = book.waitingTasks(of: batch.id) else { return 0 }
     return max(0, CoordinatorLimits.pooledTasksWaiting - waiting - takes.count - underWay)
@@ -47,23 +51,24 @@ final class PoolFeeder: @unchecked Sendable {
 
   var hasWork: Bool { !isRunning && (!takes.isEmpty || wantsClosing && batch.intake?.state == .open) }
 
-  /// Names of pools that have no item for it.
+  /// The names of the source pools that currently have no item for this batch.
   var missing: [String] { book.missing(of: batch.id) }
 
-  /// The machine took items for its next tasks.
+  /// Adds the items that the machine has assigned to the batch's next tasks.
   func add(_ tasks: [[ItemUse]]) {
     takes += tasks
     book.queue(self)
   }
 
-  /// Nothing more can come of its pools.
+  /// Closes the batch to new tasks, because its pools can supply no more.
   func close() {
     wantsClosing = true
-    // Without room for that, it is tried again when there is.
+    // If the journal cannot record the closing, retry later.
     batch.intake?.close { [weak self] problem in if problem != nil { self?.book.queueLater() } }
   }
 
-  /// Tasks have their results, which are durable.
+  /// Called when the results of these tasks are durable. Items of tasks that failed without side effects return to
+  /// their pools after a backoff.
   func ended(_ ends: [(index: Int, end: ItemsEnd)]) {
     let failed = ends.filter { $0.end == .failed }
     guard !failed.isEmpty, batch.intake?.state == .open else { return book.feed(.ended(batch.id, ends)) }
@@ -86,7 +91,7 @@ final class PoolFeeder: @unchecked Sendable {
     }
   }
 
-  /// Nobody waits for them any more.
+  /// Returns all delayed items to their pools immediately, because this batch will not retry them.
   func endRest() {
     restTimer?.cancel()
     restTimer = nil
@@ -95,7 +100,7 @@ final class PoolFeeder: @unchecked Sendable {
     if !ends.isEmpty { book.feed(.ended(batch.id, ends)) }
   }
 
-  /// Tasks from this index on are durable, and hold these items.
+  /// Called when tasks are durable. They have consecutive indexes starting at `first`, and hold the given items.
   func made(_ tasks: [[ItemUse]], first: Int) { book.feed(.made(batch.id, first: first, tasks)) }
 
   func end() { book.ended(self) }
@@ -107,7 +112,7 @@ final class PoolFeeder: @unchecked Sendable {
     giveBack()
   }
 
-  /// What is no task yet goes back to its pools.
+  /// Returns the assigned items that have not become tasks to their pools.
   func giveBack() {
     guard !takes.isEmpty else { return }
     returns += 1
@@ -118,7 +123,7 @@ final class PoolFeeder: @unchecked Sendable {
 
   // MARK: One round
 
-  /// Makes some of its tasks, and calls `done`: others wait for their turn.
+  /// Runs one round, and then calls `done` so that another batch's feeder can run.
   func run(_ done: @escaping () -> Void) {
     guard !isRunning else { return done() }
     isRunning = true
@@ -129,7 +134,7 @@ final class PoolFeeder: @unchecked Sendable {
     }
   }
 
-  /// - Parameter done: told whether it may go on at once.
+  /// - Parameter done: called with whether the next round may start immediately.
   private func begin(_ done: @escaping (_ goesOn: Bool) -> Void) {
     guard let intake = batch.intake, intake.state == .open else {
       giveBack()
@@ -147,14 +152,16 @@ final class PoolFeeder: @unchecked Sendable {
     }
     let before = returns
     read(Array(takes.prefix(atOnce)), []) { [self] part, found in
-      // It was stopped meanwhile, or cannot read them now.
+      // Give up if the items cannot be read right now, or if the feeder was stopped during the read.
       guard let found, before == returns, intake.state == .open else { return done(false) }
       make(part, template, found, done)
     }
   }
 
-  /// - Parameter then: gets the items of each source, or of fewer tasks where they are large; nil where they cannot be
-  ///   read.
+  /// Reads the items for the tasks in `part`, one source at a time. `found` accumulates each source's items by number.
+  ///
+  /// - Parameter then: receives the tasks that were covered (fewer than `part` if the items are large) and their items.
+  ///   The items are nil if a read failed.
   private func read(
     _ part: [[ItemUse]], _ found: [[Int: ArraySlice<UInt8>]],
     _ then: @escaping ([[ItemUse]], [[Int: ArraySlice<UInt8>]]?) -> Void
@@ -165,7 +172,7 @@ final class PoolFeeder: @unchecked Sendable {
     let numbers = Set(part.map { Int($0[place].item) }).sorted()
     let limit = part.count == 1 ? Int.max : CoordinatorLimits.pooledBytes
     source.journal.read(numbers, upTo: limit) { [self] read in
-      // Items that cannot be read now are not lost: they wait for the next try.
+      // A failed read does not lose the items. They stay assigned until the next round.
       guard case .success(let (items, isCut)) = read else { return then(part, nil) }
       if isCut {
         atOnce = max(1, part.count / 16)
@@ -203,7 +210,7 @@ final class PoolFeeder: @unchecked Sendable {
   }
 }
 
-/// Tasks as they are made of items.
+/// Builds tasks from items, and collects them in a `TaskOffer` (a group of tasks to add to a batch).
 private struct Making {
   let template: TaskTemplate
   var offer = TaskOffer()
@@ -211,9 +218,11 @@ private struct Making {
 
   init(_ template: TaskTemplate) { self.template = template }
 
-  /// - Parameter items: one of each source; nil for one that cannot be read.
+  /// Adds one task. If its items are lost or do not fit the template, the task is added as already failed.
+  ///
+  /// - Parameter items: one item from each source. An element is nil if that item cannot be read.
   mutating func add(_ uses: [ItemUse], _ items: [ArraySlice<UInt8>?], _ sources: [PoolRecord?]) {
-    // Also of those that make no task.
+    // Count the bytes even if the items do not produce a valid task.
     bytes += items.reduce(0) { $0 + ($1?.count ?? 0) }
     func name(_ place: Int) -> String { "item \(uses[place].item) of pool \(sources[place]?.name ?? "?")" }
     if let lost = items.firstIndex(where: { $0 == nil }) {

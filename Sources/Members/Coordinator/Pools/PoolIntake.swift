@@ -2,22 +2,23 @@ import Batch
 import Clockwork
 import Net
 
-/// Passes items for a pool, and its closing, to the journal machine.
+/// Submits requests to the journal's state machine to add items to a pool or to close the pool. A pool is a collection
+/// of input values (items) from which batches build tasks.
 struct PoolIntake {
   let id: UUIDv7
   let name: String
   let writer: JournalWriter
 
   var isClosed: Bool { writer.machine.intakeState(of: id) != .open }
-  /// Whether nothing is on its way.
+  /// Whether no write for this pool is pending.
   var isIdle: Bool { writer.machine.isIdle(pool: id) }
 
-  /// - Parameter answer: told once the items are durable, or why none of them was kept.
+  /// Adds items. `answer` is called with nil once they are durable, or with the reason why none of them was stored.
   func add(_ offer: ItemOffer, _ answer: @escaping (Problem?) -> Void) {
     writer.feed(.addItems(id, offer, request(answer)))
   }
 
-  /// Closes it for good; `answer` is told once that is durable.
+  /// Closes the pool permanently. `answer` is called with nil once that is durable, or with the error.
   func close(_ answer: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(answer))) }
 
   private func request(_ answer: @escaping (Problem?) -> Void) -> JournalMachine.Request {

@@ -1,17 +1,21 @@
 import Batch
 import Clockwork
 
-/// The index of one pool's logs: the log of its items, numbered from 0, and the log of the uses that are over.
+/// The in-memory index of one pool's logs. A pool is a collection of input values (items) from which batches build
+/// tasks. One log holds the items, numbered from 0, and the other records each finished use of an item by a task.
 ///
-/// Two logs, for what comes of a call that finds no room is taken back from the first one; a use never is. Memory holds
-/// a place for each 8 KiB of items.
+/// The logs are separate because the item log is truncated when a request fails for lack of space, while a recorded use
+/// must never be rolled back.
+///
 /// Guarded by: the loop's thread.
 final class PoolJournal: LogIndex {
   let id: UUIDv7
   private let engine: any JournalEngine
   private let items: LogID
+  /// A sparse index from item numbers to offsets, with one entry for every 2 to 8 KiB of the item log.
   private var places: SparsePlaces
-  /// Empty once the pool is exhausted, because retention may then delete it.
+  /// The pool's storage usage. It is zero once the pool is closed and used up, because retention may then delete the
+  /// pool.
   let account = StorageAccount()
 
   init(_ id: UUIDv7, _ engine: any JournalEngine, places: SparsePlaces = SparsePlaces()) {
@@ -31,7 +35,8 @@ final class PoolJournal: LogIndex {
     account.footprint.stored -= bytes
   }
 
-  /// Items are taken in order, so the pending ones count as the last of the log.
+  /// Updates the storage usage, including the space reserved for items that have yet to become tasks. Items are taken
+  /// in order, so the estimate assumes that those items are the last ones in the log.
   func updateAccount(for pool: Pool) {
     guard !pool.isExhausted else { return account.footprint = .zero }
     let end = SparsePlaces.Place(number: pool.count, offset: engine.end(of: items))
@@ -40,7 +45,8 @@ final class PoolJournal: LogIndex {
       stored: byteCount, reserved: Footprint.reserved(forItems: pool.pending, recordBytes: bytes))
   }
 
-  /// Items by their numbers, ascending; one whose record is lost is left out, and all that come after so many bytes.
+  /// Reads items by number. `numbers` must be ascending. Items whose records are lost are omitted. Reading stops after
+  /// about `bytes` bytes, in which case `isCut` is true.
   func read(
     _ numbers: [Int], upTo bytes: Int,
     _ then: @escaping (Result<(items: [Int: ArraySlice<UInt8>], isCut: Bool), UnreadableLog>) -> Void

@@ -1,6 +1,7 @@
-/// What a pool may be called: what a template can name.
+/// Validates the name of a pool (a collection of input items from which tasks are built). Task templates refer to pools
+/// by name, so only names that a template can contain are valid.
 enum PoolName {
-  /// Queues have such names too.
+  /// The syntax of a name, for error messages. Queue names have the same syntax.
   static let form =
     "a letter or _, then letters, digits, _ and -, at most \(CoordinatorLimits.poolNameBytes) characters"
   static let rule = "a pool name is \(form)"

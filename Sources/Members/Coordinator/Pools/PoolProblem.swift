@@ -2,6 +2,8 @@ import Batch
 import Clockwork
 import Net
 
+/// API errors about pools. A pool is a collection of input values (items) from which batches build tasks. Its items are
+/// either used once, or reusable, which means that they are lent to tasks repeatedly.
 extension Problem {
   static let tooManyPools = Problem(
     status: 409, code: "too_many_pools", title: "Too many pools",

@@ -1,27 +1,30 @@
 import Batch
 import Clockwork
 
-/// A pool as the API knows it; what is free in it the machine knows.
+/// The coordinator's record of one pool: a collection of input values (items) from which batches build tasks. A batch
+/// can also feed a pool, by adding its results as items. `PoolMachine` tracks which items are free.
 ///
 /// Guarded by: the loop's thread.
 final class PoolRecord {
-  /// Its `use` may have been decided since.
+  /// The manifest from the pool's creation. Its `use` may be outdated, because the mode can be decided later.
   private let manifest: PoolManifest
   let journal: PoolJournal
   let intake: PoolIntake
-  /// Batches that are being submitted and will take from it.
+  /// The number of batches that are being submitted and will take from this pool or feed it.
   var claims = 0
-  /// Those of them that will put their results into it.
+  /// The number of batches that are being submitted and will feed this pool.
   var feedersToCome = 0
-  /// The last batch that fed it has ended while another one was on its way.
+  /// Whether to close the pool once no batch feeds it or is about to. Set when a feeding batch ends while another one
+  /// is still running or being submitted.
   var closesWhenUnfed = false
-  /// Whether any batch ever put its results into it.
+  /// Whether any batch has ever fed this pool.
   var wasFed = false
-  /// Whether any batch's tasks were ever to be made of its items.
+  /// Whether any batch has ever used this pool as a source of items.
   var wasTaken = false
-  /// When it was first seen closed, used up and taken from by nobody.
+  /// When the pool was first found to be closed, empty and unused, measured in milliseconds of total coordinator run
+  /// time.
   var usedUpSince: Int64?
-  /// What of its logs was lost, for people; nil for nothing.
+  /// A description of the corruption in the pool's logs for the user, or nil if there is none.
   let damage: String?
 
   init(_ manifest: PoolManifest, _ journal: PoolJournal, damage: String? = nil, _ writer: JournalWriter) {
@@ -32,6 +35,8 @@ final class PoolRecord {
   var id: UUIDv7 { manifest.id }
   var name: String { manifest.name }
   var createdAt: Timestamp { manifest.createdAt }
+  /// Whether the items are used once or are reusable.
   var use: Pool.Use { intake.writer.machine.use(ofPool: id) ?? manifest.use }
+  /// Whether the items are reusable, that is, lent to tasks repeatedly.
   var isLent: Bool { if case .lent = use { true } else { false } }
 }

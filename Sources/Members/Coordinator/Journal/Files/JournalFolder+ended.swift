@@ -2,21 +2,26 @@ import Batch
 import Clockwork
 import Loop
 
-/// An ended batch as its folder tells of it.
+/// An ended batch, as read from its directory in the journal.
 struct KeptBatch: Sendable {
   var manifest: BatchManifest
   var outcome: BatchOutcome
+  /// The delivery state of the batch's webhook, if any was recorded.
   var callback: CallbackState?
-  /// How long each log is.
+  /// The length of each log, in bytes.
   var bytes: [LogID.Kind: Int]
-  /// Of it only this is left, for its idempotency key.
+  /// Whether the batch was deleted. Only its `ended` log remains, to preserve its idempotency key.
   var isGone = false
 }
 
+/// Reading and deleting ended batches. When a batch ends, its manifest and outcome are written to a small log named
+/// `ended`, in the same directory as its task log and result log.
 extension JournalFolder {
+  /// The result of reading a log: the scanner, the offset at which the last record ends, and the file's length.
   typealias Scan = (scanner: RecordScanner, end: Int, bytes: Int)
 
-  /// Nil unless the record of its end is there, which is enough, whatever its other logs have lost.
+  /// Reads an ended batch. Returns nil if the `ended` log has no end record, or if both other logs are missing without
+  /// a `gone` record (the deletion marker). Corruption in the other logs does not affect the result.
   func readEnded(_ id: UUIDv7) throws(FileError) -> (batch: KeptBatch, read: Scan)? {
     var ended: (manifest: BatchManifest, outcome: BatchOutcome)?
     var callback: CallbackState?
@@ -37,7 +42,7 @@ extension JournalFolder {
       batch.bytes[kind] = try byteCount(of: LogID(id, kind))
     }
     guard !isGone else { return (batch, read) }
-    // Without both, a removal by an earlier version may have been broken off.
+    // If both logs are missing, an older release may have been interrupted while it removed the batch.
     guard batch.bytes.count > 1 else { return nil }
     for kind in [LogID.Kind.tasks, .results] where batch.bytes[kind] == nil {
       batch.bytes[kind] = 0
@@ -47,8 +52,8 @@ extension JournalFolder {
     return (batch, read)
   }
 
-  /// Removes all of an ended batch but the record of its end, behind which stands from then on that it is gone: who
-  /// repeats its submission is to be told so.
+  /// Deletes all of an ended batch's files except the `ended` log, and appends a `gone` record to that log. A client
+  /// that repeats the submission then learns that the batch was deleted.
   func empty(_ id: UUIDv7) throws(FileError) {
     let log = LogID(id, .ended)
     var record = RecordWriter()
@@ -59,7 +64,8 @@ extension JournalFolder {
     try clearEmptied(id)
   }
 
-  /// What is left of it beside that record; also where a crash came between.
+  /// Deletes every file of the batch except the `ended` log. Also called at startup, in case a crash interrupted the
+  /// deletion.
   func clearEmptied(_ id: UUIDv7) throws(FileError) {
     for name in try Directory.names(in: path(of: id)) where name != "ended" {
       try Directory.removeFile("\(path(of: id))/\(name)")

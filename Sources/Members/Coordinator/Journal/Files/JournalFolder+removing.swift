@@ -3,12 +3,14 @@ import Clockwork
 import Glibc
 import Loop
 
-/// Removing batches and pools, and what stands in the way of their logs.
+/// Removing the directories of batches and pools (collections of input items from which tasks are built), and saving a
+/// copy of a log's corrupt tail.
 extension JournalFolder {
+  /// The suffix of a directory whose removal has begun.
   static let removed = ".removed"
 
-  /// Removes a batch or a pool for good. Its folder gets another name first, in one step: what a crash leaves of it
-  /// then is neither run again nor taken for a batch that lost a log.
+  /// Permanently removes a batch or a pool. Its directory is first renamed atomically, so that files left by a crash
+  /// are neither run again nor mistaken for a batch that has lost a log.
   func remove(_ id: UUIDv7) throws(FileError) {
     for (path, parent) in [(path(of: id), batches), (path(ofPool: id), pools)] where try Self.markRemoved(path) {
       try Directory(parent).sync()
@@ -16,7 +18,7 @@ extension JournalFolder {
     }
   }
 
-  /// Only the first step of `remove`, without a sync. `endRemovals` does the rest.
+  /// Renames the directory as `remove` does, but without a sync. `endRemovals` deletes the files later.
   func beginRemoval(_ id: UUIDv7) throws(FileError) {
     for path in [path(of: id), path(ofPool: id)] { _ = try Self.markRemoved(path) }
   }
@@ -30,7 +32,7 @@ extension JournalFolder {
     return true
   }
 
-  /// Ends removals that were broken off.
+  /// Deletes all directories that were renamed for removal, including those left by a crash.
   func endRemovals() throws(FileError) {
     for parent in [batches, pools] {
       for name in try Directory.names(in: parent) where name.hasSuffix(Self.removed) {
@@ -49,9 +51,9 @@ extension JournalFolder {
     get throws(FileError) { try (Directory.names(in: batches) + Directory.names(in: pools)).compactMap { UUIDv7($0) } }
   }
 
-  /// Copies what stands in a log from an offset on into a file beside it, durably.
+  /// Durably copies a log from offset `start` to its end into a new file in the same directory.
   ///
-  /// - Returns: the file's path.
+  /// - Returns: the path of the copy.
   func setAside(_ log: LogID, from start: Int) throws(FileError) -> String {
     let file = try File(path(of: log))
     let copy = try File("\(file.name).\(start)", [.writeOnly, .create, .truncate])

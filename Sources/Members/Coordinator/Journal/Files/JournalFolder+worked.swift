@@ -1,34 +1,39 @@
 import Clockwork
 import Loop
 
-/// How time went by for those who worked with a folder: `DIR/worked`.
+/// The contents of the file `worked` in the journal directory. The file records the worked time, which is the total
+/// time that coordinators have run with this journal. Retention uses it so that downtime does not age batches.
 struct WorkRecord: Sendable {
-  /// How long coordinators have worked with the folder, in milliseconds; 0 where nothing says so.
+  /// The worked time in milliseconds, or 0 if none is recorded.
   var workedTime: Int64 = 0
+  /// Past clock readings, used to detect that the wall clock was changed while no coordinator ran.
   var clock = ClockHistory()
 }
 
+/// Reading and writing the file `worked`, and cleaning up after interrupted writes of the journal's metadata files.
 extension JournalFolder {
   private static let workedBytes = 16 << 10
 
+  /// The stored record, or an empty one if the file cannot be read.
   var worked: WorkRecord {
     guard let bytes = try? File.contents(at: "\(path)/worked", limit: Self.workedBytes) else { return WorkRecord() }
     let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false)
-    // The first release wrote that line alone.
+    // A file from the first release has only the first line.
     return WorkRecord(workedTime: lines.first.flatMap { Int64($0) } ?? 0, clock: ClockHistory(lines.dropFirst()))
   }
 
+  /// Saves the worked time together with a current clock reading.
   func keep(workedTime: Int64) {
     var clock = worked.clock
     if let now = ClockHistory.Reading.now { clock.note(now) }
-    // A minute that is lost makes batches a minute younger.
+    // A failure is ignored, because losing a minute of worked time only makes batches seem a minute younger.
     _ = try? AtomicFile.write(Array("\(workedTime)\n\(clock.text)".utf8), to: "\(path)/worked")
   }
 
-  /// Removes what processes left that ended before a small file had its name.
+  /// Removes the temporary files left by processes that exited during an atomic write of a metadata file.
   func removeHalfWritten() throws(FileError) {
     for name in try Directory.names(in: path) {
-      // As `AtomicFile` calls them.
+      // `AtomicFile` names a temporary file after its destination, plus a dot and six characters.
       let parts = name.split(separator: ".", omittingEmptySubsequences: false)
       guard parts.count == 2, ["worked", "format", "identity", "term"].contains(parts[0]), parts[1].utf8.count == 6
       else {

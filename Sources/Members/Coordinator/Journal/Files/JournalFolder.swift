@@ -3,18 +3,18 @@ import Clockwork
 import Glibc
 import Loop
 
-/// The folder of a journal. Every call blocks.
+/// The directory that holds a journal's files. Every call blocks.
 ///
-///     DIR/lock              held as long as a coordinator uses the folder; its process number inside
-///     DIR/format            the version of all that follows
-///     DIR/identity          by which nodes know whose shards they hold
-///     DIR/worked            for how many milliseconds coordinators have worked with the folder
-///     DIR/batches/ID/       one batch: tasks.log, results.log, and ended once it has ended
-///     DIR/pools/ID/         one pool: items.log, uses.log
-///     …/ID.removed          one whose removal has begun
-///     …/ID/KIND.log.OFFSET  what stood damaged behind the last promise of a log, and was cut off it
+///     DIR/lock              locked while a coordinator uses the directory; contains its process ID
+///     DIR/format            the version of this layout
+///     DIR/identity          the name by which nodes recognize the shards of this journal
+///     DIR/worked            the total time that coordinators have run with this journal, in milliseconds
+///     DIR/batches/ID/       one batch: tasks.log, results.log and, after it ends, a log named `ended`
+///     DIR/pools/ID/         one pool (input items from which tasks are built): items.log, uses.log
+///     …/ID.removed          a batch or pool whose removal has begun
+///     …/ID/KIND.log.OFFSET  a copy of a corrupt tail that was truncated from a log
 ///
-/// Files are opened for each call, so that ever so many batches hold no descriptors.
+/// Files are opened for each call and closed again, so the number of batches does not affect descriptor usage.
 struct JournalFolder: Sendable {
   let path: String
 
@@ -35,9 +35,9 @@ struct JournalFolder: Sendable {
 
   // MARK: Writing
 
-  /// Writes and syncs a group.
+  /// Performs a group of writes and syncs them.
   ///
-  /// - Returns: for each what went wrong with it.
+  /// - Returns: for each write, its failure, or nil if it is durable.
   func write(_ group: [JournalWrite]) -> [JournalTrouble?] {
     guard freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.byteCount }) else {
       return group.map { _ in .full }
@@ -53,8 +53,8 @@ struct JournalFolder: Sendable {
         outcomes.append(error.trouble)
       }
     }
-    // Each once, however many batches of the group are new. Else a power failure could leave a synced file that no
-    // folder names.
+    // Sync each directory once, however many new batches the group has. Without this sync, a power failure could lose
+    // the directory entry of a synced file.
     for folder in Set(creations.lazy.compactMap { $0?.folders }.joined()) {
       do throws(FileError) { try Directory(folder).sync() } catch {
         for place in group.indices where creations[place]?.folders.contains(folder) == true {
@@ -66,12 +66,12 @@ struct JournalFolder: Sendable {
     return outcomes
   }
 
-  /// A file that was not there, and the folders to sync until it is sure to be there.
+  /// A newly created file, and the directories that must be synced to make its creation durable.
   private struct Creation {
     let path: String
     var folders: [String]
 
-    /// Else the next try would find it there, and leave the folders out.
+    /// Removes the file after a failure. If it remained, the retry would find it and skip the directory syncs.
     func undo() { try? Directory.removeFile(path) }
   }
 
@@ -98,16 +98,18 @@ struct JournalFolder: Sendable {
     return creation
   }
 
-  /// Creates a log in an existing directory. With a task log comes the result log, if possible: otherwise the first
-  /// result would have to wait for the syncs of the directories too.
+  /// Creates a log in an existing directory. Creating a task log also creates the result log, if possible, so that the
+  /// first result does not have to wait for directory syncs.
   func create(_ log: LogID) throws(FileError) -> File {
     let file = try File(path(of: log), [.writeOnly, .create])
     if log.kind == .tasks { _ = try? create(LogID(log.owner, .results)) }
     return file
   }
 
-  /// - Returns: what must be synced once a file is made in it. The folder above only with the first log, which makes
-  ///   the folder: later ones come when that is durable.
+  /// Creates the directory for a log if it is missing.
+  ///
+  /// - Returns: the directories to sync after the log is created. Parent directories are included only for the first
+  ///   log of a batch or pool, because later logs are created after the directory is durable.
   private func makeFolder(of log: LogID) throws(FileError) -> [String] {
     if log.kind.isOfPool { _ = try? Directory.create(pools) }
     let path = folder(of: log)
@@ -116,7 +118,7 @@ struct JournalFolder: Sendable {
     return log.kind.isOfPool ? [path, pools, self.path] : [path, "\(self.path)/batches"]
   }
 
-  /// Why nothing could be written now; nil where that is not known to be so.
+  /// The reason why the journal cannot be written right now, or nil if none is known.
   var trouble: JournalTrouble? {
     let failure = access(batches, W_OK) == 0 ? 0 : errno
     if failure == ENOENT { return .failing("the directory \(path) is missing") }
@@ -124,10 +126,11 @@ struct JournalFolder: Sendable {
     return freeBytes > JournalLimits.spareBytes ? nil : .full
   }
 
-  /// Like `trouble`, but writes as a new batch would: free space reveals no quota, I/O error or lack of inodes.
+  /// Like `trouble`, but also performs a test write as a new batch would. Checking the free space alone does not reveal
+  /// an exceeded quota, an I/O error or a lack of inodes.
   func probe() -> JournalTrouble? {
     if let trouble { return trouble }
-    // The suffix makes the next start delete what a crash leaves of it.
+    // If the process crashes here, the suffix makes the next start delete this directory.
     let directory = "\(batches)/probe-\(UInt64.random(in: .min ... .max))\(Self.removed)"
     defer { Directory.removeTree(directory) }
     do throws(FileError) {
@@ -141,10 +144,10 @@ struct JournalFolder: Sendable {
     }
   }
 
-  /// What is left for this process on the disk; very much where the disk does not say.
+  /// The disk space available to this process, or `Int.max` if the file system does not report it.
   var freeBytes: Int { DiskSpace(at: path)?.freeBytes ?? .max }
 
-  /// Takes the end of a log away, for good: a crash must not bring back what nobody was promised.
+  /// Truncates a log and syncs it, so that a crash cannot bring back records that were never acknowledged.
   func cut(_ log: LogID, at offset: Int) throws(FileError) {
     let file = try File(path(of: log), .writeOnly)
     try file.truncate(to: offset)
@@ -153,12 +156,12 @@ struct JournalFolder: Sendable {
 
   // MARK: Reading
 
-  /// Up to `count` bytes, fewer at the end; nil where that fails.
+  /// Reads up to `count` bytes, or fewer at the end of the log. Returns nil if the read fails.
   func read(_ log: LogID, from offset: Int, count: Int) -> [UInt8]? {
     count > 0 ? try? File(path(of: log)).read(count, at: offset) : []
   }
 
-  /// Nil for a log that is not there.
+  /// The length of a log, or nil if it does not exist.
   func byteCount(of log: LogID) throws(FileError) -> Int? {
     let status: FileStatus
     do { status = try FileStatus(at: path(of: log)) } catch {
@@ -170,23 +173,23 @@ struct JournalFolder: Sendable {
     return status.size
   }
 
-  /// Hands a log's records to `record`, piece by piece, and says what was between them; nil for a log that is not
-  /// there.
+  /// Reads a log in chunks, and passes each record's offset and payload to `record`.
   ///
-  /// - Returns: the scanner, and where the last record ends.
+  /// - Returns: the scanner (which lists any corruption), the offset at which the last record ends, and the number of
+  ///   bytes read; nil if the log does not exist.
   func scan(
     _ log: LogID, _ record: (Int, ArraySlice<UInt8>) -> Bool
   ) throws(FileError) -> (scanner: RecordScanner, end: Int, bytes: Int)? {
     var scanner = RecordScanner()
     guard let bytes = try readPieces(of: log, 0..<Int.max, { scanner.take($0, record) }) else { return nil }
-    // First, for it is what notices damage at the end.
+    // Call `finish` before the scanner is returned, because it detects corruption at the end of the log.
     let end = scanner.finish(record)
     return (scanner, end, bytes)
   }
 
-  /// Reads until the end of the range or the log, or until `take` returns false.
+  /// Passes chunks of a log to `take`, until the range or the log ends or `take` returns false.
   ///
-  /// - Returns: the offset that it has reached; nil if there is no such log.
+  /// - Returns: the offset at which reading stopped, or nil if the log does not exist.
   @discardableResult func readPieces(
     of log: LogID, _ range: Range<Int>, _ take: ([UInt8]) -> Bool
   ) throws(FileError) -> Int? {

@@ -2,11 +2,13 @@ import Batch
 import Clockwork
 import Loop
 
-/// Reading back what a folder holds, and putting its logs into order: only what surely nobody was promised is removed.
+/// Recovery of batches at startup: reads their logs from the journal directory and truncates torn writes. Data is
+/// deleted only if it was certainly never acknowledged to a client.
 extension JournalOpening {
-  /// A batch that cannot be read costs no other.
+  /// Reads all batches and pools (collections of input items from which tasks are built). An unreadable batch does not
+  /// affect the others.
   ///
-  /// - Parameter scans: what a standby has read of the running batches already.
+  /// - Parameter scans: partial scans of running batches that this coordinator made while it was a standby.
   func readBatches(continuing scans: [UUIDv7: BatchScan] = [:]) -> Contents {
     var contents = Contents()
     let work = folder.worked
@@ -25,13 +27,13 @@ extension JournalOpening {
       contents.unreadable.append(Unreadable(kind: .batch, path: folder.batches, why: error.text))
     }
     removePools(neverMade, &contents)
-    // To read may have taken seconds.
+    // Read the clocks again, because recovery may have taken seconds.
     contents.now = .now
     folder.keep(workedTime: work.workedTime)
     return contents
   }
 
-  /// Ascending: the oldest first.
+  /// The IDs that name the entries of a directory, oldest first.
   func identifiers(in path: String) throws(FileError) -> [UUIDv7] {
     try Directory.names(in: path).compactMap { UUIDv7($0) }.sorted()
   }
@@ -57,7 +59,7 @@ extension JournalOpening {
     "restore the directory from a backup and restart, or read its remaining results with "
     + "`ignareo results ID --data DIR` and delete it"
 
-  /// Nil unless its log of tasks tells that it was accepted.
+  /// Reads an unfinished batch. Returns nil unless its task log records that it was accepted.
   private func readRunning(
     _ id: UUIDv7, _ begun: BatchScan?, _ contents: inout Contents
   ) throws(FileError) -> Batch? {
@@ -80,10 +82,10 @@ extension JournalOpening {
     return Batch(id: id, found: .running(scan.recovery), bytes: [.tasks: tasksEnd, .results: resultsEnd])
   }
 
-  /// Nil unless the record of its end is there.
+  /// Reads an ended batch. Returns nil unless its end is recorded.
   private func readEnded(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> Batch? {
     guard let (batch, read) = try folder.readEnded(id) else { return nil }
-    // What follows must not stand behind half a record.
+    // Truncate a torn tail, so that later records are not appended after a partial one.
     try cut(LogID(id, .ended), at: read.end, read, &contents)
     contents.note(batch.outcome.pauses, of: batch.manifest)
     let key = IdempotencyKey(batch.manifest)
@@ -97,6 +99,7 @@ extension JournalOpening {
     contents.takenPools.formUnion(batch.manifest.joining?.sources.map(\.pool) ?? [])
     let isTold = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
     guard isTold, batch.outcome.damage == nil else { return Batch(id: id, found: .ended(batch), bytes: [:]) }
+    // The batch has no pending webhook and no corruption to report, so it stays on disk, evicted from memory.
     let shelved = ShelvedBatch(
       endedAt: batch.outcome.workedAt, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
     let segment = SegmentRecord(
@@ -104,7 +107,8 @@ extension JournalOpening {
     return Batch(id: id, found: .shelved(shelved, key, RetryRecord(batch.manifest), segment), bytes: [:])
   }
 
-  /// Why a batch may have been accepted though no log of it says so; nil for one that surely was not.
+  /// Describes evidence that a batch may have been accepted although no log records that. Returns nil if the batch was
+  /// certainly never accepted.
   private func promise(of id: UUIDv7) throws(FileError) -> String? {
     if let damage = try damage(of: LogID(id, .tasks)) { return damage }
     for kind in [LogID.Kind.results, .ended] {
@@ -114,16 +118,18 @@ extension JournalOpening {
     return nil
   }
 
-  // MARK: Either
+  // MARK: Shared by batches and pools
 
-  /// What of a log may have been a promise; nil where it is whole but for a torn tail, or not there.
+  /// Describes corruption in a log, which may hide acknowledged records. Returns nil if the log does not exist, or is
+  /// intact except for a torn tail.
   func damage(of log: LogID) throws(FileError) -> String? {
     guard let read = try folder.scan(log, { _, _ in true }), let first = read.scanner.damage.first else { return nil }
     return
       "\(read.scanner.damagedBytes) bytes of \(log.kind.rawValue).log are corrupt, starting at byte \(first.offset)"
   }
 
-  /// Cuts a log off behind what is to stay. What is damaged there may have been a promise: a copy of it stays.
+  /// Truncates a log at `end`. If the removed tail is corrupt, a copy of it is saved, because it may have held
+  /// acknowledged records.
   func cut(
     _ log: LogID, at end: Int, _ read: (scanner: RecordScanner, end: Int, bytes: Int), _ contents: inout Contents
   ) throws(FileError) {

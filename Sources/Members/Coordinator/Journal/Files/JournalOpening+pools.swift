@@ -2,10 +2,12 @@ import Batch
 import Clockwork
 import Loop
 
+/// Recovery of pools at startup. A pool is a collection of input values (items) from which batches build tasks. Its
+/// `items.log` holds the pool's manifest and items, and its `uses.log` records which items tasks have used.
 extension JournalOpening {
-  /// A pool that cannot be read costs no other; batches that take from it get nothing more.
+  /// Reads all pools. An unreadable pool does not affect the others, but batches get no more items from it.
   ///
-  /// - Returns: pools of which neither log says that anybody was told of them.
+  /// - Returns: the pools whose logs show no sign that their creation was ever acknowledged to a client.
   func readPools(into contents: inout Contents) -> [UUIDv7] {
     var neverMade: [UUIDv7] = []
     do throws(FileError) {
@@ -28,7 +30,8 @@ extension JournalOpening {
     return neverMade
   }
 
-  /// Removes pools that nobody was told of: a batch that takes from one proves that somebody was.
+  /// Removes pools whose creation was never acknowledged. A pool that a batch refers to must have been acknowledged, so
+  /// it is reported as unreadable instead. Nothing is removed while any batch is unreadable.
   func removePools(_ neverMade: [UUIDv7], _ contents: inout Contents) {
     guard !neverMade.isEmpty else { return }
     var known = contents.poolsOfEnded
@@ -52,7 +55,7 @@ extension JournalOpening {
     contents.unreadable.append(Unreadable(kind: .pool, path: folder.path(ofPool: id), why: "\(why); \(wayOut)"))
   }
 
-  /// Nil unless its log of items tells what it is.
+  /// Reads one pool. Returns nil unless its item log contains its manifest.
   private func readPool(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> FoundPool? {
     var recovery = PoolRecovery()
     let items = LogID(id, .items)
@@ -79,7 +82,8 @@ extension JournalOpening {
     return FoundPool(recovery: recovery, bytes: bytes)
   }
 
-  /// Why somebody may have been told of a pool though its log does not say so; nil for one that surely nobody was.
+  /// Describes evidence that a pool may have been acknowledged although its manifest is missing. Returns nil if the
+  /// pool was certainly never acknowledged.
   private func promise(ofPool id: UUIDv7) throws(FileError) -> String? {
     if let damage = try damage(of: LogID(id, .items)) { return damage }
     guard let bytes = try folder.byteCount(of: LogID(id, .uses)), bytes > 0 else { return nil }
@@ -88,6 +92,6 @@ extension JournalOpening {
 }
 
 extension JournalOpening.Contents {
-  /// Without the logs of dead letters.
+  /// The pools, except for the internal ones that store a queue's dead letters (failed tasks).
   var ordinaryPools: [JournalOpening.FoundPool] { pools.filter { $0.recovery.manifest?.holdsDeadLetters != true } }
 }

@@ -4,17 +4,21 @@ import Glibc
 import Loop
 import Messages
 
-/// Opens a journal's folder, which one process at a time may use, and reads back what it holds. Blocks.
+/// Opens and locks a journal directory, which only one process may use at a time, and recovers its contents. Every call
+/// blocks.
+///
+/// The directory holds the logs of batches and of pools (collections of input items from which tasks are built).
+/// "Worked time" is the total time that coordinators have run with this journal, in milliseconds.
 struct JournalOpening: Sendable {
-  /// One batch as its logs tell it.
+  /// The state of a batch, as recovered from its logs.
   enum Found: Sendable {
-    /// It has ended, and something of it is to be done or told yet. Its logs were not read.
+    /// The batch has ended, but has a pending webhook or corruption to report. Its task and result logs were not read.
     case ended(KeptBatch)
-    /// It has ended, and stays on the disk until somebody asks for it.
+    /// The batch has ended, and is evicted: it stays on disk until a client requests it.
     case shelved(ShelvedBatch, IdempotencyKey?, RetryRecord, SegmentRecord?)
-    /// It is no longer kept; since when, by the time that coordinators have worked.
+    /// The batch was deleted, and only its idempotency key remains. `endedAt` is in worked time.
     case gone(IdempotencyKey, endedAt: Int64)
-    /// Only the key of a request that the database has lost; see `LostKeys`.
+    /// The idempotency key of a request that was lost in a database failover; see `LostKeys`.
     case lost(ScopedKey, at: Int64)
     case running(BatchRecovery)
   }
@@ -22,48 +26,53 @@ struct JournalOpening: Sendable {
   struct Batch: Sendable {
     let id: UUIDv7
     let found: Found
-    /// How long each log is.
+    /// The length of each log, in bytes.
     let bytes: [LogID.Kind: Int]
   }
 
   struct FoundPool: Sendable {
     var recovery: PoolRecovery
-    /// How long each log is.
+    /// The length of each log, in bytes.
     let bytes: [LogID.Kind: Int]
   }
 
-  /// What kept a folder from being used, for people.
+  /// The reason why a directory cannot be used, as a message for the user.
   struct Refusal: Error, Equatable {
     let text: String
-    /// Replaces a `text` that only the operator of a coordinator could act on.
+    /// The message that an embedded coordinator shows instead of `text`, whose advice only a cluster operator could
+    /// follow.
     var embeddedText: String?
   }
 
   private static let format = "ignareo journal 1"
 
-  /// What a folder holds.
+  /// Everything that was recovered from the directory.
   struct Contents: Sendable {
-    /// The oldest first.
+    /// Oldest first.
     var batches: [Batch] = []
     var pools: [FoundPool] = []
     var unreadable: [Unreadable] = []
     var cuts: [Cut] = []
-    /// Pools that ended batches name, and those of them from which they took.
+    /// The pools that ended batches refer to.
     var poolsOfEnded: Set<UUIDv7> = []
+    /// The pools from which ended batches took items.
     var takenPools: Set<UUIDv7> = []
-    /// What a broken off submission left, and is removed; of each folder its path.
+    /// The paths of the directories that interrupted submissions left, and that recovery has removed.
     var removed: [String] = []
-    /// Of batches that run and that have ended, the keys that are to be left alone still.
+    /// The rate limit keys (hosts or custom strings) that are still paused by a `Retry-After` header, from both running
+    /// and ended batches.
     var pauses: [(key: TaskKey, left: Duration)] = []
-    /// Of batches that have ended, the slow rates that do not allow a start yet.
+    /// The keys of ended batches whose very low rate limit does not allow the next task to start yet.
     var paces: [(key: TaskKey, left: Duration, interval: Duration)] = []
     var workedTime: Int64 = 0
     var clock = ClockHistory()
-    /// The clocks once all was read; nil where nobody can know whether one was set.
+    /// The clock reading at the end of recovery, or nil if changes of the wall clock cannot be detected.
     var now: ClockHistory.Reading?
-    /// By how many milliseconds the calendar's clock was set since a coordinator last worked here; nil for not at all.
+    /// How far the wall clock was changed since a coordinator last ran here, in milliseconds; nil if no change was
+    /// detected.
     var clockChange: Int64?
 
+    /// Adds the stored rate limit waits of a batch that have not expired yet to `pauses` and `paces`.
     mutating func note(_ kept: KeptPauses, of manifest: BatchManifest) {
       guard !kept.isEmpty else { return }
       let now = time(sinceBirth: manifest.createdAt)
@@ -71,39 +80,39 @@ struct JournalOpening: Sendable {
       paces += kept.pacesLeft(at: now)
     }
 
-    /// The time now as it would be had nobody set the clock since a batch was born.
+    /// The current time, as it would be if the wall clock had not been changed since a batch was created at `birth`.
     func time(sinceBirth birth: Timestamp) -> Timestamp {
       guard let now else { return WallClock.now }
       return Timestamp(milliseconds: birth.milliseconds + clock.age(of: birth.milliseconds, at: now))
     }
   }
 
-  /// What cannot be served, and is left as it is.
+  /// A batch or pool that cannot be recovered. Its files are left untouched.
   struct Unreadable: Sendable {
     enum Kind { case batch, pool }
 
     let kind: Kind
     let path: String
-    /// The cause and, where that is known, the way out.
+    /// The cause and, if known, the remedy.
     let why: String
   }
 
-  /// What was cut off a log: the torn tail of a write, or what nobody was promised.
+  /// A tail that recovery removed from a log: a torn write, or records that were never acknowledged.
   struct Cut: Sendable, Equatable {
     let path: String
     let offset: Int
     let bytes: Int
-    /// Where a copy of it is; nil for what was never promised.
+    /// The path of a copy of the tail, or nil if the tail was certainly never acknowledged.
     let copy: String?
   }
 
   let folder: JournalFolder
   /// Held until the process ends.
   private let lock: File.DetachedLock
-  /// Whether nobody had used it before.
+  /// Whether this process is the first to use the directory.
   private let isNew: Bool
 
-  /// - Parameter path: made where it is missing.
+  /// - Parameter path: the directory, which is created if it is missing.
   init(_ path: String) throws(Refusal) {
     folder = JournalFolder(path: path)
     do throws(FileError) {
@@ -127,7 +136,7 @@ struct JournalOpening: Sendable {
 
   func close() { lock.release() }
 
-  // MARK: The folder
+  // MARK: The directory
 
   private static func lock(_ folder: JournalFolder) throws(FileError) -> File.DetachedLock {
     let file = try File("\(folder.path)/lock", [.readWrite, .create])
@@ -137,15 +146,17 @@ struct JournalOpening: Sendable {
     return lock
   }
 
-  /// ` (process 123)`, as far as the lock's file tells.
+  /// Returns text such as ` (process 123)` from the lock file, or an empty string if the file has no process ID.
   private static func owner(of folder: JournalFolder) -> String {
     Int32(File.text(at: "\(folder.path)/lock").prefix { $0.isNumber }).map { " (process \($0))" } ?? ""
   }
 
-  /// - Returns: whether the folder had none, and has one now.
+  /// Checks the `format` file, or creates it if it is missing.
+  ///
+  /// - Returns: whether the file was created.
   private static func checkFormat(of folder: JournalFolder) throws(Refusal) -> Bool {
     let path = "\(folder.path)/format"
-    // An empty one was made by a process that did not live to write it, in a folder that held nothing.
+    // An empty file counts as missing. It was left in a new directory by a process that died before writing it.
     if let text = try content(at: path), !text.isEmpty {
       guard text.split(separator: "\n").first.map(String.init) == format else {
         throw Refusal(
@@ -159,8 +170,9 @@ struct JournalOpening: Sendable {
     return true
   }
 
-  /// By which nodes know whose shards they hold. It stays with the folder, whatever its coordinator is called later: a
-  /// container gets another name at each start. In a folder of before, that is the name by which it is known already.
+  /// Returns the identity by which nodes recognize the shards of this journal, and stores one if there is none. The
+  /// identity stays the same if the coordinator's name changes, as a container's does at each start. A directory from
+  /// an older release gets `name` unchanged, because nodes already know it by that name.
   func identity(as name: String) throws(Refusal) -> String {
     let path = "\(folder.path)/identity"
     if let known = try Self.content(at: path)?.split(separator: "\n").first { return String(known) }
@@ -175,16 +187,16 @@ struct JournalOpening: Sendable {
     }
   }
 
-  /// Nil where there is none.
+  /// The text of a small file, or nil if the file does not exist.
   private static func content(at path: String) throws(Refusal) -> String? {
     do { return try File.contentsIfExists(at: path, limit: 256).map { String(decoding: $0, as: UTF8.self) } } catch {
       throw Refusal(text: error.text)
     }
   }
 
-  /// Before anything is read: what a process that was killed had written and not synced is still in the kernel's
-  /// memory, and would be gone with the power after readers had seen it. One call, for a folder may hold ever so many
-  /// files.
+  /// Syncs the file system before anything is read. Unsynced writes of a killed process are still in the page cache,
+  /// and a power failure could lose them after clients have read them. One call covers the whole file system, because
+  /// the directory may hold a very large number of files.
   private static func makeDurable(_ folder: JournalFolder) throws(Refusal) {
     do throws(FileError) { try Directory(folder.path).file.syncFileSystem() } catch { throw Refusal(text: error.text) }
   }

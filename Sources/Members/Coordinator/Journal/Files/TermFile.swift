@@ -2,7 +2,11 @@ import Batch
 import Clockwork
 import Loop
 
-/// `DIR/term`, the latest term of a journal in files, and `DIR/restored`, which marks data from a backup.
+/// Reads and writes two files of a file-based journal: `term`, which holds the latest term, and `restored`, which marks
+/// data that was restored from a backup.
+///
+/// A term is one coordinator process's period of ownership of the journal. It has an increasing number (the epoch),
+/// which nodes use to reject earlier processes.
 struct TermFile: Sendable {
   private static let maxBytes = 16 << 10
 
@@ -14,10 +18,10 @@ struct TermFile: Sendable {
   /// Whether `ignareo restore` has written the directory, and no coordinator has paused its batches since.
   var isRestored: Bool { Directory.exists(marker) }
 
-  /// Blocks.
+  /// Reads the stored term. Blocks.
   ///
-  /// - Returns: nil if there is none, or if it is corrupt. Nodes that know an earlier term then make the data look
-  ///   stale, which is the safe side.
+  /// - Returns: nil if the file is missing or corrupt. That is safe, because the data is then treated as stale if any
+  ///   node knows an earlier term.
   func load() throws(JournalOpening.Refusal) -> JournalTerm? {
     let bytes: [UInt8]?
     do { bytes = try File.contentsIfExists(at: path, limit: Self.maxBytes) } catch { throw .init(text: error.text) }
@@ -27,7 +31,8 @@ struct TermFile: Sendable {
     return term
   }
 
-  /// Begins the next term. A coordinator must start on a full disk too, so the term may come back unsaved. Blocks.
+  /// Begins the next term. A coordinator must be able to start on a full disk, so a failed write only sets `isUnsaved`
+  /// on the returned term. Blocks.
   func advance(identity: String) throws(JournalOpening.Refusal) -> JournalTerm {
     var term = JournalTerm(identity: identity, after: try load(), now: WallClock.now, token: .random(in: 0 ... .max))
     if isRestored { term.isRestored = true }
@@ -35,6 +40,7 @@ struct TermFile: Sendable {
     return term
   }
 
+  /// Returns a function that saves an updated term off the event loop, and calls back on the loop.
   func raiseEpoch(on loop: EventLoop) -> RaiseEpoch {
     { term, then in
       // Guarded by: the loop's thread.
@@ -47,9 +53,9 @@ struct TermFile: Sendable {
     }
   }
 
-  /// - Returns: the cause of a failure.
+  /// - Returns: the cause of a failure, or nil on success.
   private func store(_ term: JournalTerm) -> String? {
-    // The write syncs the directory, and with it this removal.
+    // The write below syncs the directory, which also makes this removal durable.
     if !term.isRestored { try? Directory.removeFile(marker) }
     do throws(FileError) { try AtomicFile.write(Array("\(term.text)\n".utf8), to: path).requireDurable() } catch {
       return error.text
@@ -61,6 +67,6 @@ struct TermFile: Sendable {
 extension JournalOpening {
   var termFile: TermFile { TermFile(directory: folder.path) }
 
-  /// Blocks.
+  /// Begins the next term of this journal. Blocks.
   func beginTerm(as name: String) throws(Refusal) -> JournalTerm { try termFile.advance(identity: identity(as: name)) }
 }

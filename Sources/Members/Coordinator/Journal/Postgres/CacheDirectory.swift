@@ -3,10 +3,11 @@ import Clockwork
 import Glibc
 import Loop
 
-/// The files of a cache: a journal directory, plus the files `position`, `latest` and `timeline`. Every call blocks.
+/// The files of a coordinator's local copy (the cache) of a journal in PostgreSQL: a journal directory, plus the files
+/// `position`, `latest` and `timeline`. Every call blocks.
 ///
-/// Changes are not synced. After a crash they are replayed from the stored position, which is harmless for those that
-/// had reached the disk.
+/// Changes are not synced when they are applied. After a crash they are replayed from the stored position, which is
+/// harmless for changes that had already reached the disk.
 struct CacheDirectory: Sendable {
   let folder: JournalFolder
 
@@ -14,17 +15,21 @@ struct CacheDirectory: Sendable {
   private var latestPath: String { "\(folder.path)/latest" }
   private var timelinePath: String { "\(folder.path)/timeline" }
 
+  /// The position in the database's commit sequence up to which the files are known to be synced.
   var position: CachePosition? { CachePosition(File.text(at: positionPath)) }
 
+  /// The newest position that was applied to the files, whether or not it was synced.
   var latest: CachePosition? { CachePosition(File.text(at: latestPath)) }
 
-  /// In place and unsynced, because it follows every commit. After a failure, an older position remains.
+  /// Overwrites the file in place without a sync, because this runs after every commit. If the write fails, an older
+  /// position remains.
   func store(latest: CachePosition) {
     // The padding overwrites the rest of a longer text.
     let text = latest.text + String(repeating: "\n", count: 32)
     try? File(latestPath, [.writeOnly, .create]).write(ArraySlice(text.utf8), at: 0)
   }
 
+  /// The PostgreSQL timeline of the database host that was used last.
   var timeline: Timeline? { Timeline(File.text(at: timelinePath)) }
 
   func store(_ timeline: Timeline?) throws(FileError) { try replace(timelinePath, with: timeline?.text ?? "") }
@@ -51,7 +56,7 @@ struct CacheDirectory: Sendable {
     if try file.status().size > offset { try file.truncate(to: offset) }
   }
 
-  /// Nil if the log does not exist, and the write is empty.
+  /// Opens or creates the log. Returns nil if the log does not exist and the write is empty.
   private func open(for write: JournalWrite) throws(FileError) -> File? {
     if let file = try File.openIfExists(folder.path(of: write.log), .writeOnly) { return file }
     guard write.byteCount > 0 else { return nil }
@@ -69,7 +74,7 @@ struct CacheDirectory: Sendable {
   ///
   /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
   func reset(identity: String, archive: String?) throws(FileError) {
-    // First, so that a crash in the middle leads to another reset.
+    // Remove the positions first, so that a crash during the reset leads to another reset.
     for path in [positionPath, latestPath] { try Directory.removeFile(path) }
     try Directory(folder.path).sync()
     if let archive {
@@ -82,7 +87,7 @@ struct CacheDirectory: Sendable {
         }
         try Directory.move(old, to: new)
       }
-      // Like a backup, the archive is older than what the cluster does from here on.
+      // Mark the archive as a restored backup, because the cluster continues without it and its data becomes stale.
       try replace("\(archive)/restored", with: "")
     }
     _ = try? Directory.create(folder.batches)

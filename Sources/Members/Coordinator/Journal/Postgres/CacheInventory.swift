@@ -3,12 +3,15 @@ import Clockwork
 import Loop
 import Postgres
 
-/// The lengths of a cache's logs. A cache's position says only what was replayed into it. Its files may have lost bytes
-/// since, or hold commits beyond that position which the database has lost.
+/// The lengths of the logs in the cache (a coordinator's local copy of a journal in PostgreSQL), for comparison with
+/// the database.
+///
+/// The cache's stored position shows only which commits were replayed. The files may have lost bytes since then, or may
+/// hold later commits that the database has lost.
 struct CacheInventory: Sendable {
   enum Verdict { case matches, lacksBytes, hasExtraBytes }
 
-  /// Of an ended batch only the `ended` log, whose others recovery does not touch.
+  /// For an ended batch, only the `ended` log is listed, because recovery does not touch its other logs.
   private var lengths: [LogID: Int] = [:]
 
   /// Blocks.
@@ -30,13 +33,13 @@ struct CacheInventory: Sendable {
     for (log, stored) in try await database.lengths(of: Array(lengths.keys), in: head) {
       let cached = lengths[log] ?? 0
       if cached < stored { verdict = .lacksBytes }
-      // The mark of an expired batch is appended in the cache alone.
+      // An `ended` log may be longer in the cache, because the marker for a deleted batch is appended only there.
       if cached > stored, log.kind != .ended || stored == 0 { return .hasExtraBytes }
     }
     return verdict
   }
 
-  /// The truncations and drops that have happened in the directory since. Blocks.
+  /// Returns the truncations and deletions that have happened in the directory since the inventory was taken. Blocks.
   func changes(in folder: JournalFolder) throws(FileError) -> [JournalChange] {
     let removed = Set(lengths.keys.map(\.owner)).subtracting(try folder.owners)
     var changes = removed.map { JournalChange.drop($0, leavesEnd: false) }

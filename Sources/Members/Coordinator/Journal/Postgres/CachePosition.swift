@@ -1,25 +1,29 @@
-/// How far a cache has replayed a journal's changes.
+/// How far the cache (a coordinator's local copy of a journal in PostgreSQL) has replayed the database's numbered
+/// commits. A commit consists of changes, each of which writes to a log or drops (deletes) the logs of a batch or pool.
 struct CachePosition: Sendable, Equatable {
   /// How a cache relates to the database.
   enum Standing: Equatable {
     case current
     case behind
-    /// It may have missed drops, or its history cannot be verified.
+    /// The cache may have missed drops, or its history cannot be verified. It must be rebuilt.
     case outdated
-    /// It holds commits that the database does not, and may be their only copy.
+    /// The cache holds commits that the database lacks, and may be their only copy.
     case diverged
   }
 
+  /// The identity of the journal that the cache belongs to.
   let identity: String
-  /// The journal's last commit when the cache was empty: earlier drops do not concern it.
+  /// The number of the journal's last commit when the cache was empty. Earlier drops do not affect the cache.
   let base: Int
+  /// The number of the last commit that was replayed, fully or in part.
   private(set) var seq = 0
-  /// The last replayed change of commit `seq`; nil if that was its last one.
+  /// The number of the last replayed change within commit `seq`, or nil if the entire commit was replayed.
   private(set) var part: Int?
-  /// The token of the author of commit `seq`. The promotion of an asynchronous replica reuses numbers.
+  /// The election token of the coordinator that made commit `seq`. The number alone is ambiguous, because commit
+  /// numbers are reused after an asynchronous replica is promoted.
   private(set) var author: String?
 
-  /// The journal's count of losses when this history was last known to be its own.
+  /// How many times the database had lost acknowledged commits when the cache was last known to match it.
   var losses: Int
 
   /// The position of an empty cache.
@@ -42,7 +46,7 @@ struct CachePosition: Sendable, Equatable {
     return seq == head.seq && part == nil && losses == head.losses ? .current : .behind
   }
 
-  // MARK: In a file
+  // MARK: File format
 
   var text: String { "\(identity)\n\(base) \(seq) \(part ?? -1) \(author ?? "-") \(losses)\n" }
 

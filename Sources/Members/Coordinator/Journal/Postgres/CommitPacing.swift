@@ -1,18 +1,19 @@
-/// Decides how large a commit may be, how long it may take, and when it is sent again.
+/// Decides how large a commit to the journal in PostgreSQL may be, how long it may take, and when it is retried.
 struct CommitPacing {
-  /// The size at which a commit takes no further request.
+  /// The size at which no more requests are added to a commit.
   private(set) var groupBytes = DatabaseLimits.groupBytes
   /// Failed attempts of the commit that is in flight.
   private(set) var failures = 0
 
-  /// A single cut connection is not an outage: the commit is sent again at once.
+  /// A single dropped connection is not an outage, so the first retry is immediate.
   var isFailing: Bool { failures > 1 }
   var retryDelay: Duration { isFailing ? DatabaseLimits.retry : .zero }
 
   mutating func beginCommit() { failures = 0 }
   mutating func recordFailure() { failures += 1 }
 
-  /// A renewal keeps the short timeout: it must find a promoted replica before a standby does.
+  /// The timeout doubles after every second failure. A renewal (an empty commit that only extends the active
+  /// coordinator's lease) keeps the short timeout, because it must find a promoted replica before a standby does.
   func timeout(isRenewal: Bool) -> Duration {
     min(DatabaseLimits.timeout * (1 << (isRenewal ? 0 : min(failures / 2, 8))), DatabaseLimits.longestTimeout)
   }
@@ -23,8 +24,11 @@ struct CommitPacing {
     groupBytes = max(DatabaseLimits.smallestGroupBytes, min(next, DatabaseLimits.groupBytes))
   }
 
-  /// The warning for which a successful commit is sent again. A cancelled wait for the synchronous replica succeeds
-  /// with one, in the server's language. Other warnings come with every write, and must not stop the journal.
+  /// Returns the server warning, if any, that requires a successful commit to be sent again.
+  ///
+  /// A commit whose wait for the synchronous replica was canceled succeeds with a warning. The text may be localized,
+  /// so any warning on the first attempt causes a retry. After that, only the English text does, because an unrelated
+  /// warning on every write must not stall the journal.
   func doubt(in warnings: [String]) -> String? {
     warnings.first { failures == 0 || $0.contains("synchronous replication") }
   }

@@ -1,12 +1,14 @@
 import Postgres
 
-/// Why a database that responds lets no coordinator commit. A takeover would not help, and the owner is not to blame.
+/// A condition in a reachable database that blocks the commits of every coordinator. The active coordinator is not the
+/// cause, so a failover to a standby would not help.
 enum DatabaseObstacle: Equatable {
   case tableLock(table: String, mode: String, process: String)
   case missingReplica
 
-  /// Reads only the catalog, so no obstacle delays it. A lock that is still awaited blocks later statements too. Only
-  /// sessions of the same role show what they wait for.
+  /// Finds an obstacle. The query reads only system catalogs, so no obstacle can block it. It includes locks that are
+  /// not granted yet, because they also block later statements. PostgreSQL shows wait events only for sessions of the
+  /// same role.
   static let query = PostgresStatement(
     """
     SELECT relname::text, mode, pid::text FROM pg_locks JOIN pg_class ON pg_class.oid = relation

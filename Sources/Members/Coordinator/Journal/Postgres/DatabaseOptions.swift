@@ -1,7 +1,7 @@
 package import Flags
 import Postgres
 
-/// Which journal in which database: `--journal postgres://…` and the flags that go with it.
+/// Selects a database and a journal in it: `--journal postgres://…` and the related flags.
 package struct DatabaseOptions: Sendable {
   package static let declarations = [
     Flag("journal-name", .value("NAME"), "coordinators with the same database and name form a group (default default)"),
@@ -13,7 +13,7 @@ package struct DatabaseOptions: Sendable {
   let key: JournalKey?
   let keyFile: String?
 
-  /// libpq's variables that are set and have no effect, as a list; nil if there are none.
+  /// A comma-separated list of the libpq environment variables that are set but have no effect; nil if there are none.
   package var ignoredVariables: String? {
     url.ignoredVariables.isEmpty ? nil : url.ignoredVariables.joined(separator: ", ")
   }
@@ -22,10 +22,10 @@ package struct DatabaseOptions: Sendable {
     var environment: [String: String] = [:]
     for variable in PostgresURL.variables { environment[variable] = FlagScanner.environment(variable) }
     do throws(PostgresURL.Invalid) { url = try PostgresURL(text, environment: environment) } catch {
-      // Not `flags.error`, which would quote the password.
+      // Avoid `flags.error`, because it would quote the password.
       throw UsageError(origin: "flag --journal", reason: error.text)
     }
-    // It may hold a password.
+    // Erase the URL from the process's command line, because it may contain a password.
     CommandLineWiper.wipe(text)
     name = flags.text("journal-name") ?? "default"
     guard (1...63).contains(name.utf8.count),

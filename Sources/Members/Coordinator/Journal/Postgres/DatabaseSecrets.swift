@@ -1,14 +1,15 @@
 import Clockwork
 import Loop
 
-/// Secrets as encrypted rows of `ignareo_secrets`. They never reach the cache.
+/// Stores the secrets of batches as encrypted rows of `ignareo_secrets`. Secrets are never written to the coordinator's
+/// local copy of the journal.
 ///
 /// Guarded by: the loop's thread.
 final class DatabaseSecrets: SecretVault {
   private let writer: FencedWriter
   private let key: JournalKey?
   private let log: Log
-  /// The rows at the takeover, until they are loaded.
+  /// The rows that existed when this coordinator became active. `load` consumes them.
   private var stored: [UUIDv7: ArraySlice<UInt8>]
 
   init(stored: [UUIDv7: ArraySlice<UInt8>], key: JournalKey?, writer: FencedWriter, log: Log) {
@@ -22,7 +23,7 @@ final class DatabaseSecrets: SecretVault {
     }
   }
 
-  /// If the commit fails, the next takeover erases the row.
+  /// If the commit fails, the next coordinator that becomes active erases the row.
   func erase(_ batch: UUIDv7) { writer.commit([.secrets(of: batch, encrypted: nil)]) { _ in } }
 
   func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]] {

@@ -2,21 +2,24 @@ import Batch
 import Clockwork
 import Postgres
 
-/// One transaction of a journal's owner. It takes effect only while the journal has the owner's token and no other
-/// commit came between, and it renews the lease.
+/// One transaction by the active coordinator (the owner) on a journal in PostgreSQL. It also renews the owner's lease.
+/// The transaction is fenced: it takes effect only if the journal's row still has the owner's election token, and no
+/// other commit came in between.
 ///
-/// Sending it twice changes nothing, so after any doubt it is sent again. That second write also waits for the
-/// synchronous replica, which a mere read of the outcome would not.
+/// The transaction is idempotent, so it is sent again whenever its outcome is uncertain. Resending also waits for the
+/// synchronous replica, which merely reading the outcome would not.
 struct FencedCommit {
   enum Operation {
     case change(JournalChange)
-    /// Nil erases them.
+    /// Stores a batch's secrets, or erases them if `encrypted` is nil.
     case secrets(of: UUIDv7, encrypted: [UInt8]?)
+    /// Stores the owner's term: the record of its period of ownership, which nodes use to reject earlier owners.
     case term(JournalTerm)
   }
 
   enum Outcome: Equatable {
     case durable
+    /// This coordinator no longer owns the journal.
     case deposed(reason: String)
     /// The database lacks commits that it has acknowledged.
     case commitsLost
@@ -26,14 +29,16 @@ struct FencedCommit {
   let token: String
   /// The number of the last commit before this one.
   let previous: Int
-  /// Greater than `previous`, except for a mere renewal.
+  /// The number of this commit. It is greater than `previous`, unless the commit only renews the lease.
   let seq: Int
   let operations: [Operation]
+  /// The total time that coordinators have run with this journal, in milliseconds.
   let workedTime: Int64
 
   var changes: [JournalChange] { operations.compactMap { if case .change(let change) = $0 { change } else { nil } } }
 
-  /// The first statement locks the row if the fence holds. The others then find this condition true.
+  /// The condition that guards each statement after the first. It is true only if the first statement has updated, and
+  /// thereby locked, the journal's row.
   private static let fence = "FROM ignareo_journals WHERE id = $1 AND token = $2 AND seq = $3"
 
   private func fenced(_ sql: String, _ parameters: PostgresValue...) -> PostgresStatement {
@@ -62,7 +67,7 @@ struct FencedCommit {
     ]
   }
 
-  /// All bytes travel as one binary parameter, which the statement cuts into rows.
+  /// All bytes are sent as one binary parameter, which the statement splits into rows.
   private func insert(_ changes: [JournalChange]) -> [PostgresStatement] {
     guard !changes.isEmpty else { return [] }
     let sizes = changes.map { $0.write?.byteCount ?? 0 }
@@ -99,7 +104,7 @@ struct FencedCommit {
   }
 
   private func store(_ term: JournalTerm) -> PostgresStatement {
-    // From here on the term itself says whether the batches are still to be paused.
+    // Mark any loss of commits as handled. From here on, the term records whether batches must still be paused.
     fenced(
       """
       WITH head AS (

@@ -3,12 +3,15 @@ import Loop
 import Net
 import Postgres
 
-/// The owner's connection to its journal: sends requests as fenced commits, one at a time and in order, and keeps the
-/// lease alive between them.
+/// The active coordinator's connection to its journal in PostgreSQL. It groups write requests into commits, sends them
+/// one at a time and in order, and renews the coordinator's lease with empty commits while idle. Each commit is fenced:
+/// the database applies it only while this coordinator's election token owns the journal.
+///
+/// The reserve is a filler table that is emptied to free some space when the database is full.
 ///
 /// Guarded by: the loop's thread.
 final class FencedWriter: @unchecked Sendable {
-  /// Gets the number of the commit, or why the request was not committed and will not be retried.
+  /// Receives the number of the commit, or the reason why the request was not committed and will not be retried.
   typealias Completion = (Result<Int, Failure>) -> Void
 
   struct Failure: Error {
@@ -17,22 +20,24 @@ final class FencedWriter: @unchecked Sendable {
 
   private struct Request {
     let operations: [FencedCommit.Operation]
-    /// A full database fails it, so that it does not hold up the drops that would free space.
+    /// Whether the request fails if the database is full, so that it does not hold up deletions that would free space.
+    /// Other requests are retried.
     let mayFail: Bool
     let completion: Completion
   }
 
-  /// Why commits stall or the lease is not sure to hold; nil while all is well.
+  /// The reason why commits are stalled or the lease may have expired; nil while the writer is healthy.
   private(set) var trouble: String?
+  /// Called when `trouble` changes.
   var onTrouble: () -> Void = {}
-  /// Called once if the fence refuses a commit, with the reason.
+  /// Called once, with the reason, if a commit shows that this coordinator no longer owns the journal.
   var onDeposed: (String) -> Void = { _ in }
-  /// Stored with the next commit.
+  /// The total time that coordinators have run with this journal, in milliseconds. It is stored with the next commit.
   var workedTime: Int64
   let token: String
-  /// Why the last attempt failed, if another coordinator's would have failed too.
+  /// The cause of the last failed attempt, if that cause would block any other coordinator too.
   private(set) var obstacle: DatabaseObstacle?
-  /// Until when no other coordinator can be elected.
+  /// No other coordinator can be elected before this time.
   private(set) var leaseEnd: Instant
 
   private let hosts: DatabaseHosts
@@ -40,23 +45,26 @@ final class FencedWriter: @unchecked Sendable {
   private let loop: EventLoop
   private let journal: (id: Int, name: String, losses: Int)
   private var pacing = CommitPacing()
+  /// The number of the last durable commit.
   private var seq: Int
-  /// The highest number that was sent. A refused commit's number is not reused: a copy of it may still be in transit.
+  /// The highest commit number that was sent. The number of a rejected commit is not reused, because a copy of that
+  /// commit may still be in transit.
   private var usedSeq: Int
   private var queue = FIFO<Request>()
   /// The requests of the commit that is in flight or waits for its retry; nil if there is no such commit.
   private var inFlight: [Request]?
-  /// Why no more commits are sent; nil while they are.
+  /// The reason why the writer has stopped sending commits; nil while it is open.
   private var end: String?
   private var lastError: String?
-  /// Why a request that must not fail is stuck in a full database. Renewals succeed meanwhile.
+  /// The error text while a request that must not fail is blocked by a full database. Lease renewals still succeed in
+  /// that state.
   private var fullCause: String?
   private var isReserveReleased = false
   private var reserveFailedAt: Instant?
   private var nextSend: LoopTimer?
   private var leaseTimer: LoopTimer?
 
-  /// - Parameter head: the result of a successful claim.
+  /// - Parameter head: the journal's row after this coordinator has won the election.
   init(_ database: JournalDatabase, head: JournalHead, token: String, on loop: EventLoop) throws(PostgresError) {
     (hosts, client) = (database.hosts, try database.hosts.makeClient())
     (self.loop, self.token, journal) = (loop, token, (head.id, database.name, head.losses))
@@ -65,18 +73,20 @@ final class FencedWriter: @unchecked Sendable {
     sendNext()
   }
 
-  /// Identifies one candidacy. Election numbers do not: a promoted replica may issue one twice.
+  /// Creates a random token that identifies one run for election. An election number is not unique enough, because a
+  /// promoted replica may issue the same number again.
   static func makeToken() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
 
   var isOpen: Bool { end == nil }
-  /// On a replica that was promoted meanwhile, the lease may end before `leaseEnd`, so failing commits count too.
+  /// Whether another coordinator may have been elected. Failing commits count too, because on a newly promoted replica
+  /// the lease may expire before `leaseEnd`.
   var mayBeReplaced: Bool { !isOpen || pacing.isFailing || loop.now >= leaseEnd }
   var groupBytes: Int { pacing.groupBytes }
 
   func commit(_ operations: [FencedCommit.Operation], mayFail: Bool = false, _ completion: @escaping Completion) {
     loop.assertCurrent()
     queue.append(Request(operations: operations, mayFail: mayFail, completion: completion))
-    // At the end of the turn, so that both lanes share a commit.
+    // Send at the end of this event loop iteration, so that requests made in the same iteration share a commit.
     guard inFlight == nil, queue.count == 1 else { return }
     nextSend?.cancel()
     loop.execute { [self] in if inFlight == nil { sendNext() } }
@@ -141,7 +151,8 @@ final class FencedWriter: @unchecked Sendable {
     }
   }
 
-  /// A commit that waits for the replica keeps the row lock, so its retry ends here as well.
+  /// Finds out what blocks the commit, tries to end a stuck session that holds the row lock, and retries. A commit that
+  /// waits for the replica keeps the row lock, so its own retry also ends up here.
   private func unblock(_ commit: FencedCommit, after error: PostgresError) {
     client.execute([DatabaseObstacle.query], timeout: DatabaseLimits.timeout) { [self] result in
       guard end == nil else { return }
@@ -162,7 +173,8 @@ final class FencedWriter: @unchecked Sendable {
     case .durable: break
     case .deposed(let reason): return depose(reason)
     case .commitsLost:
-      // Before the lease is released. If this fails, the follower reports it when it finds the cache ahead.
+      // Record the loss before the lease is released. If this fails, `JournalFollower` records it when it finds that
+      // the local copy is ahead of the database.
       client.execute([.reportLoss(of: journal.id, after: journal.losses)], timeout: DatabaseLimits.closeWait) { _ in }
       return depose(
         "the database has lost acknowledged commits: an asynchronous replica was promoted, or a dump restored")
@@ -192,7 +204,8 @@ final class FencedWriter: @unchecked Sendable {
     }
   }
 
-  /// The database has rolled the commit back.
+  /// Handles a commit that was rolled back because the database is full. Fails the requests that may fail, and queues
+  /// the others again.
   private func refuse(_ cause: String) {
     lastError = cause
     let requests = inFlight ?? []
@@ -208,7 +221,7 @@ final class FencedWriter: @unchecked Sendable {
       client.execute([.limitLockWait, JournalSchema.releaseReserve], timeout: DatabaseLimits.timeout) { _ in }
       nextSend = loop.schedule(after: .zero) { [weak self] in self?.sendNext(mostRequests: kept) }
     } else {
-      // Renewals and requests take turns, or the one that is refused would starve the other.
+      // Alternate between lease renewals and requests, so that a rejected one cannot starve the other kind.
       nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self, wasRenewal = requests.isEmpty] in
         if wasRenewal { self?.sendNext() } else { self?.sendNext(mostRequests: 0) }
       }
@@ -220,7 +233,7 @@ final class FencedWriter: @unchecked Sendable {
     for request in requests where request.mayFail { request.completion(.failure(Failure(text: cause))) }
   }
 
-  /// Before the next commit, which would use up the space.
+  /// Refills the reserve if it was released. This must precede the next commit, which would use up the space.
   private func refillReserve() {
     guard exchange(&isReserveReleased, with: false) else { return }
     client.execute([.limitLockWait, JournalSchema.fillReserve], timeout: DatabaseLimits.timeout) { _ in }
@@ -228,7 +241,8 @@ final class FencedWriter: @unchecked Sendable {
 
   // MARK: The lease
 
-  /// The database has started the lease no earlier than the commit was sent.
+  /// Restarts the lease timer. Counting from the time the commit was sent is safe, because the database cannot have
+  /// renewed the lease any earlier.
   private func watchLease(renewedAt start: Instant) {
     leaseTimer?.cancel()
     leaseEnd = start + (DatabaseLimits.lease - DatabaseLimits.leaseMargin)

@@ -3,8 +3,9 @@ import Loop
 import Net
 import Postgres
 
-/// Deletes the rows of dropped batches and pools, a few at a time and on its own connection, so that commits do not
-/// wait for it. It needs no fence: a committed drop is final, and ids are never reused.
+/// Deletes the rows of dropped (deleted) batches and pools from a journal in PostgreSQL. It deletes a few rows at a
+/// time on its own connection, so that commits do not wait for it. It need not check that this coordinator still owns
+/// the journal, because a committed drop is final and IDs are never reused.
 ///
 /// Guarded by: the loop's thread.
 final class GarbageCollector: @unchecked Sendable {
@@ -12,7 +13,7 @@ final class GarbageCollector: @unchecked Sendable {
   private let loop: EventLoop
   private let statements: [PostgresStatement]
   private var isRunning = false
-  /// Whether a drop was committed after the running round began.
+  /// Whether a drop was committed after the current transaction began.
   private var hasNewWork = false
   private var isClosed = false
 
@@ -34,7 +35,7 @@ final class GarbageCollector: @unchecked Sendable {
       DELETE FROM ignareo_garbage WHERE (journal, seq, owner, leaves_end) IN (
         SELECT * FROM (\(oldest)) AS g WHERE NOT EXISTS (SELECT \(rowsOfDrop)))
       """,
-      // The records of drops, once no cache can need them.
+      // Delete the records of the drops themselves, once no coordinator's local copy can need to replay them.
       """
       DELETE FROM ignareo_changes WHERE ctid = ANY (ARRAY (
         SELECT ctid FROM ignareo_changes WHERE journal = $1 AND kind = 'drop' AND seq < least(
@@ -51,9 +52,10 @@ final class GarbageCollector: @unchecked Sendable {
     hasNewWork = isRunning
     guard !isRunning, !isClosed else { return }
     isRunning = true
-    // A session that timed out may still wait for a synchronous replica. Others must not pile up behind its locks.
+    // Limit the lock wait. A session that timed out may still hold locks while it waits for a synchronous replica, and
+    // later sessions must not pile up waiting for those locks.
     client.execute([.limitLockWait] + statements, timeout: DatabaseLimits.longestTimeout) { [self] result in
-      // The writer reports a database that fails.
+      // Errors are ignored here, because `FencedWriter` reports database failures.
       let hasMore = try? result.get().rows.first?.bool(0)
       loop.schedule(after: hasMore == nil ? DatabaseLimits.timeout : .zero) { [self] in
         isRunning = false

@@ -3,15 +3,19 @@ import Clockwork
 import Flags
 import Loop
 
-/// A data directory as the operations that recreate it in a database. Blocks.
+/// Converts a file-based journal (a data directory) into the operations that recreate it in PostgreSQL. Every call
+/// blocks.
 struct ImportSource {
   let identity: String
+  /// The total time that coordinators have run with this journal, in milliseconds.
   let workedTime: Int64
   let batchCount: Int
   let poolCount: Int
   private let folder: JournalFolder
+  /// The IDs of all batches and pools (collections of input items).
   private let owners: [UUIDv7]
-  /// The term and the secrets.
+  /// The operations that store the batches' secrets and the journal's term (the record by which nodes recognize its
+  /// current coordinator).
   private var metadata: [FencedCommit.Operation]
 
   init(_ opening: JournalOpening, key: JournalKey?, on loop: EventLoop) throws {
@@ -34,7 +38,7 @@ struct ImportSource {
 
   /// Passes all operations to `commit`, in groups of bounded size.
   ///
-  /// - Returns: the size of all logs.
+  /// - Returns: the total size of all logs, in bytes.
   func send(_ commit: ([FencedCommit.Operation]) async throws -> Void) async throws -> Int {
     var (group, groupBytes, total) = (metadata, 0, 0)
     for log in owners.lazy.flatMap({ owner in LogID.Kind.allCases.map { LogID(owner, $0) } }) {

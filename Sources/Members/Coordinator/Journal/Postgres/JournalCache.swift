@@ -1,20 +1,21 @@
 import Clockwork
 import Loop
 
-/// The local copy of a journal in PostgreSQL. A standby replays the database's changes into it. The active coordinator
-/// adds each commit once the database has it, and reads only from here.
+/// The local copy of a journal that is stored in PostgreSQL. A standby coordinator replays the database's changes into
+/// it. The active coordinator applies each commit once the database has confirmed it, and serves all reads from this
+/// copy.
 ///
 /// Guarded by: the loop's thread.
 final class JournalCache: @unchecked Sendable {
   var folder: JournalFolder { directory.folder }
-  /// Nil while the files belong to no known state of a journal.
+  /// How far the database's commits have been applied; nil while the files match no known state of a journal.
   private(set) var position: CachePosition?
-  /// The newest commit that the files have held. After a crash it is ahead of `position`, by the same last seconds
-  /// that a promoted replica may lack.
+  /// The newest commit that was ever applied to the files. After a crash, `position` falls back to the last checkpoint,
+  /// while this value still covers the final seconds of commits, which a promoted replica may lack.
   private(set) var latest: CachePosition?
   /// The free space on the disk after the last changes.
   private(set) var freeBytes = Int.max
-  /// The timeline of the database host that was used last. If storing it fails, only this process knows it.
+  /// The PostgreSQL timeline of the database host that was used last. If saving it fails, it is kept only in memory.
   var timeline: Timeline? {
     didSet { if timeline != oldValue { janitor.run { [directory, timeline] in try? directory.store(timeline) } } }
   }
@@ -23,12 +24,13 @@ final class JournalCache: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private let writer: BackgroundThread
-  /// Deletes, for which commits must not wait.
+  /// The thread for deletions and other housekeeping that commits must not wait for.
   private let janitor: BackgroundThread
-  /// A sync also waits for other processes' writes to the disk, and a takeover must not.
+  /// The thread for syncs. A sync also waits for other processes' disk writes, which must not delay a failover.
   private let syncer: BackgroundThread
   private var checkpointTimer: LoopTimer?
-  /// The kernel may have dropped what it could not write, and a later sync would succeed without it.
+  /// Whether a sync has failed, which stops further checkpoints. The kernel may have discarded the pages that it could
+  /// not write, and a later sync would succeed without them.
   private var hasFailedSync = false
 
   /// Blocks.
@@ -41,7 +43,7 @@ final class JournalCache: @unchecked Sendable {
     janitor.run { try? folder.endRemovals() }
   }
 
-  /// One call at a time. After a failure, the same changes must be applied again.
+  /// Applies changes to the files. Calls must not overlap. After a failure, the same changes must be applied again.
   func apply(_ changes: [JournalChange], reaching next: CachePosition, _ then: @escaping (FileError?) -> Void) {
     let isLatest = next != latest && next.seq >= latest?.seq ?? 0
     writer.run(on: loop) { [directory] in
@@ -67,6 +69,8 @@ final class JournalCache: @unchecked Sendable {
     if let failure { throw failure }
   }
 
+  /// Empties the cache.
+  ///
   /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
   func reset(for head: JournalHead, archive: String?) async throws(FileError) {
     checkpointTimer?.cancel()
@@ -79,12 +83,13 @@ final class JournalCache: @unchecked Sendable {
     (position, latest) = (CachePosition(startingAt: head), nil)
   }
 
-  /// Returns when no thread changes the logs any more.
+  /// Waits until all pending writes and deletions have finished.
   func settle() async {
     await writer.run(on: loop) {}
     await janitor.run(on: loop) { [folder] in try? folder.endRemovals() }
   }
 
+  /// Saves the total time that coordinators have run with this journal, in milliseconds.
   func keep(workedTime: Int64) { janitor.run { [folder] in folder.keep(workedTime: workedTime) } }
 
   func close() async {
@@ -98,6 +103,7 @@ final class JournalCache: @unchecked Sendable {
     checkpointTimer = loop.schedule(after: DatabaseLimits.checkpoint) { [weak self] in self?.checkpoint() }
   }
 
+  /// Syncs the files and saves `position`, from which replay resumes after a restart.
   private func checkpoint() {
     checkpointTimer?.cancel()
     guard let position, !hasFailedSync else { return }

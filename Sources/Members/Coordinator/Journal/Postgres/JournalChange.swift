@@ -2,16 +2,20 @@ import Batch
 import Clockwork
 import Postgres
 
-/// One change to the stored logs: a row of `ignareo_changes`. Replaying the rows in order rebuilds the files.
+/// One change to the logs of a journal in PostgreSQL, stored as a row of `ignareo_changes`. Replaying the rows in order
+/// rebuilds the log files.
 enum JournalChange: Sendable {
-  /// Replaces everything from the offset on. Without bytes it truncates.
+  /// Replaces the log's contents from the write's offset on. An empty write truncates the log.
   case write(JournalWrite)
-  /// - Parameter leavesEnd: the `ended` log stays, marked as gone.
+  /// Deletes the logs of a batch or a pool (a collection of input items).
+  ///
+  /// - Parameter leavesEnd: whether the batch's `ended` log stays, marked as deleted, to preserve its idempotency key.
   case drop(UUIDv7, leavesEnd: Bool)
 
-  /// The values of the column `kind` that name no log.
+  /// The values of the `kind` column for a drop, keyed by `leavesEnd`. All other values name a kind of log.
   private static let drops = [false: "drop", true: "expire"]
 
+  /// The ID of the batch or pool whose logs change.
   var owner: UUIDv7 {
     switch self {
     case .write(let write): write.log.owner
@@ -28,7 +32,7 @@ enum JournalChange: Sendable {
 
   var write: JournalWrite? { if case .write(let write) = self { write } else { nil } }
 
-  /// Reads the columns owner, kind, position and bytes; nil if they hold no change.
+  /// Reads the columns `owner`, `kind`, `position` and `bytes`. Returns nil if they are not a valid change.
   init?(_ row: PostgresRow) {
     guard let owner = row.text(0).flatMap({ UUIDv7($0) }), let kind = row.text(1), let offset = row.integer(2),
       offset >= 0, let bytes = row.bytes(3)

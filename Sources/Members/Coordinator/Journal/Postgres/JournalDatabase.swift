@@ -4,14 +4,17 @@ import Loop
 import Net
 import Postgres
 
-/// A named journal in PostgreSQL, as seen by a coordinator that does not own it: setup, reading and the election.
+/// Access to a named journal in PostgreSQL that does not require owning it: setup, reading and leader election.
+///
+/// The elected coordinator (the owner) holds a lease, and is identified by a random token. The head is the journal's
+/// row in `ignareo_journals`, which has that token and the number of the last commit.
 ///
 /// Guarded by: the loop's thread.
 final class JournalDatabase: @unchecked Sendable {
-  /// A run of changes.
+  /// Consecutive changes to the journal's logs.
   struct Page {
     let changes: [JournalChange]
-    /// The position after them.
+    /// The position after the last of these changes.
     let end: CachePosition
   }
 
@@ -43,7 +46,7 @@ final class JournalDatabase: @unchecked Sendable {
 
   /// Creates or migrates the tables. Waits a while for a database that is not up yet.
   ///
-  /// - Parameter onWait: gets the cause, once.
+  /// - Parameter onWait: called once with the cause, if the database is not ready.
   func prepare(onWait: (String) -> Void = { _ in }) async throws(PostgresError) {
     let deadline = loop.now + DatabaseLimits.startWait
     var hasWaited = false
@@ -78,7 +81,7 @@ final class JournalDatabase: @unchecked Sendable {
     do throws(PostgresError) { try await run(insert) } catch { throw await explain(error) }
   }
 
-  /// Nil also if the database cannot be asked.
+  /// Returns the condition that blocks all commits, or nil if there is none or the query fails.
   func obstacle() async -> DatabaseObstacle? { DatabaseObstacle((try? await run(DatabaseObstacle.query)) ?? []) }
 
   /// Replaces a timeout with its cause, if the database knows one.
@@ -94,7 +97,8 @@ final class JournalDatabase: @unchecked Sendable {
 
   // MARK: Reading
 
-  /// Limits its wait for a table lock: the session of a request that timed out would stay, and others pile up after it.
+  /// Reads the head. The wait for a table lock is limited, because the session of a request that timed out would
+  /// otherwise remain on the server, and such sessions would pile up.
   func head() async throws(PostgresError) -> JournalHead {
     try JournalHead(await run(.limitLockWait, JournalHead.query(name: name)), name: name)
   }
@@ -145,7 +149,7 @@ final class JournalDatabase: @unchecked Sendable {
     return try await run(query, timeout: DatabaseLimits.longestTimeout).map { $0.integer(0) ?? 0 }
   }
 
-  /// The term that was stored last; nil for a new journal.
+  /// The most recently stored term (the record of one coordinator's period of ownership); nil for a new journal.
   func lastTerm(of head: JournalHead) async throws(PostgresError) -> JournalTerm? {
     let sql = "SELECT term FROM ignareo_elections WHERE journal = $1 AND term IS NOT NULL ORDER BY number DESC LIMIT 1"
     guard let text = try await run(PostgresStatement(sql, [.integer(head.id)])).first?.text(0) else { return nil }
@@ -153,7 +157,7 @@ final class JournalDatabase: @unchecked Sendable {
     return term
   }
 
-  /// By batch, its encrypted secrets.
+  /// The encrypted secrets of each batch.
   func secrets(of head: JournalHead) async throws(PostgresError) -> [UUIDv7: ArraySlice<UInt8>] {
     var secrets: [UUIDv7: ArraySlice<UInt8>] = [:]
     var last = "00000000-0000-0000-0000-000000000000"
@@ -172,10 +176,11 @@ final class JournalDatabase: @unchecked Sendable {
 
   // MARK: The election
 
-  /// Takes the lease if it has expired. After a failure, call it again with the same token: it may have succeeded.
+  /// Takes the lease if it has expired. After a failure, retry with the same token, because the attempt may have
+  /// succeeded.
   ///
-  /// - Parameter preempts: takes a lease that has not expired, too.
-  /// - Returns: the head afterwards, which has the winner's token.
+  /// - Parameter preempts: whether to take the lease even if it has not expired.
+  /// - Returns: the head after the attempt, which has the winner's token.
   func claim(token: String, address: String?, keyID: String?, preempts: Bool = false) async throws(PostgresError)
     -> JournalHead
   {
@@ -206,18 +211,18 @@ final class JournalDatabase: @unchecked Sendable {
       if error.isLockTimeout { await evictLockHolder(token: token) }
       throw error
     }
-    // Nobody has won: a newer version may have migrated the tables since this coordinator started.
+    // If no coordinator won, a newer release may have migrated the tables. `migrate` then throws an error that says so.
     if head.token != token, !head.isLeased { try await migrate() }
     return head
   }
 
-  /// Returns the offer's new state, or nil after a failure.
+  /// Records an offer to hand over the lease, or its acceptance. Returns the offer's new state, or nil after a failure.
   @discardableResult func record(_ step: LeaseOffer, owner token: String) async -> LeaseOffer? {
     try? await run(.limitLockWait, step.statement(journal: name, owner: token)).first?.text(0).flatMap(LeaseOffer.init)
   }
 
-  /// Commits without owning the journal. That deposes the owner, whose successor reads the operations once the lease
-  /// has expired.
+  /// Commits operations from a coordinator that is not the owner, by seizing the lease. The current owner loses the
+  /// journal. The next owner is elected when the seized lease expires, and reads the operations then.
   func interject(_ operations: [FencedCommit.Operation]) async throws(PostgresError) {
     let token = FencedWriter.makeToken()
     let head = try await claim(token: token, address: nil, keyID: nil, preempts: true)
@@ -229,6 +234,8 @@ final class JournalDatabase: @unchecked Sendable {
     guard commit.outcome(rows) == .durable else { throw .journal("another coordinator is reporting lost commits") }
   }
 
+  /// Ends the database session that holds the lock on the journal's row, if the lease has expired or belongs to
+  /// `token`.
   func evictLockHolder(token: String) async {
     _ = try? await run(.limitLockWait, .evictLockHolder(of: name, token: token))
   }

@@ -3,18 +3,21 @@ import Clockwork
 import Loop
 import Postgres
 
-/// Keeps a cache up to date with its journal.
+/// Keeps the cache (this coordinator's local copy of the journal) up to date by replaying commits from PostgreSQL. The
+/// head is the journal's row in the database, which has the number of the last commit. A cache has diverged if it holds
+/// commits that the database has lost.
 ///
 /// Guarded by: the loop's thread.
 final class JournalFollower: @unchecked Sendable {
   let cache: JournalCache
   private let database: JournalDatabase
-  /// Gets a subdirectory for each cache that has diverged.
+  /// The directory in which each diverged cache is archived as a subdirectory.
   private let dataDirectory: String
   private let log: Log
-  /// Whether this process has filled the cache from nothing, so that a rebuild would give the same files.
+  /// Whether this process has filled the cache from scratch, so that another rebuild would produce the same files.
   private(set) var hasRebuilt = false
-  /// Nil while the coordinator is active, because its own commits do not pass through here.
+  /// Parses running batches ahead of a failover. Nil while this coordinator is active, because its own commits do not
+  /// pass through the follower.
   private var readAhead: ReadAhead?
 
   init(_ database: JournalDatabase, _ cache: JournalCache, dataDirectory: String, log: Log) {
@@ -22,7 +25,7 @@ final class JournalFollower: @unchecked Sendable {
     database.hosts.protect(cache, log: log)
   }
 
-  /// Like `advance`, and also parses the running batches, until `takeScans` is called.
+  /// Like `advance`, but also parses the running batches in the background until `takeScans` is called.
   func follow(to head: JournalHead, on loop: EventLoop) async throws -> Bool {
     let isCurrent = try await advance(to: head)
     if readAhead == nil { readAhead = try await ReadAhead(cache.folder, on: loop) }
@@ -48,13 +51,14 @@ final class JournalFollower: @unchecked Sendable {
     return page.end.standing(at: head) == .current
   }
 
-  /// The commits that make the group refuse the requests which only this cache has. Store them before `reset`.
+  /// Returns commits that store the idempotency keys of requests that only this cache still has, so that every
+  /// coordinator rejects a repeat of those requests. Commit them before `reset`.
   func lostKeys(at head: JournalHead) async throws -> [[FencedCommit.Operation]] {
     await cache.settle()
     return try await LostRequests.records(in: cache.folder, missingFrom: database, at: head, on: database.loop)
   }
 
-  /// Empties the cache. One that has diverged is archived.
+  /// Empties the cache. A diverged cache is archived instead of deleted.
   func reset(for head: JournalHead, hasDiverged: Bool) async throws(FileError) {
     let archive = hasDiverged ? "\(dataDirectory)/diverged-\(WallClock.now.milliseconds)" : nil
     readAhead = nil

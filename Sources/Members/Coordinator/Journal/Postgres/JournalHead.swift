@@ -1,32 +1,39 @@
 import Postgres
 
-/// A journal's row in `ignareo_journals`, with its recent elections.
+/// A journal's row in `ignareo_journals`, with its recent elections. The coordinators that share the journal elect one
+/// of them, which holds a lease and makes numbered commits. A random token identifies the winner of each election.
 struct JournalHead: Sendable {
   struct Election: Sendable, Equatable {
     let token: String
+    /// The number of the first commit that the winner could make.
     let firstSeq: Int
   }
 
   let id: Int
+  /// The name by which nodes recognize this journal. Copies of the data have the same identity.
   let identity: String
   /// The token of the last elected coordinator; nil if it has resigned.
   let token: String?
   /// The number of the last commit.
   let seq: Int
+  /// Whether the lease has not expired yet.
   let isLeased: Bool
   /// The URL of the last elected coordinator.
   let address: String?
+  /// The total time that coordinators have run with this journal, in milliseconds.
   let workedTime: Int64
   /// Identifies the key that encrypts the secrets.
   let keyID: String?
-  /// How often the database was found to have lost acknowledged commits.
+  /// How many times the database was found to have lost acknowledged commits.
   var losses = 0
-  /// Whether no coordinator has paused the batches since the last such loss.
+  /// Whether the batches have yet to be paused in response to the last such loss.
   var hasUnhandledLoss = false
-  /// Tells clients which coordinators share idempotency keys. Two imports of one directory have the same identity.
+  /// Lets clients recognize coordinators that share idempotency keys. `identity` cannot serve that purpose, because two
+  /// imports of one directory have the same identity.
   var groupID = ""
-  /// Changes with every renewal of the lease.
+  /// The lease's expiry time as text. It changes with every renewal.
   var expiry = ""
+  /// The state of the elected coordinator's offer to hand over its lease, if there is one.
   var offer: LeaseOffer?
   /// Oldest first.
   let elections: [Election]
@@ -71,5 +78,6 @@ extension JournalHead {
       || identity == other.identity && seq >= other.seq && author(of: other.seq) == other.author(of: other.seq)
   }
 
+  /// Whether the journal has every commit of a coordinator's local copy, as far as its position shows.
   func contains(_ cache: CachePosition?) -> Bool { cache?.standing(at: self) != .diverged }
 }

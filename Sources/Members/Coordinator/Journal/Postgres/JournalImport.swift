@@ -4,14 +4,14 @@ package import Flags
 package import Loop
 import Postgres
 
-/// Copies a data directory into PostgreSQL.
+/// Copies a file-based journal (a data directory) into PostgreSQL.
 ///
-/// The copy is made under a name that no coordinator can use, and renamed at the end: an interrupted import leaves
-/// nothing that would be served, and is simply repeated.
+/// The copy is made under a name that no coordinator can use, and is renamed at the end. An interrupted import
+/// therefore leaves nothing that would be served, and can simply be repeated.
 package enum JournalImport {
-  /// Call it on `loop`, which it blocks while it reads files.
+  /// Runs the import. Must be called on `loop`, and blocks the loop while it reads files.
   ///
-  /// - Parameter onWait: gets the reason why it waits for the database.
+  /// - Parameter onWait: called with the reason if the import has to wait for the database.
   package static func run(
     directory: String, into options: DatabaseOptions, on loop: EventLoop, onWait: (String) -> Void = { _ in }
   ) async throws(StartError) -> (batches: Int, pools: Int, bytes: Int) {
@@ -71,7 +71,7 @@ package enum JournalImport {
     return bytes
   }
 
-  /// An SQL condition on `ignareo_journals`.
+  /// An SQL condition on `ignareo_journals`: the journal has an active coordinator or any data.
   private static let isInUse =
     "(expires > clock_timestamp() OR EXISTS (SELECT FROM ignareo_changes WHERE journal = id))"
 
@@ -87,7 +87,7 @@ package enum JournalImport {
 }
 
 extension StartError {
-  /// The cause of a failure of the database or of a journal's files.
+  /// Wraps an error from the database or from a journal's files.
   init(journal error: any Error) {
     switch error {
     case let error as StartError: self = error

@@ -14,7 +14,7 @@ struct JournalKey: Sendable {
 
   init(material: [UInt8]) { bytes = Digest.rawSHA256(material) }
 
-  /// - Throws: a usage error, which never holds the key.
+  /// - Throws: a usage error, whose text never contains the key.
   init(file path: String, flag: String) throws(UsageError) {
     var material: [UInt8]
     do { material = try File.contents(at: path, limit: 4 << 10) } catch {
@@ -31,16 +31,16 @@ struct JournalKey: Sendable {
     self.init(material: material)
   }
 
-  /// Tells keys apart without revealing them.
+  /// A fingerprint that distinguishes keys without revealing them.
   var id: String { Base64.encode(Array(Digest.rawSHA256(bytes).prefix(9))) }
 
-  /// The nonce, the ciphertext and the tag.
+  /// Returns the nonce, the ciphertext and the tag, concatenated.
   func encrypt(_ plain: [UInt8], for batch: UUIDv7) -> [UInt8] {
     let nonce = (0..<Self.nonceBytes).map { _ in UInt8.random(in: .min ... .max) }
     return nonce + AESGCM.seal(plain, key: bytes, nonce: nonce[...], associated: Array(batch.text.utf8))
   }
 
-  /// Nil for the output of another key or batch.
+  /// Returns nil if the data was encrypted with another key or for another batch.
   func decrypt(_ encrypted: ArraySlice<UInt8>, for batch: UUIDv7) -> [UInt8]? {
     guard encrypted.count >= Self.nonceBytes else { return nil }
     return AESGCM.open(

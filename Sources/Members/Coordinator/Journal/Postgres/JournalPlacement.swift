@@ -1,9 +1,9 @@
 import Postgres
 
-/// Makes a new journal go to the right host and into the schema that the operator has named, and checks that none is
-/// left behind in another schema.
+/// Ensures that a new journal is created on the right database host, and in the schema that the operator has
+/// configured. Fails if a journal with the same name already exists in another schema.
 enum JournalPlacement {
-  /// Call it before creating tables or the journal.
+  /// Must be called before the tables or the journal are created.
   static func prepare(_ database: JournalDatabase) async throws(PostgresError) {
     if let wanted = database.url.searchPath {
       let actual = try await database.run(PostgresStatement("SHOW search_path")).first?.text(0) ?? ""
@@ -13,14 +13,14 @@ enum JournalPlacement {
     }
     guard try await schema(of: database, in: "ignareo_journals") == nil else { return }
     await database.hosts.preferPromotedHost()
-    // Released coordinators ignore PGOPTIONS, so their journal is on the role's default search path.
+    // Older releases ignore PGOPTIONS, so a journal that they created is on the role's default search path.
     var url = database.url
     url.options = nil
     let plain = try JournalDatabase(url, name: database.name, on: database.loop)
     defer { plain.close() }
     for table in ["ignareo_journals", "public.ignareo_journals"] {
       guard let schema = try await schema(of: plain, in: table) else { continue }
-      // Another coordinator of the group may have created it just now.
+      // Another coordinator may have just created the journal in the configured schema.
       guard try await self.schema(of: database, in: "ignareo_journals") == nil else { return }
       throw .journal(
         "the journal '\(database.name)' exists in the schema \(schema), but search_path leads elsewhere. To keep it, "
@@ -29,10 +29,11 @@ enum JournalPlacement {
     }
   }
 
-  /// A pooler may quote the names.
+  /// Normalizes a search path for comparison, because a connection pooler may quote the names.
   private static func schemas(in path: String) -> String { path.filter { !"\" ".contains($0) } }
 
-  /// Nil unless the table exists, is readable, and has the journal.
+  /// The name of the schema that contains `table`. Returns nil unless the table exists, is readable, and has a row for
+  /// this journal.
   private static func schema(of database: JournalDatabase, in table: String) async throws(PostgresError) -> String? {
     let query = PostgresStatement(
       "SELECT relnamespace::regnamespace::text FROM \(table) j JOIN pg_class c ON c.oid = j.tableoid WHERE name = $1",

@@ -1,13 +1,14 @@
 import Postgres
 
-/// The tables, and their version.
+/// The PostgreSQL tables that store journals, and their migrations.
 enum JournalSchema {
   static var version: Int { migrations.count }
 
-  /// Element N takes the tables from version N to N + 1. Never edit a released one.
+  /// Element N migrates the tables from version N to N + 1. Never edit a migration that has been released.
   private static let migrations = [
     [
-      // One row for each group of coordinators. Every commit updates it, which is the fence.
+      // One row for each journal. Every commit updates the row only if `token` is still that of the committing
+      // coordinator, which fences off coordinators that have been replaced.
       """
       CREATE TABLE ignareo_journals (
         id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL UNIQUE, identity text NOT NULL,
@@ -31,7 +32,7 @@ enum JournalSchema {
       "ALTER TABLE ignareo_changes ALTER bytes SET STORAGE EXTERNAL",
       "CREATE INDEX ON ignareo_changes (journal, owner, kind, seq, part)",
       "CREATE INDEX ON ignareo_changes (journal, seq) WHERE kind = 'drop'",
-      // Drops whose rows are still to be deleted.
+      // Drops (deletions of a batch or pool) whose rows have yet to be removed from `ignareo_changes`.
       """
       CREATE TABLE ignareo_garbage (
         journal integer NOT NULL REFERENCES ignareo_journals ON DELETE CASCADE, seq bigint NOT NULL,
@@ -42,24 +43,26 @@ enum JournalSchema {
         journal integer NOT NULL REFERENCES ignareo_journals ON DELETE CASCADE, batch uuid NOT NULL,
         encrypted bytea NOT NULL, PRIMARY KEY (journal, batch))
       """,
-      // Disk space for recording a drop in a full database. A refill that fails still keeps the pages that it got,
-      // unless a vacuum returns them. The type needs no TOAST index, for which TRUNCATE would need space.
+      // Filler that reserves disk space, so that a drop can be recorded in a full database. A failed refill keeps the
+      // pages that it has allocated unless a vacuum truncates them, so that truncation is disabled. The type `name`
+      // needs no TOAST index, which TRUNCATE would need free space to recreate.
       "CREATE TABLE ignareo_reserve (filler name) WITH (fillfactor = 10, vacuum_truncate = false)",
       fillReserve.sql,
     ]
   ]
 
-  /// About 1 MiB.
+  /// Fills `ignareo_reserve` with about 1 MiB, if it is empty.
   static let fillReserve = PostgresStatement(
     "INSERT INTO ignareo_reserve SELECT '' FROM generate_series(1, 1024) WHERE NOT EXISTS (SELECT FROM ignareo_reserve)"
   )
   static let releaseReserve = PostgresStatement("TRUNCATE ignareo_reserve")
 
-  /// Has one row with a boolean.
+  /// Returns one row with a boolean: whether the tables exist.
   static let exists = PostgresStatement("SELECT to_regclass('ignareo_schema') IS NOT NULL")
   static let storedVersion = PostgresStatement("SELECT max(version) FROM ignareo_schema")
 
-  /// One transaction. If two coordinators race, the loser's fails and changes nothing.
+  /// The statements that migrate from version `stored`, to be run as one transaction. If two coordinators race, the
+  /// loser's transaction fails and changes nothing.
   static func migration(from stored: Int) -> [PostgresStatement] {
     let sql =
       ["CREATE TABLE IF NOT EXISTS ignareo_schema (version integer PRIMARY KEY)"]

@@ -1,14 +1,16 @@
 import Clockwork
 import Postgres
 
-/// An active coordinator that reaches no node offers its lease, and a standby that reaches one accepts. They agree
-/// through the database, which may be all that they still share.
+/// A step in the voluntary handover of the lease that makes a coordinator the active one. An active coordinator that
+/// can reach no node offers its lease, and a standby that can reach a node accepts. They communicate through the
+/// database, which may be the only thing that both can still reach.
 ///
-/// Each step is a timestamp in the stored term, where released coordinators ignore it. It lapses unless it is repeated.
+/// Each step is stored as a timestamp in the JSON of the `term` column of `ignareo_elections`, where older releases
+/// ignore it. A step expires unless it is repeated.
 enum LeaseOffer: String {
   case offered, accepted
 
-  /// An SQL expression on `ignareo_elections`: the latest step, or NULL.
+  /// An SQL expression on `ignareo_elections` that yields the latest unexpired step, or NULL.
   static let state =
     "CASE WHEN \(accepted.isRecent) THEN '\(accepted)' WHEN \(offered.isRecent) THEN '\(offered)' END"
 
@@ -17,7 +19,8 @@ enum LeaseOffer: String {
     return "(term::jsonb ->> '\(self)_at')::timestamptz > clock_timestamp() - \(lifetime)"
   }
 
-  /// Records this step for an owner's lease. The result is the new `state`.
+  /// Records this step for the active coordinator, identified by its election token. The statement returns the new
+  /// `state`.
   func statement(journal name: String, owner token: String) -> PostgresStatement {
     PostgresStatement(
       """

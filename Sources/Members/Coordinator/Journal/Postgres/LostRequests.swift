@@ -4,11 +4,13 @@ import Digests
 import JSON
 import Loop
 
-/// Finds the keyed requests that a cache has and the database lacks, and encodes each key like that of a deleted batch.
-/// Released coordinators therefore refuse a lost submission too.
+/// Finds the requests with an idempotency key that the database has lost in a failover, but that this coordinator's
+/// local copy of the journal still has. Their tasks may have run, so a repeat of such a request must be rejected.
+///
+/// Each key is encoded as the record of a deleted batch, so that older releases also reject a repeated submission.
 struct LostRequests: Sendable {
   private struct Request {
-    /// The batch or pool.
+    /// The ID of the batch or pool (a collection of input items) that the request created or added to.
     let owner: UUIDv7
     let key: ScopedKey
     let digest: BatchManifest.Digest
@@ -18,7 +20,7 @@ struct LostRequests: Sendable {
   /// The lengths of the logs in the database.
   private let stored: [LogID: Int]
 
-  /// The records that the database does not have yet, in groups that each fit into a commit.
+  /// Returns the records of lost keys that the database does not have yet, in groups that each fit into a commit.
   static func records(
     in folder: JournalFolder, missingFrom database: JournalDatabase, at head: JournalHead, on loop: EventLoop
   ) async throws -> [[FencedCommit.Operation]] {
@@ -42,7 +44,7 @@ struct LostRequests: Sendable {
 
   private func requests(of owner: UUIDv7) throws -> [Request] {
     guard stored[LogID(owner, .ended)] == 0 else { return [] }
-    // Retention may have deleted its tasks already.
+    // Read the manifest from the `ended` log, because retention may already have deleted the batch's task log.
     if stored[LogID(owner, .tasks)] == 0, let ended = try folder.readEnded(owner) {
       return submission(ended.batch.manifest)
     }
@@ -79,7 +81,8 @@ struct LostRequests: Sendable {
     return found
   }
 
-  /// Skips a log that has lost nothing.
+  /// Passes each record of the local log to `body`, along with whether the database has lost it. Skips a log that the
+  /// database has in full.
   private func scan(_ log: LogID, _ body: (JournalRecord, _ isLost: Bool) -> Void) throws {
     guard let length = stored[log], try folder.byteCount(of: log) ?? 0 > length else { return }
     _ = try folder.scan(log) { offset, payload in
@@ -88,7 +91,8 @@ struct LostRequests: Sendable {
     }
   }
 
-  /// Every coordinator derives the same ID, so a key that several of them report is stored once.
+  /// Encodes a lost key as a deleted batch. Every coordinator derives the same batch ID, so a key that several
+  /// coordinators report is stored only once.
   private static func record(of request: Request, at head: JournalHead) -> JournalWrite {
     let hash = Digest.rawSHA256(Array("\(request.owner.text) \(request.key.owner ?? "") \(request.key.text)".utf8))
     let words = [hash.prefix(8), hash.suffix(8)].map { $0.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }

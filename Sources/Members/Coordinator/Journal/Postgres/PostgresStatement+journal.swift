@@ -1,9 +1,10 @@
 import Clockwork
 import Postgres
 
-/// Statements that the election and the commits share.
+/// Statements shared by the leader election and the commits of a journal in PostgreSQL. The elected coordinator (the
+/// owner) holds a lease, which is stored with its election token in the journal's row.
 extension PostgresStatement {
-  /// An SQL expression.
+  /// The duration of the lease, as an SQL expression.
   static let lease = "interval '\(Int(DatabaseLimits.lease.inMilliseconds)) milliseconds'"
 
   static let limitLockWait = PostgresStatement("SELECT set_config('lock_timeout', '1s', true)")
@@ -17,11 +18,11 @@ extension PostgresStatement {
 
   static let awaitReplica = PostgresStatement("SELECT \(synchronousCommit)")
 
-  /// Records that the database has lost commits, and deposes the owner: the next one pauses all batches. Several
-  /// coordinators may notice the same loss, which counts once. No election follows for the length of a lease, in which
-  /// they store the lost idempotency keys.
+  /// Records that the database has lost commits, and revokes the owner's token. The next owner pauses all batches. A
+  /// loss counts once, even if several coordinators report it. No election can happen for the duration of one lease,
+  /// which gives the coordinators time to store the lost idempotency keys.
   ///
-  /// - Parameter known: the count of losses that the lost commits knew.
+  /// - Parameter known: the journal's loss count at the time of the lost commits.
   static func reportLoss(of journal: Int, after known: Int) -> PostgresStatement {
     PostgresStatement(
       """
@@ -33,8 +34,8 @@ extension PostgresStatement {
   /// Ends the session that holds the lock on a journal's row, if the lease has expired or is the caller's own. A client
   /// that is frozen or cut off in the middle of a transaction holds that lock past every server-side timeout.
   ///
-  /// A session that waits for a table lock or the replica is spared: it continues by itself, and ending the latter
-  /// would make a commit visible that the replica lacks.
+  /// A session that waits for a table lock or for the replica is spared, because it continues by itself. Ending a wait
+  /// for the replica would also expose a commit that the replica lacks.
   static func evictLockHolder(of name: String, token: String) -> PostgresStatement {
     PostgresStatement(
       """
@@ -46,15 +47,15 @@ extension PostgresStatement {
 }
 
 extension PostgresValue {
-  /// - Parameter elements: none may need quoting.
+  /// - Parameter elements: values that need no quoting in an array literal.
   static func array(_ elements: [some CustomStringConvertible]) -> PostgresValue {
     .text("{\(elements.map(\.description).joined(separator: ","))}")
   }
 }
 
 extension PostgresError {
-  /// An error that the journal has found itself, and that no retry fixes. Class 55 is "object not in prerequisite
-  /// state".
+  /// An error that the journal code detects itself, and that no retry fixes. SQLSTATE class 55 is "object not in
+  /// prerequisite state".
   static func journal(_ message: String) -> PostgresError { PostgresError(sqlState: "55000", message: message) }
 
   static func newerSchema(_ version: Int) -> PostgresError {
@@ -69,7 +70,7 @@ extension PostgresError {
   var isPermissionDenied: Bool { sqlState == "42501" }
   var isDiskFull: Bool { sqlState == "53100" }
 
-  /// The host is unreachable, read-only or shutting down, so that another one may have replaced it.
+  /// Whether the host is unreachable, read-only or shutting down, in which case another host may have replaced it.
   var isHostFailure: Bool {
     !isAuthenticationFailure && sqlState.map { isReadOnly || $0.hasPrefix("08") || $0.hasPrefix("57P") } ?? true
   }
@@ -80,7 +81,7 @@ extension PostgresError {
       ?? !isAuthenticationFailure
   }
 
-  /// The message, with the fix where the server's own does not suggest one.
+  /// The error message, plus a remedy if the server's text does not suggest one.
   var advice: String {
     switch sqlState {
     case "42501": "\(message) (it needs CREATE on its schema, and all privileges on the tables named ignareo_*)"

@@ -3,15 +3,16 @@ import Clockwork
 import Loop
 import Postgres
 
-/// Stores logs in PostgreSQL, for as long as this coordinator holds the lease. A change is durable when the database
-/// has it, and is reported once the cache has it too.
+/// Stores the journal's logs in PostgreSQL while this coordinator is the active one. A change is durable once the
+/// database has committed it. Its completion is called once the change is also in the cache, the local copy of the logs
+/// that serves all reads.
 ///
 /// Guarded by: the loop's thread.
 final class PostgresStore: JournalStore, @unchecked Sendable {
   private struct Committed {
     let seq: Int
     let changes: [JournalChange]
-    /// Gets nil, or why the changes will never be readable.
+    /// Called with nil on success, or with the reason why the changes will never be readable.
     let completion: (JournalTrouble?) -> Void
   }
 
@@ -19,7 +20,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   var groupBytes: Int { writer.groupBytes }
   var trouble: JournalTrouble? { writer.trouble.map { .failing($0) } ?? cacheTrouble }
   var onTrouble: () -> Void = {}
-  /// Since when the cache's disk has been full, failing or busy with one write; nil while it keeps up.
+  /// The time since which the cache's disk has been full, failing or busy with one write; nil while the disk keeps up.
   var cacheStalledSince: Instant? { fullSince ?? applyingSince }
 
   private let writer: FencedWriter
@@ -33,11 +34,11 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   private var fullSince: Instant?
   private var cacheTrouble: JournalTrouble?
 
-  /// - Parameter cache: has every commit so far.
+  /// - Parameter cache: must already contain every commit.
   init(_ writer: FencedWriter, _ cache: JournalCache, _ collector: GarbageCollector, on loop: EventLoop) {
     (self.writer, self.cache, self.collector, self.loop) = (writer, cache, collector, loop)
     writer.onTrouble = { [weak self] in self?.onTrouble() }
-    // The previous owner may have left some.
+    // The previous active coordinator may have left rows of deleted batches.
     collector.collect()
   }
 
@@ -45,7 +46,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     let finish = { (failure: JournalTrouble?) in then(group.map { _ in failure }) }
     guard cache.freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.byteCount }) else {
       fullSince = fullSince ?? loop.now
-      // An empty request measures the free space again.
+      // The cache's disk is full. Commit an empty request, because applying it measures the free space again.
       return commit([], mayFail: true) { finish($0 ?? .full) }
     }
     fullSince = nil
@@ -64,12 +65,13 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     }
   }
 
+  /// Saves the total time that coordinators have run with this journal, in milliseconds.
   func keep(workedTime: Int64) {
     writer.workedTime = workedTime
     if writer.isOpen { cache.keep(workedTime: workedTime) }
   }
 
-  /// Waits for the database: resign to end that wait.
+  /// Calls `then` after all pending commits. If the database does not respond, `FencedWriter.resign` ends the wait.
   func close(_ then: @escaping () -> Void) {
     collector.close()
     writer.onTrouble = {}
@@ -84,7 +86,8 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
       case .failure(let failure): completion(.failing(failure.text))
       case .success(let seq):
         unapplied.append(Committed(seq: seq, changes: changes, completion: completion))
-        // After the other requests of the same commit: the cache's position covers whole commits.
+        // Defer until the other requests of this commit are appended, because the cache's position must cover entire
+        // commits.
         loop.execute { [self] in if !isApplying { apply() } }
       }
     }
@@ -94,7 +97,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     isApplying = false
     guard let last = unapplied.last else { return }
     guard writer.isOpen, var position = cache.position else {
-      // The cache belongs to the standby now, which reads these commits from the database.
+      // This coordinator is a standby again, and will replay these commits from the database.
       for commit in exchange(&unapplied, with: []) { commit.completion(trouble ?? .failing("the cache is invalid")) }
       return
     }

@@ -2,29 +2,31 @@ import Batch
 import Clockwork
 import Loop
 
-/// Parses the running batches in a standby's cache while it follows, so that the time of a takeover does not grow with
-/// their size. It is only a head start: a batch that it gives up on is read from its beginning at the takeover.
+/// Parses the logs of running batches in a standby coordinator's cache (its local copy of the journal) as changes
+/// arrive, so that failover time does not grow with batch size. This is only an optimization. If the scan of a batch is
+/// abandoned, the batch is read from the beginning at failover.
 ///
 /// Guarded by: `thread`.
 final class ReadAhead: @unchecked Sendable {
-  /// The cache may be longer already, but it may also be rewritten there.
+  /// The lengths up to which a batch's logs may be read. The files may already be longer, but bytes past these lengths
+  /// may still be overwritten.
   private struct Lengths {
     var tasks = 0
     var results = 0
   }
 
-  /// Notes wait for at most one step.
+  /// The maximum number of bytes read in one step, which bounds how long `note` waits for the thread.
   private static let stepBytes = 4 << 20
 
   private let folder: JournalFolder
   private let thread: BackgroundThread
   private var lengths: [UUIDv7: Lengths] = [:]
   private var scans: [UUIDv7: BatchScan] = [:]
-  /// Batches whose scan may not have reached their lengths.
+  /// Batches whose scans may not have reached `lengths` yet.
   private var unread: Set<UUIDv7> = []
   private var isStepQueued = false
 
-  /// Nothing may change the cache until this returns. From then on, `note` must get every change.
+  /// The cache must not change until this initializer returns. After that, every change must be passed to `note`.
   init(_ folder: JournalFolder, on loop: EventLoop) async throws(LoopError) {
     (self.folder, thread) = (folder, try BackgroundThread("cache-read"))
     await thread.run(on: loop) { [self] in
@@ -40,9 +42,9 @@ final class ReadAhead: @unchecked Sendable {
     }
   }
 
-  /// - Parameter changes: the cache has them.
+  /// - Parameter changes: changes that have already been applied to the cache.
   func note(_ changes: [JournalChange]) {
-    // Without their bytes, which would pile up while the thread is busy.
+    // Capture only offsets and lengths, because the bytes would pile up while the thread is busy.
     let notes = changes.map { (owner: $0.owner, write: $0.write.map { ($0.log.kind, $0.offset, $0.byteCount) }) }
     thread.run { [self] in
       for note in notes {
@@ -56,7 +58,7 @@ final class ReadAhead: @unchecked Sendable {
     }
   }
 
-  /// Reads the rest, and hands the scans over.
+  /// Reads all remaining bytes, and returns the scans.
   func finish(on loop: EventLoop) async -> [UUIDv7: BatchScan] {
     await thread.run(on: loop) { [self] in
       while !unread.isEmpty { step() }
@@ -93,7 +95,7 @@ final class ReadAhead: @unchecked Sendable {
   private func step() {
     guard let id = unread.first, let known = lengths[id] else { return }
     var scan = scans.removeValue(forKey: id) ?? BatchScan(noteLimit: CoordinatorLimits.attemptsNoted)
-    // Tasks first, because results refer to them.
+    // Read tasks first, because results refer to them.
     let readsTasks = scan.tasks.bytes < known.tasks
     let unreadBytes = readsTasks ? scan.tasks.bytes..<known.tasks : scan.results.bytes..<known.results
     let log = LogID(id, readsTasks ? .tasks : .results)
@@ -102,7 +104,7 @@ final class ReadAhead: @unchecked Sendable {
       if readsTasks { scan.takeTasks($0) } else { scan.takeResults($0) }
       return true
     }
-    // A log that is too short was just truncated or dropped, and the note of that follows.
+    // A log that is shorter than expected was just truncated or deleted, and `note` will report that change.
     guard range.isEmpty || reached == range.upperBound, scan.isExact else {
       unread.remove(id)
       if !scan.isExact { lengths[id] = nil }

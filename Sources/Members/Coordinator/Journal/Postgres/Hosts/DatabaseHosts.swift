@@ -3,11 +3,13 @@ import Loop
 import Net
 import Postgres
 
-/// Keeps all of a coordinator's connections on the database host that `HostChoice` selects.
+/// Keeps all of a coordinator's connections on one of the hosts in the PostgreSQL URL, which `HostChoice` selects. A
+/// survey reads the journal's state from every host, so that the hosts can be compared. A host's timeline is a number
+/// that PostgreSQL increases when it promotes a replica.
 ///
 /// Guarded by: the loop's thread.
 final class DatabaseHosts: @unchecked Sendable {
-  /// Nil before the first selection, and for a URL with one host.
+  /// The selected host. Nil before the first selection, and for a URL with one host.
   private(set) var current: PostgresURL.Host?
   /// The other writable hosts.
   private(set) var conflicts: [PostgresURL.Host: HostChoice.Conflict] = [:]
@@ -15,9 +17,9 @@ final class DatabaseHosts: @unchecked Sendable {
   private let url: PostgresURL
   private let journal: String
   private let loop: EventLoop
-  /// Empty if there is nothing to choose.
+  /// One client for each host. Empty if the URL has only one host.
   private var surveyClients: [PostgresURL.Host: PostgresClient] = [:]
-  /// Used until the first selection.
+  /// The host with the newest timeline. It is used until the first selection.
   private var promoted: PostgresURL.Host?
   private var cache: JournalCache?
   private var log = Log.silent
@@ -29,14 +31,15 @@ final class DatabaseHosts: @unchecked Sendable {
     for host in hosts { surveyClients[host] = try PostgresClient(url.restricted(to: host), on: loop) }
   }
 
-  /// The caller closes it.
+  /// Creates a client that connects to the selected host. The caller must close it.
   func makeClient() throws(PostgresError) -> PostgresClient {
     let client = try PostgresClient(url, on: loop)
     client.pinnedHost = { [weak self] in self?.current ?? self?.promoted }
     return client
   }
 
-  /// From now on, selections protect the commits in the cache, and conflicts are reported.
+  /// Makes later selections prefer hosts that have all the commits in `cache` (the local copy of the journal), and
+  /// starts logging other writable hosts.
   func protect(_ cache: JournalCache, log: Log) {
     (self.cache, self.log) = (cache, log)
     // An operator who lists one host has chosen it, whatever its timeline.
@@ -48,7 +51,8 @@ final class DatabaseHosts: @unchecked Sendable {
     for client in surveyClients.values { client.close() }
   }
 
-  /// A new journal has no history to compare, and must not go to a former primary.
+  /// Picks the host with the newest timeline. A new journal has no commits by which to compare hosts, and must not be
+  /// created on a former primary.
   func preferPromotedHost() async {
     var latest: Timeline?
     for host in url.hosts {
@@ -58,7 +62,7 @@ final class DatabaseHosts: @unchecked Sendable {
     }
   }
 
-  /// Compares the hosts, and moves to the right one. After a failure, the caller must not write.
+  /// Compares the hosts, and switches to the best one. After a failure, the caller must not write.
   func select(_ completion: @escaping (PostgresError?) -> Void) {
     guard !surveyClients.isEmpty else { return completion(nil) }
     let position = cache?.latest
@@ -75,7 +79,8 @@ final class DatabaseHosts: @unchecked Sendable {
   }
 
   private func move(after outcomes: HostSurvey.Outcomes, _ position: CachePosition?) -> PostgresError? {
-    // A locked table or a refused password is no reason to leave. The caller's own request reports it.
+    // A locked table or a rejected password is not a reason to switch hosts. The caller's own request reports that
+    // error.
     if let current, case .failure(let error)? = outcomes[current], !error.isHostFailure { return nil }
     guard let choice = choice(among: outcomes) else {
       return PostgresError(
@@ -91,7 +96,8 @@ final class DatabaseHosts: @unchecked Sendable {
     } catch {
       if case .diverged(let first, let second) = error {
         conflicts = [first.host: .diverged]
-        // The refusal must outlast an outage of the promoted host.
+        // Remember the promoted host's timeline, so that the former primary is still rejected while the promoted host
+        // is down.
         if second.wasPromoted(after: first), current != first.host { cache?.timeline = second.timeline }
       }
       return .journal(error.text)
@@ -102,7 +108,8 @@ final class DatabaseHosts: @unchecked Sendable {
     HostChoice(among: url.hosts.compactMap { try? outcomes[$0]?.get() }, current: current)
   }
 
-  /// A review never moves, because one slow response must not take a working group off its database.
+  /// Schedules the periodic check for other writable hosts. The check never switches hosts, because one slow response
+  /// must not move working coordinators off their database.
   private func scheduleReview() {
     reviewTimer = loop.schedule(after: DatabaseLimits.hostReview) { [weak self] in
       guard let self else { return }

@@ -1,7 +1,10 @@
 import Postgres
 
-/// Decides which writable database host a coordinator uses. There are several if an old primary has started again
-/// after its replica was promoted.
+/// Decides which writable database host a coordinator uses. There are several if an old primary has started again after
+/// its replica was promoted.
+///
+/// Hosts are compared by their PostgreSQL timelines and by each one's `head`: the journal's row, which shows its last
+/// commit and whether an active coordinator holds the lease there.
 struct HostChoice {
   /// How the journal on another writable host relates to the one in use.
   enum Conflict: String, CaseIterable {
@@ -10,10 +13,10 @@ struct HostChoice {
     case diverged
   }
 
-  /// Any choice could abandon acknowledged commits, so an operator has to make it.
+  /// The reason why no host was chosen. Any choice could abandon acknowledged commits, so an operator must decide.
   enum Refusal: Error {
     case onlyFormerPrimary(PostgresURL.Host)
-    /// If one of them has replaced the other, it is the second.
+    /// Each host has commits that the other lacks. If one was promoted to replace the other, it is the second value.
     case diverged(HostReport, HostReport)
   }
 
@@ -31,14 +34,15 @@ struct HostChoice {
   }
 
   /// - Parameters:
-  ///   - cache: this coordinator's position before the hosts were queried.
-  ///   - timeline: of the host that it used last, also in an earlier process.
+  ///   - cache: the position of this coordinator's local copy of the journal, before the hosts were queried.
+  ///   - timeline: the timeline of the host that this coordinator used last, possibly before a restart.
   func decide(cache: CachePosition?, timeline: Timeline?) throws(Refusal) -> HostReport {
     if let timeline, servers.allSatisfy({ timeline.succeeds($0.timeline) }) {
       throw .onlyFormerPrimary(servers[0].host)
     }
     var best = servers.preferring { $0.head.contains(cache) }
-    // A working group stays, even if a trial on a copy has extended the history there.
+    // Stay on the current host while it has an active coordinator, even if a test run on a copy of the database has
+    // added commits to that copy.
     best = best.preferring { $0.host == current && $0.head.isLeased }
     best = best.preferring { report in best.allSatisfy { report.head.contains($0.head) } }
     best = best.preferring(\.head.isLeased)
@@ -49,7 +53,7 @@ struct HostChoice {
       best = [best[0]]
     }
     let chosen = best.preferring { report in !best.contains { $0.wasPromoted(after: report) } }[0]
-    // A coordinator that has missed the failover must not start a second group on the old primary.
+    // A coordinator that has missed the database failover must not become a second active one on the old primary.
     let successor = servers.first { $0.wasPromoted(after: chosen) && !chosen.head.contains($0.head) }
     if let successor, chosen.host != current || successor.head.isLeased && !chosen.head.isLeased {
       throw .diverged(chosen, successor)
@@ -61,7 +65,7 @@ struct HostChoice {
     servers.contains { own in own.host == host && servers.contains { $0.wasPromoted(after: own) } }
   }
 
-  /// Nil if `host` has not responded.
+  /// How each other host relates to `host`; nil if `host` has not responded.
   func conflicts(with host: PostgresURL.Host) -> [PostgresURL.Host: Conflict]? {
     guard let own = servers.first(where: { $0.host == host }) else { return nil }
     return servers.filter { $0.host != host }.reduce(into: [:]) {

@@ -1,8 +1,9 @@
 import Postgres
 
-/// The journal on one writable database host.
+/// The state of one writable database host: the journal's row there (`head`), and the identity of the server.
 struct HostReport {
-  /// Fails on services that hide the write-ahead log. Their hosts are compared by their journals alone.
+  /// Reads the server's start time and timeline. The query fails on managed services that hide the write-ahead log, so
+  /// their hosts are compared by their journals alone.
   static let serverQuery = PostgresStatement(
     """
     SELECT pg_postmaster_start_time()::text, system_identifier || ' ' || left(pg_walfile_name(pg_current_wal_lsn()), 8)
@@ -11,14 +12,14 @@ struct HostReport {
 
   let host: PostgresURL.Host
   let head: JournalHead
-  /// Equal for two addresses or poolers of one server.
+  /// The server's start time, used to recognize two addresses or poolers that lead to the same server.
   var startTime: String?
   var timeline: Timeline?
 
   func wasPromoted(after other: HostReport) -> Bool { timeline?.succeeds(other.timeline) ?? false }
 }
 
-/// PostgreSQL begins a new timeline whenever a replica is promoted.
+/// A PostgreSQL timeline. PostgreSQL begins a new one, with a higher number, whenever a replica is promoted.
 struct Timeline: Sendable, Equatable {
   /// The system identifier, which a server shares with its physical replicas.
   private let system: Substring

@@ -3,13 +3,14 @@ import Loop
 import Net
 import Postgres
 
-/// Reads a journal's head from all database hosts in parallel. Its requests keep it alive.
+/// Reads a journal's row (its head) from all database hosts in parallel. The callbacks of pending requests retain this
+/// object, so the caller does not have to.
 ///
 /// Guarded by: the loop's thread.
 final class HostSurvey: @unchecked Sendable {
   typealias Outcomes = [PostgresURL.Host: Result<HostReport, PostgresError>]
 
-  /// A server can become read-only while its connections stay open.
+  /// A no-op write that fails on a read-only server. A server can become read-only while its connections stay open.
   private static let requireWritable = PostgresStatement("UPDATE ignareo_journals SET seq = seq WHERE false")
 
   private let clients: [PostgresURL.Host: PostgresClient]
@@ -19,8 +20,8 @@ final class HostSurvey: @unchecked Sendable {
   private var completion: ((Outcomes) -> Void)?
   private var outcomes: Outcomes = [:]
 
-  /// - Parameter suffices: after such a report, the other hosts get only `DatabaseLimits.surveyGrace`, so that a lost
-  ///   machine does not delay every takeover by a full timeout.
+  /// - Parameter suffices: returns whether a report is good enough to act on. The other hosts then have only
+  ///   `DatabaseLimits.surveyGrace` to respond, so that a dead host does not delay every failover by a full timeout.
   init(
     _ clients: [PostgresURL.Host: PostgresClient], journal: String, on loop: EventLoop,
     suffices: @escaping (HostReport) -> Bool, completion: @escaping (Outcomes) -> Void
