@@ -1,7 +1,8 @@
 import JSON
 import Messages
 
-/// What the latest few texts of one argument compiled to.
+/// Caches the compiled values of one `http` argument, keyed by its JSON text. It keeps the few most recently compiled
+/// texts.
 struct CompileCache<Value> {
   private static var capacity: Int { 8 }
   private static var longestText: Int { 512 << 10 }

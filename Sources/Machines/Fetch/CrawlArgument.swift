@@ -6,9 +6,9 @@ import Pattern
 
 /// The argument `crawl` of `http`.
 package enum CrawlArgument: Sendable {
-  /// What the user submits: it reads robots.txt, and adds the start URLs.
+  /// The task that the user submits. It reads robots.txt, and adds the start URLs as child tasks.
   indirect case seed(Seed)
-  /// What the crawl adds.
+  /// A child task that the crawl has added, such as a page.
   indirect case step(CrawlStep, CrawlURL)
 
   package struct Seed: Sendable {
@@ -16,7 +16,7 @@ package enum CrawlArgument: Sendable {
     package var starts: [CrawlURL]
     package var options = CrawlOptions()
 
-    /// Those of the start URLs first.
+    /// The origins in the crawl's scope, beginning with those of the start URLs.
     package var origins: [String] {
       var seen: Set<String> = []
       return (starts + options.within).map(\.origin).filter { seen.insert($0).inserted }
@@ -26,7 +26,7 @@ package enum CrawlArgument: Sendable {
   /// The crawler's name in robots.txt.
   package static let agent = "ignareo"
   package static let userAgent = "\(agent)/\(Release.version) (crawler)"
-  /// The members that a crawl adds to a value.
+  /// The members that a crawl adds to a result's value.
   package static let fieldNames = ["content_type", "location", "truncated", "crawl"]
   static let schema =
     #"{"type":["object","array","null"],"additionalProperties":false,"properties":{"more_urls":\#(texts),"#
@@ -101,7 +101,8 @@ package enum CrawlArgument: Sendable {
     guard seed.starts.count == 1, !seed.options.checksLinks else {
       throw argument.invalid("cannot have more_urls or check_links with separate_sites")
     }
-    // All rows belong to one crawl, also after a rerun has changed its options.
+    // With `separate_sites`, each input row has its own seed. A fixed id puts them all in one crawl, even after a rerun
+    // has changed the options.
     seed.id = 0
     seed.options.paths = try prefixes.map { prefix throws(ArgumentError) in
       let path = try prefix.string()

@@ -2,15 +2,17 @@ import Crawl
 package import JSON
 import Messages
 
-/// Separates the options that may change while a crawl is unfinished from those that define it.
+/// Splits a crawl's options into the filters, which a rerun may change while the crawl is unfinished, and the options
+/// that define the crawl.
 package struct CrawlFilters {
   private static let names = ["within", "exclude", "depth", "max_pages", "check_external"]
-  /// Its size may change, but a crawl that began without it has not counted the pages of each site.
+  /// A rerun may change this option's value but not add the option, because a crawl that began without it has not
+  /// counted the pages of each site.
   private static let siteQuota = "max_pages_per_site"
 
-  /// The members to replace in the batch's context.
+  /// The filters, as members to replace in the batch's context (data that all of its tasks share).
   package let context: JSONValue
-  /// Includes the origins, because only the first task reads their robots.txt.
+  /// The options that define the crawl. They include the origins, because only the first task reads their robots.txt.
   package let rest: JSONValue
 
   /// Nil unless these `http` arguments start a crawl.
@@ -27,7 +29,7 @@ package struct CrawlFilters {
     }
     rest = .object { rest in
       crawl.forEachMember { key, value in
-        // `list_links` is a choice of output.
+        // `list_links` affects only the output.
         guard !Self.names.contains(key.string), key.string != "list_links" else { return }
         rest.member(key.string, key.string == Self.siteQuota ? .bool(true) : value)
       }

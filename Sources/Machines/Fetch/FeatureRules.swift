@@ -4,10 +4,12 @@ import JSON
 import Messages
 import Pagination
 
-/// How the arguments that read or save a body change a plan's defaults, and which combinations have no meaning.
+/// Applies the rules for combining `http` arguments such as `crawl`, `next` (pagination), `save` and `extract`. It
+/// adjusts the defaults of the `FetchPlan`, and rejects meaningless combinations.
 struct FeatureRules {
   let given: GivenArguments
   let url: Argument
+  /// The compiled `follow` argument, which selects the links that a crawl follows.
   let followed: LinkSelectors?
 
   func apply(to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
@@ -27,7 +29,8 @@ struct FeatureRules {
     if let next = given[.next] { try apply(next: next, to: &plan, urls) }
     if let save = given[.save] { try apply(save: save, to: &plan) }
     if plan.request.cache != nil, let cache = given[.cache] { try apply(cache: cache, to: &plan) }
-    // Part of a list is of no use, and 100,000 items may exceed the other defaults.
+    // Raise the body limit for `each`, because a truncated list is useless, and 100,000 items may exceed the other
+    // defaults.
     if plan.extraction?.hasItems == true { plan.request.maxBodyBytes = FetchLimits.bodyBytes }
     if let limit = try given[.maxBodyBytes]?.integer(in: 0...(plan.save == nil ? FetchLimits.bodyBytes : .max)) {
       plan.request.maxBodyBytes = min(limit, FetchLimits.bodyBytes)
@@ -35,7 +38,7 @@ struct FeatureRules {
     }
   }
 
-  /// For a body that is parsed instead of returned.
+  /// Applies the defaults for a body that is parsed instead of returned.
   private func applyPageDefaults(to plan: inout FetchPlan) {
     plan.request.maxBodyBytes = CrawlLimits.pageBytes
     if given[.want] == nil { plan.wants = .status }
@@ -112,7 +115,7 @@ struct FeatureRules {
       throw argument.invalid("cannot have sha256 with markdown, which changes the file")
     }
     try plan.extraction?.fields?.check(against: SaveArgument.fieldNames)
-    // A file has the server's exact bytes, and ranges count those.
+    // Disable compression, because a saved file must have the server's exact bytes, to which range requests refer.
     plan.request.headers.remove("accept-encoding")
     plan.request.headers.add("Accept-Encoding", "identity")
     plan.request.maxBodyBytes = max(plan.request.maxBodyBytes, CrawlLimits.pageBytes)

@@ -1,22 +1,25 @@
 package import JSON
 import Messages
 
-/// The arguments of `http`, and the one table that declares them.
+/// The arguments of an `http` task, and the table that declares them.
 ///
-/// A new argument needs a case and a row here, code in `FetchCompiler`, and a description in `Schemas`.
+/// A new argument needs a case and a row here, code in `FetchCompiler`, and a description in `Schemas`. A flow is a
+/// task with several steps, whose requests take most of these arguments.
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
   case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow, cookies, markdown, cache
 
-  /// Decides how a rerun treats a changed argument. Stored rows depend on it, so a role never changes.
+  /// Decides how the rerun of a job treats a changed argument. Digests stored on disk depend on it, so an argument's
+  /// role must never change.
   package enum Role: Sendable {
-    /// Part of a row's identity. `TaskParts` takes credentials and settings out of some, such as `headers`.
+    /// Part of the identity of a job's input row. `TaskParts` removes credentials and settings from some of these
+    /// arguments, such as `headers`.
     case request
     case credential
     /// A setting with a member of its own in `TaskAmendment`.
     case proxy
-    /// A setting that a rerun also passes on to added tasks, such as one that error messages advise.
+    /// A setting that a rerun also passes on to child tasks, such as one that error messages suggest as a fix.
     case remedy
     case setting
   }
@@ -24,15 +27,15 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
   package struct Traits: OptionSet, Sendable {
     /// Compiling the argument reads or changes the URL.
     static var dependsOnURL: Traits { Traits(rawValue: 1 << 0) }
-    /// A flow has steps for this.
+    /// Not allowed in a flow, which has its own steps for this purpose.
     static var notInFlows: Traits { Traits(rawValue: 1 << 1) }
-    /// Each request of a crawl would inherit the argument.
+    /// Not allowed in a crawl, because every request of the crawl would inherit the argument.
     static var notInCrawls: Traits { Traits(rawValue: 1 << 2) }
     /// The argument has no meaning with HEAD.
     static var readsBody: Traits { Traits(rawValue: 1 << 3) }
-    /// By default, the value has fields in place of the body.
+    /// By default, the result's value has extracted fields instead of the body.
     package static var parsesBody: Traits { Traits(rawValue: 1 << 4) }
-    /// A job leaves the parts of the value to the task.
+    /// The task decides which parts of the response its result has, so a job adds no default `want`.
     package static var choosesValue: Traits { Traits(rawValue: 1 << 5) }
     package static var addsTasks: Traits { Traits(rawValue: 1 << 6) }
 
@@ -46,7 +49,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     let name: String
     let role: Role
     let traits: Traits
-    /// Nil if every node knows the argument.
+    /// The feature that a node needs for the argument; nil if every node supports it.
     let feature: NodeFeature?
 
     init(_ argument: FetchArgument, _ name: String, _ role: Role, _ traits: Traits = [], needs: NodeFeature? = nil) {
@@ -54,7 +57,8 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     }
   }
 
-  /// In the order of the cases. As raw values, the names would make each comparison of cases one of strings.
+  /// One row for each case, in the same order. The names are not the enum's raw values, because comparing cases would
+  /// then compare strings.
   static let table = [
     Row(.url, "url", .request, .dependsOnURL),
     Row(.method, "method", .request),

@@ -4,7 +4,9 @@ import HTTP
 package import JSON
 package import Messages
 
-/// Validates `http` arguments and makes a `FetchPlan`. One compiler serves a batch, so shared parts compile once.
+/// Validates the arguments of an `http` task and compiles them into a `FetchPlan`, or those of a flow (a task with
+/// several steps) into a `FlowPlan`. One compiler serves a whole batch, so arguments that tasks share are compiled
+/// once.
 package final class FetchCompiler {
   private static let flowSelectorLimit = 1_000
 

@@ -2,7 +2,8 @@ import Flow
 package import JSON
 import Messages
 
-/// The task types that go through the fetch pipeline.
+/// The task types that send HTTP requests through the fetch pipeline: `http` sends one request, and `flow` runs several
+/// steps.
 package enum FetchKind: Sendable {
   case http, flow
 
@@ -12,7 +13,8 @@ package enum FetchKind: Sendable {
 
   package init?(task: JSONValue) { self.init(type: task["task"]?.string) }
 
-  /// The host of a task's first request, which `"key":"@host"` stands for. A task of any type may have `url`.
+  /// The host of a task's first request. A task with `"key":"@host"` is rate limited under this name. A task of any
+  /// type may have `url`.
   package static func host(type: String, args: JSONValue?) -> String? {
     let url = FetchKind(type: type) == .flow ? FlowOutline(args).firstURL : args?["url"]?.string
     return url.flatMap { URLDestination($0)?.name }

@@ -5,18 +5,21 @@ package import JSON
 import Messages
 import Substitution
 
-/// What a coordinator needs to know of an `http` or `flow` task. It takes one pass and validates nothing.
+/// The facts that a coordinator needs to schedule an `http` task or a `flow` (a task with several steps). They are read
+/// in one pass, without validation. A store is a named file location that a node declares.
 package struct FetchOutline {
-  /// That of the first request, as JSON.
+  /// The URL of the first request, as JSON.
   package private(set) var url: JSONValue?
   /// Whether all its methods are idempotent (RFC 9110, section 9.2.2).
   package private(set) var isRepeatable = true
-  /// A POST or PATCH may be paid for twice, and a download or an upload would be made twice.
+  /// Whether hedging (starting a second attempt while the first is slow) is forbidden. A POST or PATCH could be charged
+  /// twice, and a download or an upload would be made twice.
   package private(set) var forbidsHedging = false
-  /// The lowest `MessageVersion` of a node that can run it.
+  /// The lowest `MessageVersion` of a node that can run the task.
   package private(set) var version = 1
-  /// The stores that its node must have.
+  /// The stores that the task writes to, which its node must have.
   package private(set) var stores: [String] = []
+  /// The stores from which the task uploads files.
   package private(set) var readStores: [String] = []
 
   /// Nil for any other type.
@@ -39,7 +42,8 @@ package struct FetchOutline {
     }
   }
 
-  /// Whether the task is a page of a crawl, whose node needs `meta.referrer`. No node that refuses `meta` gets one.
+  /// Whether the task is a page of a crawl, whose node needs `meta.referrer`. Older nodes that reject `meta` never get
+  /// such a task.
   package static func readsMeta(_ args: JSONValue) -> Bool { args["crawl"].map(CrawlStep.revision) ?? .first != .first }
 
   private mutating func require(_ needed: Int) { version = max(version, needed) }

@@ -1,9 +1,10 @@
 import HTTP
 package import Pagination
 
-/// The compiled arguments of one `http` task, or of one request of a flow. `FetchCompiler` makes it.
+/// The compiled arguments of one `http` task, or of one request of a flow (a task with several steps). `FetchCompiler`
+/// makes it.
 package struct FetchPlan: Sendable {
-  /// The parts of a response that go into the value.
+  /// The parts of a response that go into the result's value, as listed in the `want` argument.
   package struct Wants: OptionSet, Sendable {
     /// In the order of their bits.
     static let names = ["status", "headers", "body", "json", "bytes", "timing", "html"]
@@ -13,7 +14,8 @@ package struct FetchPlan: Sendable {
     package static var json: Wants { Wants(rawValue: 1 << 3) }
     package static var bytes: Wants { Wants(rawValue: 1 << 4) }
     package static var timing: Wants { Wants(rawValue: 1 << 5) }
-    /// The body of a page that a crawl reads for its links. Unlike `body`, it downloads nothing else.
+    /// The body of a page that a crawl reads for its links. Unlike `body`, this does not cause other files to be
+    /// downloaded.
     package static var html: Wants { Wants(rawValue: 1 << 6) }
     package static var content: Wants { body.union(json) }
 
@@ -25,7 +27,7 @@ package struct FetchPlan: Sendable {
     package var showsBody: Bool { !isDisjoint(with: Self.body.union(.html)) }
   }
 
-  /// What turns a response into further tasks.
+  /// Creates child tasks from a response, by pagination or by following links.
   package indirect enum Follower: Sendable {
     case pages(Paginator)
     case links(CrawlArgument, LinkSelectors?, hasCredentials: Bool)

@@ -3,9 +3,10 @@ package import HTTP
 package import JSON
 package import Messages
 
-/// A flow's `overrides`: what flags such as `-H`, `--proxy` and `--save` do to its requests and added tasks.
+/// The `overrides` argument of a flow (a task with several steps). It applies flags such as `-H`, `--proxy` and
+/// `--save` to the flow's requests and child tasks.
 ///
-/// Credentials among the headers go only to the origins that the submitted flow requests. Added flows inherit those
+/// Credentials among the headers go only to the origins that the submitted flow requests. Child flows inherit that list
 /// as `origins`, because their own variables may come from a response.
 package final class FlowOverrides: Sendable {
   package static let name = "overrides"
@@ -30,15 +31,16 @@ package final class FlowOverrides: Sendable {
   /// Whether one of the flow's own requests is meant to be saved.
   package let expectsFile: Bool
   private let ignoredChecks: CheckSet
-  /// As written, with `origins`.
+  /// The overrides as written, plus `origins`. Child flows inherit this value.
   private let inherited: JSONValue
-  /// Without the flow's escapes.
+  /// The overrides with the flow's escaped `{{` unescaped.
   private let literal: JSONValue
   private let origins: [ParsedURL]
-  /// The pointers of the steps that a file name is for. Empty if a step has its own `save`: then only such steps save.
+  /// The JSON pointers of the flow's final requests, to which a file name in `save` applies. Empty if a step has its
+  /// own `save`, because then only such steps save.
   private let lastRequests: [String]
 
-  /// Nil if the flow has none.
+  /// Returns nil if the flow has no overrides.
   package init?(flow: JSONValue, _ plan: FlowPlan, _ compiler: FetchCompiler) throws(ArgumentError) {
     guard let written = flow[Self.name], !written.isNull else { return nil }
     let known = Self.arguments + ["origins"]
@@ -69,7 +71,8 @@ package final class FlowOverrides: Sendable {
 
   private static func origin(of url: String) -> String? { ParsedURL(String(url.prefix { $0 != "{" }))?.origin }
 
-  /// A file name is for the last request. A directory also gets every GET but a poll's.
+  /// Returns the request's arguments with the overrides applied. If `save` names a file, only the last request is
+  /// saved. If it names a directory, every GET outside a `poll` step is saved too.
   package func arguments(of request: FlowRequest, masks: [SecretMask], withheld: inout Withheld) -> JSONValue {
     let isLast = lastRequests.contains(request.place) && request.verb != "head"
     let isDownload = !lastRequests.isEmpty && request.verb == "get" && !request.isPoll
@@ -89,7 +92,7 @@ package final class FlowOverrides: Sendable {
     }
   }
 
-  /// `save` for any request but the last, which alone the checksum describes.
+  /// The `save` argument for any request but the last. It omits `sha256`, which applies only to the last request.
   private var directory: JSONValue? { save?.isDirectory == true ? literal["save"]?.setting("sha256", to: nil) : nil }
 
   private func applied(to original: JSONValue, save: JSONValue?, _ masks: [SecretMask], _ withheld: inout Withheld)

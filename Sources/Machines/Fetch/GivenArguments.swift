@@ -1,11 +1,11 @@
 import JSON
 import Messages
 
-/// The arguments that an `http` task has. Null means "not given", except for `json`, whose value it may be. So does
-/// false for `markdown`.
+/// The arguments that an `http` task has. Null means "not given", except for `json`, where null is a valid body. For
+/// `markdown`, false also means "not given".
 struct GivenArguments {
   let json: JSONValue
-  /// In the order of the text.
+  /// The given arguments, in the order in which they are written.
   private(set) var all: [(name: FetchArgument, argument: Argument)] = []
   /// A bit for each argument in the text, even if it is null.
   private var written: UInt64 = 0

@@ -3,9 +3,11 @@ import HTML
 import JSON
 import Messages
 
-/// The node feature that an argument of `http` requires. Many arguments have gained forms since their first release.
+/// The feature that a node must support for an argument of `http`. It maps to a `MessageVersion`, the version of the
+/// protocol between coordinator and node. The version often depends on the value, because newer releases accept more
+/// forms of an argument.
 enum NodeFeature: Sendable {
-  /// A `MessageVersion`, for any value. An older node refuses the name even with null.
+  /// Any value needs this `MessageVersion`. An older node rejects the argument even if it is null.
   case since(Int)
   case oauth, storedParts, wantedHTML, downloads, selectors, items, crawls, paging
 
@@ -52,7 +54,7 @@ enum NodeFeature: Sendable {
     if (crawl["separate_sites"] ?? crawl["max_pages_per_site"]) != nil { return MessageVersion.sites }
     if crawl["check_links"] != nil { return MessageVersion.linkChecks }
     if (crawl["include"] ?? crawl["list_links"]) != nil { return MessageVersion.crawlRevision }
-    // An older node would follow action links.
+    // An older node would follow action links, such as "delete" or "log out", with the user's credentials.
     let isGuarded =
       crawl["follow_actions"] != nil || CrawlCredentials.are(in: request) || Secrets.areUsed(in: request.bytes)
     return isGuarded && !crawl.isNull ? MessageVersion.pipeline : MessageVersion.scraping

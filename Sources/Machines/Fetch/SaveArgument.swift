@@ -1,18 +1,21 @@
 import JSON
 import Messages
 
-/// The argument `save`.
+/// The `save` argument of `http`, which writes the response body to a file in a store (a download destination that a
+/// node declares).
 package struct SaveArgument: Sendable {
-  /// The job that a download belongs to. Its files stay its own when its credentials are rotated.
+  /// Identifies the job that a download belongs to, so that the job still owns its files after its credentials are
+  /// rotated.
   package final class Job: Sendable {
     static let schema =
       #"{"type":["object","null"],"properties":{"id":{"type":"string"},"#
       + #""headers":{"type":"array","items":{"type":"string"}}},"required":["id"],"additionalProperties":false}"#
 
     package let id: String
-    /// In lower case: the headers that have the same credential in all of the job's tasks.
+    /// The lowercased names of the headers that have the same credential in all of the job's tasks.
     package let headers: [String]
-    /// Such query parameters. They are listed among the headers as `?name`, which released nodes accept.
+    /// The query parameters that hold such a credential. They are listed in `headers` as `?name`, a form that older
+    /// nodes accept.
     package var parameters: [String] { headers.filter { $0.first == "?" }.map { String($0.dropFirst()) } }
 
     init(_ argument: Argument) throws(ArgumentError) {
@@ -29,22 +32,23 @@ package struct SaveArgument: Sendable {
     }
   }
 
-  /// The members that it adds to a value.
+  /// The members that `save` adds to a result's value.
   package static let fieldNames = ["path", "sha256"]
 
   package static let sharedNamesKey = "shared_names"
 
   package let store: String
-  /// Validated when the task runs, so that one bad row does not refuse the whole input.
+  /// The path in the store. It is validated when the task runs, so that one bad row does not cause the whole input to
+  /// be rejected.
   package private(set) var path = ""
   /// The checksum that the file must have, as written. Validated like `path`.
   package private(set) var sha256: String?
   package private(set) var job: Job?
-  /// The derived names that other downloads of the job have too, perhaps in another node's directory.
+  /// The file names, derived from the URL, that other downloads of the job also use, perhaps on another node.
   package private(set) var sharedNames: [String] = []
   /// Whether the value also has the `body` or `json` that `want` names.
   private(set) var keepsBody = false
-  /// Of the file.
+  /// The maximum size of the file.
   package internal(set) var maxBytes: Int?
 
   init(_ argument: Argument) throws(ArgumentError) {

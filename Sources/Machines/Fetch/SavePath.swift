@@ -1,26 +1,28 @@
 import HTTP
 
-/// A validated path inside a store.
+/// A validated path for a downloaded file inside a store (a download destination). If the user gives no file name, the
+/// name is derived from the URL, with fallbacks that end in a hash of the request (the owner).
 ///
-/// It is split as bytes: as a `Character`, a slash before a combining mark would not be a separator.
+/// The path is split as bytes, because a slash followed by a combining mark is a single `Character`, and would not be
+/// seen as a separator.
 package struct SavePath: Sendable {
   package struct Invalid: Error, Equatable {
     package let reason: String
   }
 
-  /// Where a name that is derived from the URL goes.
+  /// The directory in which a file with a derived name is saved.
   package enum Layout: Sendable {
     case flat
-    /// Into the directories of the URL's path.
+    /// In directories that mirror the URL's path.
     case tree
-    /// The same, below a directory for the host.
+    /// Like `tree`, below a directory for the host.
     case hostTree
   }
 
   /// Names that start with this hold the store's own state.
   package static let reservedPrefix = ".ignareo"
   package static let nameBytes = 255
-  /// How much of the owner the first fallback name has.
+  /// The number of characters of the owner hash in the first fallback name.
   package static let shortSuffixLength = 8
   /// The limit of an S3 key.
   package static let pathBytes = 1_024
@@ -31,11 +33,11 @@ package struct SavePath: Sendable {
   package let directories: [String]
   /// In order of preference. An explicit path has one; a derived name has fallbacks that are unique to the URL.
   package let names: [String]
-  /// The fallback of an earlier run, which a file keeps if it is there.
+  /// The fallback name that an earlier run would have used. A file that exists under this name keeps it.
   package private(set) var formerName: String?
 
   package var isDerived: Bool { names.count > 1 }
-  /// The name without a hash, which other downloads may want too; nil if it always gets one.
+  /// The name without a hash, which other downloads may want too; nil if the name always gets a hash.
   package var plainName: String? { names.count == 2 ? nil : names[0] }
   package var knownNames: [String] { formerName.map { names + [$0] } ?? names }
   package var candidates: [String] { names.map(path(of:)) }
@@ -91,7 +93,7 @@ package struct SavePath: Sendable {
       let name = sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
       return name.isEmpty || hasExtension(name) ? name + [UInt8(ascii: "_")] : name
     }
-    // What is too long is left out, and the file's name makes up for it.
+    // Directories beyond the length limit are left out. The file name's hash suffix still keeps files distinct.
     var bytesLeft = pathBytes / 2
     return (host + names).prefix {
       bytesLeft -= $0.count + 1
@@ -99,7 +101,7 @@ package struct SavePath: Sendable {
     }.map { text($0[...]) }
   }
 
-  /// A version such as `v1.2` has none.
+  /// A version number such as `v1.2` does not count as having an extension.
   private static func hasExtension(_ name: [UInt8]) -> Bool {
     name.lastIndex(of: dot).map { name[($0 + 1)...].contains { ($0 | 0x20) &- 0x61 < 26 } } ?? false
   }
@@ -111,8 +113,9 @@ package struct SavePath: Sendable {
     let segment = location.split(separator: slash).dropFirst(2).last ?? []
     let isIndex = layout != .flat && location.last == slash
     var name = isIndex ? Array("index.html".utf8) : sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
-    // Other URLs almost surely share such a name, and which one gets it should not depend on timing. A tree of
-    // Markdown is for reading, and only `index.html`, the same page, competes for its `index.md`.
+    // An ambiguous name always gets a hash, because other URLs almost surely share it, and the winner should not depend
+    // on timing. The exception is `index.md` in a tree of Markdown, which is meant for reading. Only `index.html`, the
+    // same page, competes for that name.
     let isAmbiguous =
       name.isEmpty || location.last == slash && !(isIndex && isMarkdown) || location.count < address.count
     if isMarkdown { name = markdownName(for: name.isEmpty ? Array("index".utf8) : name) }
@@ -123,7 +126,8 @@ package struct SavePath: Sendable {
     return isAmbiguous || mayBeDirectory || name.count > nameBytes ? unique : [text(name[...])] + unique
   }
 
-  /// Any other extension stays, because it may be part of a title such as `os.path`.
+  /// Replaces an HTML extension with `.md`. Any other extension stays, because it may be part of a title such as
+  /// `os.path`.
   private static func markdownName(for name: [UInt8]) -> [UInt8] {
     let ending = name.lastIndex(of: dot).map { name[$0...] } ?? []
     let isReplaced = [".html", ".htm", ".xhtml", ".md"].contains(text(ending).lowercased())

@@ -2,7 +2,8 @@ package import JSON
 package import Messages
 import Pagination
 
-/// `ok_if`: what the JSON of a successful response has, for an API that reports errors with status 200.
+/// The `ok_if` argument: conditions that a response's JSON must meet for the task to succeed. It is meant for APIs that
+/// report errors with status 200.
 package struct SuccessCondition: Sendable {
   private struct Clause {
     let text: String
@@ -23,7 +24,7 @@ package struct SuccessCondition: Sendable {
   }
 
   package static let argument = "ok_if"
-  /// Begins the message of each failure. A rerun finds it in stored results, so it cannot change.
+  /// The prefix of each failure message. The rerun of a job looks for it in stored results, so it must not change.
   package static let marker = "the response does not meet --ok-if"
   static let schema =
     #"{"type":["string","array","null"],"pattern":"^!?/","minItems":1,"maxItems":\#(mostClauses),"#
@@ -50,12 +51,12 @@ package struct SuccessCondition: Sendable {
     }
   }
 
-  /// Whether it compares a value in which a secret may have been masked.
+  /// Whether a condition compares a value in which a secret may have been masked.
   package func readsMask(in document: JSONValue) -> Bool {
     clauses.contains { $0.expected != nil && $0.pointer.value(in: document)?.text.contains(Redactor.mask) == true }
   }
 
-  /// Nil for a success.
+  /// Returns the failure message; nil if all conditions hold.
   ///
   /// - Parameter document: nil if the response is not JSON.
   package func failure(of document: JSONValue?) -> String? {

@@ -12,19 +12,20 @@ package struct URLVariants: Sendable {
     package let url: JSONValue
     /// The indexes of `args` in the line.
     package let args: Range<Int>
-    /// As `URLVariants.pathStart(of:)`.
+    /// The offset of the path in the URL, as returned by `URLVariants.pathStart(of:)`.
     package let pathStart: Int?
   }
 
-  /// Far below the size limit of a task, which a variant therefore keeps.
+  /// The maximum length of a line. It is far below the size limit of a task, so a variant needs no size check.
   private static let lineLimit = 64 << 10
 
-  /// The model's text before, between and after its strings. Without a model, `head` is empty.
+  /// `head`, `middle` and `tail` are the model's text before, between and after its URL and id. Without a model, `head`
+  /// is empty.
   private var head: [UInt8] = []
   private var middle: [UInt8]?
   private var tail: [UInt8] = []
   private var isIDFirst = false
-  /// The bytes of `args` before and after the URL.
+  /// The number of bytes in `args` before and after the URL.
   private var margins = (before: 0, after: 0)
   /// The model's URL from its quote to the first slash of its path; empty if it has no path.
   private var origin: [UInt8] = []
@@ -48,7 +49,7 @@ package struct URLVariants: Sendable {
     }
   }
 
-  /// The model with these strings. It has the id only if the model has one.
+  /// Returns the model's text with this URL and id. The id is included only if the model has one.
   package func task(url: JSONValue, id: JSONValue) -> [UInt8] {
     var task = head
     task += (isIDFirst ? id : url).bytes
@@ -56,7 +57,7 @@ package struct URLVariants: Sendable {
     return task + tail
   }
 
-  /// The offset of the path in the URL; nil unless all before it is as in the model.
+  /// The offset of the path in the URL; nil unless everything before the path is the same as in the model.
   package func pathStart(of url: JSONValue) -> Int? {
     !origin.isEmpty && url.bytes.hasPrefix(origin) ? origin.count - 2 : nil
   }
@@ -78,8 +79,8 @@ package struct URLVariants: Sendable {
       pathStart: pathStart(of: url))
   }
 
-  /// Offers a task that did not match. It is examined only after 1, 2, 4… misses in a row, so inputs without variants
-  /// cost almost nothing. A single miss replaces no model.
+  /// Considers a task that did not match as the new model. A task is examined only after 1, 2, 4… misses in a row, so
+  /// inputs without variants cost almost nothing. A single miss never replaces an existing model.
   ///
   /// - Returns: whether the task is the model now.
   package mutating func adopt(_ task: JSONValue) -> Bool {
@@ -91,7 +92,8 @@ package struct URLVariants: Sendable {
     return true
   }
 
-  /// Nil if anything in the task but its request's target depends on the URL, or on the time at which it is read.
+  /// Returns nil if the task cannot be a model, because something other than its request's target depends on the URL,
+  /// or on the time at which the task is read.
   private static func parts(of task: JSONValue) -> (id: JSONValue?, args: JSONValue, url: JSONValue)? {
     var (type, id, args, url): (JSONValue?, JSONValue?, JSONValue?, JSONValue?)
     var isReusable = true

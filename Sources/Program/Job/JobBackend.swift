@@ -1,48 +1,56 @@
 package import Batch
 package import JSON
 
-/// Where a job's batches run: on a cluster, or in this process.
+/// Runs a job's batches, either on a cluster or embedded in this process.
+///
+/// A job turns the rows of an input file into tasks, and submits them in rounds of one batch each. A remembered job
+/// keeps its state on disk, so that a later run of the same command can resume it.
 package protocol JobBackend {
-  /// Whether it is the place where an earlier run had its batches.
+  /// Whether this backend is the one that an earlier run used. `coordinator` is nil for an embedded run.
   func isAt(_ coordinator: String?) -> Bool
-  /// Idempotent. An embedded backend sends nothing before `follow`, `drain` or `cancel`.
+  /// Opens the backend. Idempotent. An embedded backend sends nothing before `follow`, `drain` or `cancel`.
   ///
-  /// - Parameter journal: nil for a job that is not remembered.
+  /// - Parameter journal: the directory of the embedded coordinator's journal; nil for a job that is not remembered.
   func open(journal: String?) async throws
   var hasOpenJournal: Bool { get }
   /// Makes an embedded node append its attempts to this file, if it exists.
   func logAttempts(to path: String)
   func isReachable() async -> Bool
+  /// Looks up the batch that was submitted with this idempotency key.
   func lookUp(key: String) async throws -> KeyLookup
   /// - Returns: the batch's id.
   /// - Throws: `BatchRejection` if the submission was not accepted.
   func submit(_ request: BatchRequest) async throws -> String
   func exists(_ batch: String) async throws -> Bool
   func state(of batch: String) async throws -> BatchState
-  /// The batches that have retried its tasks, oldest first. It need not exist any more.
+  /// The batches that have retried tasks of `batch`, oldest first. `batch` itself may have been deleted.
   func retries(of batch: String) async throws -> [RetryBatch]
   /// Waits for the end of another client's batch, and does not change it.
   func awaitEnd(of batch: String) async throws
-  /// Unpauses it with the current secrets.
+  /// Unpauses the batch with the current secrets.
   func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
+  /// Streams the batch's results until it ends, is suspended, or the user detaches.
+  ///
   /// - Parameters:
   ///   - received: gets results as they arrive, but may miss the last ones.
-  ///   - sink: gets each result once, from the batch's first. It has all of them if the batch has ended.
+  ///   - sink: gets each result once, starting with the batch's first. It has all of them if the batch has ended.
   func follow(_ batch: String, copyingTo received: ReceivedResults?, into sink: (any ResultSink)?) async throws
     -> BatchEnding
-  /// Pauses it, and waits for the tasks in flight.
+  /// Pauses the batch, and waits for the tasks in flight.
   func drain(_ batch: String) async throws
-  /// Returns once it has ended.
+  /// Cancels the batch, and returns once it has ended.
   func cancel(_ batch: String) async throws
-  /// Makes one attempt to cancel a cluster's batch whose results nobody wants.
+  /// Tries once to cancel a cluster's batch whose results are no longer needed.
   func discard(_ batch: String, at coordinator: String) async
   func sleep(for duration: Duration) async throws
-  /// Those that exist now, in index order.
+  /// Calls `body` with each result that the batch has so far, in index order.
   func readResults(of batch: String, _ body: @escaping (ArraySlice<UInt8>) throws -> Void) async throws
 }
 
+/// The outcome of looking up a submission by its idempotency key.
 package enum KeyLookup: Equatable, Sendable {
-  /// The coordinator is a released one, which also cannot inherit or amend.
+  /// The coordinator runs an older release that cannot look up keys. It also cannot let a batch inherit from another,
+  /// or change the settings of retried tasks.
   case unsupported
   case unused
   /// The submission was accepted, but its batch was deleted or lost.
@@ -50,9 +58,10 @@ package enum KeyLookup: Equatable, Sendable {
   case batch(String)
 }
 
+/// A batch that retries tasks of an earlier batch.
 package struct RetryBatch: Sendable {
   let batch: String
-  /// Empty if the coordinator has not recorded which tasks it has.
+  /// Maps the earlier batch's tasks to this batch's. Empty if the coordinator has not recorded that mapping.
   let links: [RetryLink]
 
   package init(batch: String, links: [RetryLink]) { (self.batch, self.links) = (batch, links) }
@@ -61,28 +70,34 @@ package struct RetryBatch: Sendable {
 package struct BatchRequest: Sendable {
   package enum Tasks: Sendable {
     case lines(LineFile)
-    /// With the body of a retry.
+    /// Copies of tasks of an earlier batch. The JSON is the body of the retry request, which selects the tasks.
     case copies(from: String, JSONValue)
+    /// All failed or canceled tasks of an earlier batch that are safe to resend.
     case resendable(from: String)
   }
 
   package let tasks: Tasks
+  /// The submission's idempotency key.
   package let key: String?
-  /// The batch whose once keys and context it starts with.
+  /// The batch from which the new one inherits its deduplication (`once`) keys and its context.
   package internal(set) var inherits: String?
-  /// The earlier tasks that its lines retry. The coordinator refuses it if another batch has taken one of them over.
+  /// The earlier tasks that this request retries. The coordinator rejects the request if another batch has already
+  /// retried one of them.
   package internal(set) var links: [RetryLink] = []
-  /// What is wrong with a job's first task is mostly wrong with all. That does not hold for a later round's.
+  /// Whether this is the job's first batch. There, an error in the first task usually affects all tasks. That does not
+  /// hold in later rounds.
   package internal(set) var isFirstRound = true
-  /// All its tasks have failed before.
+  /// Whether all of the tasks have failed before.
   package internal(set) var isRetry = false
-  /// Set if the start time meant another day when the job began.
+  /// The start time that the job computed when it began. Set only if the same `--at` text means another day in this
+  /// run.
   package internal(set) var earlierStart: String?
 }
 
 package struct BatchRejection: Error {
   package let cause: any Error
-  /// False if the error may be a proxy's, behind which the batch runs.
+  /// Whether the coordinator itself rejected the batch. False if the error may come from a proxy, in which case the
+  /// batch may be running.
   let isExplicit: Bool
   let mayHaveArrived: Bool
 
@@ -99,7 +114,8 @@ package struct BatchState: Sendable {
   let added: Int
   let ok: Int
   let hasEnded: Bool
-  /// The coordinator knows that it was restored, and holds back the tasks that may have been sent.
+  /// Whether the coordinator knows that it was restored from a backup, and holds back the tasks that may have been
+  /// sent.
   let isInDoubt: Bool
 
   package init(submitted: Int, added: Int, ok: Int, hasEnded: Bool, isInDoubt: Bool = false) {
@@ -111,23 +127,23 @@ package struct BatchState: Sendable {
 package enum BatchEnding: Sendable {
   case ended
   case detached(batch: String)
-  /// - Parameter isDrained: no task with side effects is in flight.
+  /// - Parameter isDrained: whether no task with side effects is in flight.
   case suspended(cause: any Error, isDrained: Bool)
 }
 
 /// Takes results as they arrive.
 package protocol ResultSink: AnyObject, Sendable {
   func add(_ result: ArraySlice<UInt8>)
-  /// All results that have arrived were passed on, so buffered ones should be written.
+  /// Called when all results received so far have been passed to `add`. Writes any buffered results.
   func flush()
 }
 
 /// Gets all of a job's results at its end, in input order.
 package protocol JobOutput {
-  /// False if it only counts them.
+  /// False if the output only counts the results.
   var isFile: Bool { get }
   var isEmpty: Bool { get }
-  /// Starts the replacement, which nobody sees before `publish`.
+  /// Starts writing a new version of the output, which stays invisible until `publish`.
   func begin() throws
   func add(_ result: ArraySlice<UInt8>)
   /// Keeps the current file under another name.

@@ -1,7 +1,9 @@
 package import Clockwork
 package import JSON
 
-/// What a user asks of one run of a job, apart from its rows.
+/// The user's options for one run of a job. The input rows, each of which becomes a task, are in `JobInput`.
+///
+/// A job is remembered if it keeps its state on disk, so that a rerun sends only the rows that still need sending.
 package struct JobDescription: Sendable {
   /// Which rows to send although they have a result.
   package struct Resend: Equatable, Sendable {
@@ -10,12 +12,14 @@ package struct JobDescription: Sendable {
     package var failed = false
     package var unknown = false
     package var ids: Set<String> = []
-    /// The rows whose uploaded file has changed. Sending a row ends that, so repeating this choice repeats nothing.
+    /// The rows whose uploaded file has changed. A row no longer counts as changed once it is sent, so repeating the
+    /// command sends nothing twice.
     package var changedFiles = false
 
     package var isEmpty: Bool { self == Resend() }
 
-    /// Whether it means nothing for a job's first run. A command that keeps files up to date may be one.
+    /// Whether this choice is meaningless in a job's first run. `changedFiles` does not count, because a command that
+    /// keeps files up to date may well be the first run.
     package var needsEarlierRun: Bool { safeFailures || repeatsEffects }
 
     package var repeatsEffects: Bool { failed || unknown || !ids.isEmpty }
@@ -26,29 +30,31 @@ package struct JobDescription: Sendable {
   /// How the `http` tasks use the response cache, if they have the argument `cache`.
   package enum CacheMode: Sendable { case revalidating, offline }
 
-  /// Stripe, whose scheme most providers follow, keeps keys for at least 24 hours.
+  /// How long an idempotency key is assumed to stay valid. Stripe, whose scheme most API providers follow, keeps keys
+  /// for at least 24 hours.
   package static let idempotencyWindow = Duration.seconds(23 * 3_600)
   static let defaultAttempts = 3
 
-  /// Without it, the job is not remembered.
+  /// The directory of the job's state; nil if the job is not remembered.
   package var stateDirectory: String?
-  /// As `--coordinator` takes it; nil for an embedded run.
+  /// The value of `--coordinator`; nil for an embedded run, which uses an in-process coordinator and node.
   package var coordinator: String?
   package var isFresh = false
   package var sendsOnlyNew = false
-  /// `--repeatable`, which the tasks already have as their default.
+  /// `--repeatable`: the tasks are safe to run twice. The flag has already been applied to the tasks as a default.
   package var isRepeatable = false
   package var resend = Resend()
+  /// `--first`: only this many rows from the start of the input are sent.
   package var first: Int?
   /// If set, each task's `id` is its row's identity.
   package var idColumn: String?
   package var idempotencyHeader: String?
-  /// The user's key for the submission of the first batch.
+  /// The user's idempotency key for the submission of the first batch.
   package var batchKey: String?
-  /// In the API's form; null is no limit.
+  /// The tasks' rate or concurrency limit, as JSON in the API's format. Null means no limit.
   package var limit = JSONValue.null
   package var hasExplicitLimit = false
-  /// The text matters because a time of day means tomorrow once it has passed.
+  /// `--at`, as typed and as resolved. The text is kept because a time of day means tomorrow once it has passed.
   package var start: (text: String, time: Timestamp)?
   /// Where an embedded node saves files.
   package var saveLocation: String?
@@ -56,9 +62,9 @@ package struct JobDescription: Sendable {
   /// The fields of a result that the output has; nil for all.
   package var columns: [String]?
   package var isTable = false
-  /// Events carry the results although the job is remembered. They always do otherwise.
+  /// Whether a remembered job emits its results as events. Other jobs always do.
   package var emitsResults = false
-  /// Results go only to a program, which expects the headers and the body or fields of each response.
+  /// Whether results go only to a program, which expects the headers and the body or fields of each response.
   package var showsResponses = false
   /// The output has one line for each element of a JSON response.
   package var splitsResponses = false
@@ -68,15 +74,15 @@ package struct JobDescription: Sendable {
   package var keepsSiteCells = false
   /// The task with placeholders that turns a row into a request, and the flags' overrides of it.
   package var templates: [JSONValue] = []
-  /// In lower case, the headers that the template fills from cells.
+  /// The lowercased names of the headers that the template fills from a row's cells.
   package var cellHeaders: Set<String> = []
   package var summaryField: String?
-  /// A `--fail-if` condition that only a batch has the figures for.
+  /// A `--fail-if` condition that needs a batch's statistics, and so cannot be evaluated on stored results.
   package var batchCondition: String?
 
   package init() {}
 
-  /// Whether each run sends what is still missing, and so the repeatable rows that have failed.
+  /// Whether each run sends whatever still lacks a successful result, which includes repeatable rows that have failed.
   var sendsWhatIsMissing: Bool { sendsOnlyNew || resend.changedFiles }
 
   /// Whether a finished job of repeatable tasks keeps its results instead of starting over.

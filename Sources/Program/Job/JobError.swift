@@ -2,7 +2,7 @@ import Clockwork
 import Loop
 import Tables
 
-/// Why a job cannot go on, with the fix.
+/// An error that stops a job. Its message says how to fix the problem.
 package struct JobError: Error, Equatable, CustomStringConvertible {
   package enum Kind: Sendable {
     case failure
@@ -21,7 +21,7 @@ package struct JobError: Error, Equatable, CustomStringConvertible {
     self.kind = kind
   }
 
-  /// Names the file, then all of its invalid lines and any other error that ended the reading.
+  /// Creates an error that names the file, then all of its invalid lines and any other error that ended the reading.
   init(_ error: TableError, in name: String, advice: String = "") {
     let text =
       switch (error.code, error.invalid.count) {
@@ -39,11 +39,12 @@ package struct JobError: Error, Equatable, CustomStringConvertible {
 
   static func refusal(_ description: String) -> JobError { JobError(description, kind: .refusal) }
 
-  /// Advice must say when it repeats side effects.
+  /// The hint about `--fresh`. Like all advice, it must warn if following it repeats side effects.
   package static let freshAdvice = "--fresh forgets what was sent, and sends every row again"
 }
 
-/// The coordinator lacks the open round's batch, which alone has the tasks that results have added.
+/// Thrown if the coordinator no longer has the job's current batch. The child tasks that results have added, such as a
+/// crawl's pages, were stored only in that batch.
 struct LostTasks: Error, CustomStringConvertible {
   let batch: String
 

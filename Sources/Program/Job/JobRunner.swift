@@ -2,14 +2,18 @@ import Clockwork
 package import JSON
 import Loop
 
-/// One run of a job that is remembered: from its state on disk to its output.
+/// Performs one run of a remembered job, which is a job with state on disk: loads the state, plans what to send,
+/// submits the batches, and writes the output.
+///
+/// The ledger is the job's state, with one entry for each input row and each child task that a result added. A round is
+/// one batch of the job. It is open until its results are folded (merged) into the ledger.
 ///
 /// Guarded by: the task that runs the job.
 package final class JobRunner {
   package enum Ending {
-    /// All that this run was to send has a result.
+    /// Every row that this run had to send has a result.
     case done(JobTotals)
-    /// Without totals if nothing was written.
+    /// The totals are nil if no output was written.
     case suspended(JobTotals?, cause: any Error)
     case detached(batch: String)
     /// Rows were to be resent, but the job had no failures and was forgotten.
@@ -21,7 +25,7 @@ package final class JobRunner {
   private let backend: any JobBackend
   private let emit: (JobEvent) -> Void
   private let feed: ResultFeed?
-  /// By index in the last batch that has ended, the index in the output. Empty if they are the same.
+  /// Maps each task index in the last ended batch to its index in the output. Empty if they are the same.
   package private(set) var outputIndexes: [Int32] = []
 
   /// Nil for a job without a state directory.
@@ -38,7 +42,7 @@ package final class JobRunner {
     JobLedger(record: JobRecord(id: JobRounds.uniqueID(), startedAt: WallClock.now.rfc3339))
   }
 
-  /// Nil if this run starts from nothing.
+  /// Loads the job's state. Returns nil if this run starts from scratch.
   private func storedLedger() throws(JobError) -> JobLedger? {
     guard !job.isFresh, var ledger = try store.load(for: input),
       !RerunPlan.startsOver(ledger, input) || RerunPlan.onlyWaivesWrites(ledger, input)
@@ -49,7 +53,9 @@ package final class JobRunner {
     return ledger.rows.isEmpty || isReplaced ? nil : ledger
   }
 
-  /// - Throws: a refusal, or `Restart`.
+  /// Decides which rows to send, and queues them in the ledger.
+  ///
+  /// - Throws: a `JobError` that refuses the command, or `Restart`.
   private func plan(_ ledger: inout JobLedger) throws -> RerunSummary {
     let findings = try RerunPlan.Findings(ledger, input, results: store.results)
     let plan: RerunPlan
@@ -78,7 +84,7 @@ package final class JobRunner {
         + "condition out; \(JobError.freshAdvice)")
   }
 
-  /// What `run` would do, with the first tasks that it would send.
+  /// Returns what `run` would do, and the first `count` tasks that it would send.
   package func preview(tasks count: Int) async throws -> (RerunSummary, [JSONValue]) {
     var ledger = try storedLedger() ?? Self.newLedger()
     guard !ledger.rows.isEmpty || !job.resend.needsEarlierRun else { return (RerunSummary(), []) }
@@ -128,7 +134,8 @@ package final class JobRunner {
     if !hasCommitted { try store.commit(ledger) }
     let totals = try export(ledger, committed: &ledger, to: output)
     try await feed?.replay(ledger, input)
-    // Not sooner: a finished job of repeatable tasks starts over.
+    // Mark the job as finished only after the output is written, because the next run of a finished job of repeatable
+    // tasks starts over.
     (ledger.record.isFinished, ledger.record.resend) = (job.first == nil, nil)
     if totals.isComplete, isDisposable(ledger) { store.forget() } else { try store.commitRecord(of: ledger) }
     return .done(totals)
@@ -170,7 +177,8 @@ package final class JobRunner {
     _ = try plan(&ledger)
   }
 
-  /// Without its coordinator, a job can still write its stored results.
+  /// Applies what has happened to the job's earlier batches on the cluster. Does nothing if the coordinator is
+  /// unreachable, because the job can still write its stored results.
   private func reconcile(_ ledger: inout JobLedger, isDryRun: Bool = false, waits: Bool = false) async throws {
     guard ledger.record.round == nil, !ledger.record.batches.isEmpty || !ledger.record.missing.isEmpty,
       job.coordinator != nil,
@@ -193,7 +201,7 @@ package final class JobRunner {
       return try await rounds.resume(&ledger)
     }
     if ledger.record.round != nil {
-      // A command that is refused must not have cancelled the batch.
+      // Plan on a copy first, so that a command that is refused does not cancel the batch.
       var trial = ledger
       try await rounds.fold(into: &trial, storesResults: false)
       _ = try plan(&trial)
@@ -207,7 +215,9 @@ package final class JobRunner {
     try await feed?.replay(ledger, input)
   }
 
-  /// - Returns: nil if the run goes on.
+  /// Follows the open round's batch, and stores its results.
+  ///
+  /// - Returns: how the run has ended; nil if it continues.
   private func completeRound(_ ledger: inout JobLedger, _ output: any JobOutput) async throws -> Ending? {
     guard let batch = ledger.record.round?.batch else {
       preconditionFailure("a round is followed before its submission")
@@ -219,7 +229,7 @@ package final class JobRunner {
     case .suspended(let cause, let isDrained):
       do {
         if isDrained { try rounds.markDrained(&ledger) }
-        // The batch keeps the results of reads for the next run, and copying them would only delay the end.
+        // The batch keeps the results of read-only tasks for the next run, and copying them would only delay the exit.
         guard output.isFile || input.hasWrites else { return .suspended(nil, cause: cause) }
         var partial = ledger
         try await rounds.fold(into: &partial, storesResults: true, isProvisional: true)
@@ -231,7 +241,7 @@ package final class JobRunner {
     if state.ok == state.submitted + state.added, isDisposable(ledger), ledger.rows.allSatisfy({ $0.flags[.inRound] }),
       ledger.record.round?.isCopied == false
     {
-      // The common case needs no copy of its results.
+      // In the common case all tasks have succeeded, and the results go straight to the output without being stored.
       try output.begin()
       try await backend.readResults(of: batch, output.add)
       try output.publish()
@@ -250,7 +260,7 @@ package final class JobRunner {
     async throws -> Ending
   {
     let totals = try export(partial, committed: &committed, to: output)
-    // The export has read these results, so only an interruption can end this. The next run then emits them.
+    // The export has just read these results, so only an interruption can make this fail. The next run then emits them.
     try? await feed?.replay(partial, input)
     return .suspended(output.isFile ? totals : nil, cause: cause)
   }

@@ -2,7 +2,7 @@ import Clockwork
 package import JSON
 import Loop
 
-/// A job that is not remembered. It is one batch, whose results become events as they arrive.
+/// A job that keeps no state on disk. It submits its input rows as one batch, and emits the results as they arrive.
 ///
 /// Guarded by: the loop's thread, on which the job runs.
 package final class StatelessJob: ResultSink, @unchecked Sendable {
@@ -16,7 +16,7 @@ package final class StatelessJob: ResultSink, @unchecked Sendable {
 
   private var count: Int { min(input.count, input.job.first ?? .max) }
 
-  /// What the job would do, with the first tasks that it would send.
+  /// Returns what the job would do, and the first tasks that it would send.
   package func preview(tasks shown: Int) throws -> (RerunSummary, [JSONValue]) {
     (RerunSummary(toSend: count, postponed: input.count - count), try (0..<min(shown, count)).map(input.task))
   }
@@ -38,7 +38,8 @@ package final class StatelessJob: ResultSink, @unchecked Sendable {
   }
 
   package func add(_ line: ArraySlice<UInt8>) {
-    // An added task must not have the index of a row that `first` has left out.
+    // Renumber a child task (one that a result added), so that it does not take the index of a row that `--first` has
+    // left out.
     guard input.job.emitsResults, count < input.count, case let result = JSONValue(trusted: line),
       let index = result["index"]?.int, index >= count
     else { return emit(.result(line)) }

@@ -2,7 +2,8 @@ package import Clockwork
 package import JSON
 import Messages
 
-/// The argument `cache` of `http`.
+/// The `cache` argument of `http`, which enables the response cache. The cache is a directory in a store (a file
+/// location that nodes declare with `--store`).
 package final class CacheArgument: Sendable {
   package static let name = "cache"
   static let schema =
@@ -18,10 +19,11 @@ package final class CacheArgument: Sendable {
   package let store: String
   /// The names of the directories that lead from the store to the cache.
   package let directories: [String]
-  /// When the job began. Only a response that an earlier job has stored is a baseline.
+  /// When the job began. Changes are reported only against a response that an earlier job has stored.
   package let since: Timestamp?
   package let isOffline: Bool
-  /// If set, credentials count in a key as they do for a saved file's owner. Otherwise their values count.
+  /// If set, the cache key identifies credentials by this job id, so that rotating them keeps the cached responses. If
+  /// nil, the key includes the credentials' values.
   package let account: SaveArgument.Job?
 
   init(_ argument: Argument) throws(ArgumentError) {

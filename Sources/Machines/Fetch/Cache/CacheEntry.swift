@@ -1,9 +1,10 @@
 package import Clockwork
 
-/// All that the cache keeps of one request: the latest version of its response, and the one before.
+/// The response cache's entry for one request: the latest version of its response, and the one before.
 ///
-/// The previous version is the baseline for the job that stored the latest one, so that a retry or a resumed job
-/// reports the same change.
+/// A baseline is the version against which a job reports changes. The previous version is the baseline for the job that
+/// stored the latest one, so that a retry or a resumed job reports the same change. A source identifies the secrets and
+/// proxy of a request, because a server may send each source a different body.
 package struct CacheEntry: Equatable, Sendable {
   package struct Version: Equatable, Sendable {
     package private(set) var response: CachedResponse
@@ -26,10 +27,11 @@ package struct CacheEntry: Equatable, Sendable {
     self.previous = previous
   }
 
-  /// From the newest.
+  /// The versions, newest first.
   package var versions: [Version] { [current] + (previous.map { [$0] } ?? []) }
 
-  /// For a request that waits. It must not be stored, since its responses still count the bodies.
+  /// A copy without the bodies, to hold while a request waits. It must not be stored, because its metadata still has
+  /// the bodies' sizes.
   package var withoutBodies: CacheEntry {
     var (current, previous) = (current, previous)
     current.body = []
@@ -43,7 +45,8 @@ package struct CacheEntry: Equatable, Sendable {
   /// The newest version from before a job began.
   package func baseline(forJobSince start: Timestamp) -> Version? { versions.first { $0.response.since < start } }
 
-  /// The version for an offline request, and whether it may be another source's although this one would get its own.
+  /// Returns the version for an offline request from `source`. `isDoubtful` is true if the version was sent to another
+  /// source, and the server may send this source a different one.
   package func replay(for source: String) -> (version: Version, isDoubtful: Bool) {
     if let own = versions.first(where: { $0.sources.ids.contains(source) }) { return (own, false) }
     return (current, current.sources.isContested || previous?.sources.isDisjoint(with: current.sources) == true)
@@ -78,7 +81,7 @@ package struct CacheEntry: Equatable, Sendable {
     var (new, body) = (received.response, received.body)
     let old = current.response
     new.since = old.since
-    // A job that is no crawl recognizes no choice.
+    // Keep the stored locale cookies (`choice`) if the new response has none, because only a crawl records them.
     if new.setsCookies { new.choice = new.choice ?? old.choice }
     if body.count < current.body.count { body = current.body }
     if new.sha256 == nil {

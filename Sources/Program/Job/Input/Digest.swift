@@ -1,7 +1,8 @@
 import JSON
 import Messages
 
-/// A 64-bit hash. State directories store these, so the function cannot change.
+/// A 64-bit hash that identifies a job's rows and requests. Jobs store these on disk, so the hash function must not
+/// change.
 struct Digest: Hashable, Sendable {
   private(set) var bits: UInt64 = 0
 
@@ -19,7 +20,7 @@ struct Digest: Hashable, Sendable {
 
   func appending(_ other: Digest) -> Digest { Digest(bits: TaskKey.mix(TaskKey.mix(bits &+ 1) ^ other.bits)) }
 
-  /// The order of insertions does not matter.
+  /// Adds a named member to the hash. The order of insertions does not matter.
   mutating func insert(_ name: ArraySlice<UInt8>, _ value: JSONValue) {
     bits &+= Digest(name).appending(Digest(value.bytes)).bits
   }

@@ -3,37 +3,42 @@ import Flow
 import HTTP
 package import JSON
 
-/// Finds the file names that several of a job's downloads want.
+/// Finds the file names that several of a job's downloads would use.
 ///
-/// A store gives a name to the first download that asks for it, and a name with a hash to the others. Nodes with local
-/// stores cannot see each other's files, so the tasks themselves have to say which names are shared.
+/// A store (a node's download destination) gives a name to the first download that asks for it, and a name with a hash
+/// suffix to the others. Nodes with local stores cannot see each other's files, so each affected task is marked: it
+/// lists the contested names in `save.shared_names`. A flow is a task with several steps.
 package struct DownloadNames: Sendable {
   private struct File {
     let store: String
     let path: String
     let name: String
-    /// Whether a mark can give it another name. That of a flow's step would change the owner of the flow's files.
+    /// Whether marking the task can give the file another name. A flow step's own `save` cannot be marked, because that
+    /// would change the request hash that identifies the owner of the flow's files.
     let canYield: Bool
   }
 
+  /// A download's request for a path.
   private struct Claim {
     /// A part of the request's digest.
     let request: UInt32
     let canYield: Bool
   }
 
-  /// Bounds the memory, at about 300 MB. Later paths are only compared with these.
+  /// The maximum number of tracked paths, which bounds memory at about 300 MB. Later paths are only compared with
+  /// these.
   private static let limit = 10_000_000
   private static let storeLimit = 64
   private static let marker = Array("\"save\"".utf8)
 
-  /// By path, the first download that cannot yield, or else the first at all.
+  /// For each path, the first download that cannot be renamed, or else the first download.
   private var claims: [Digest: Claim] = [:]
   private var shared: Set<Digest> = []
   /// The stores of the downloads that can be marked.
   package private(set) var stores: Set<String> = []
-  /// The first path that marks keep distinct, and the first that they cannot.
+  /// The first contested path that marking resolves.
   package private(set) var sharedPath: String?
+  /// The first contested path that marking cannot resolve.
   package private(set) var conflictingPath: String?
 
   package init() {}
@@ -53,7 +58,7 @@ package struct DownloadNames: Sendable {
     }
   }
 
-  /// Takes the result of a row that is no longer in the input. Its file is still in some node's store.
+  /// Registers the result of a row that is no longer in the input. Its file is still in some node's store.
   mutating func add(earlier result: JSONValue) {
     if let path = result["value"]?["path"]?.string, claims[Digest(path)]?.canYield == true { share(path) }
   }
@@ -63,7 +68,7 @@ package struct DownloadNames: Sendable {
     sharedPath = sharedPath ?? path
   }
 
-  /// The task with `save.shared_names`; nil if it shares no name with those that were added.
+  /// Returns the task with `save.shared_names` set; nil if none of its file names is contested.
   package func marked(_ task: JSONValue) -> JSONValue? {
     guard !shared.isEmpty, let args = task["args"] else { return nil }
     let names = Set(Self.files(of: task).filter { $0.canYield && shared.contains(Digest($0.path)) }.map(\.name))
@@ -83,7 +88,7 @@ package struct DownloadNames: Sendable {
     guard task.bytes.firstMatch(of: marker) != nil, let args = task["args"] else { return [] }
     switch FetchKind(task: task) {
     case .http where args["crawl"] == nil:
-      // Only the response shows whether it is a page.
+      // Only the response shows whether the file is converted to Markdown, so consider both names.
       return (MarkdownArgument.isRequested(in: args) ? [false, true] : [false]).compactMap {
         file(args["url"]?.string, of: args, args["save"], isMarkdown: $0)
       }

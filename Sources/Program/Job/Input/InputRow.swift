@@ -2,30 +2,38 @@ import Fetch
 import Messages
 import Tables
 
-/// One row of the current input, as far as a rerun compares it.
+/// The digests and traits of one row of a job's current input. A rerun compares them with the stored rows to decide
+/// what to send.
 struct InputRow: Sendable {
   /// Zero without an id column.
   var id = Digest()
+  /// The digest of the row's cells, or of its whole task in a file of tasks.
   var content: Digest
+  /// The digest of the request, without credentials and settings.
   var request: Digest
-  /// Of the files that it uploads; zero if there are none, or one cannot be read here.
+  /// The digest of the files that the row uploads; zero if there are none, or if one cannot be read on this host.
   var files = Digest()
+  /// A digest of the cells that ignores how a spreadsheet formats them.
   var normalized = NormalizedRow()
-  /// Its id is a number such as `1.1`, for which trailing zeros matter.
+  /// Whether the id is a number such as `1.1`, for which trailing zeros matter.
   var hasFractionalID = false
+  /// A hash of the task's `id` and `meta`, which its result repeats.
   var echo: UInt32 = 0
+  /// The parts of the response that the output shows.
   var shown = FetchPlan.Wants()
+  /// The parts of the response that the task returns.
   var fetched = FetchPlan.Wants()
   var hasSideEffects = false
-  /// Known to be, as opposed to a type that only the nodes know.
+  /// Whether the task is known to be unsafe to repeat. False for a task type that only the nodes know.
   var isNonRepeatable = false
-  /// An `http` task with GET or HEAD.
+  /// Whether the task is an `http` task with GET or HEAD.
   var isRead = false
   var mayAddTasks = false
-  /// Its id is among those to resend.
+  /// Whether `--resend` lists the row's id.
   var isChosen = false
   /// The ignored checks whose stored failures become warnings.
   var waived = CheckSet()
-  /// A write with `ok_if`. A check fails it before that is tested, and stores no response.
+  /// Whether the task is a write with an `ok_if` condition. A failed check ends such a task before the condition is
+  /// tested, and stores no response.
   var needsResponse = false
 }

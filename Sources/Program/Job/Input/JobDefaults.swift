@@ -1,11 +1,12 @@
 import Fetch
 import JSON
 
-/// Adds a job's defaults to a task that lacks them: attempts, a limit, and what to keep of a response.
+/// Adds a job's defaults to a task that lacks them: the number of attempts, a rate or concurrency limit, and `want`,
+/// which lists the parts of the response that the result's `value` includes.
 struct JobDefaults {
   typealias Wants = FetchPlan.Wants
 
-  /// The members of a value that each part gives.
+  /// Maps each member of a result's `value` to the response part that produces it.
   static let parts: [String: Wants] = [
     "body": .body, "body_base64": .body, "json": .json, "headers": .headers, "bytes": .bytes, "timing_ms": .timing,
   ]
@@ -13,19 +14,23 @@ struct JobDefaults {
     (.body, "body"), (.bytes, "bytes"), (.headers, "headers"), (.json, "json"), (.status, "status"),
     (.timing, "timing"), (.html, "html"),
   ]
-  /// Without `json`, which is parsed from the body later: the node would discard a response that is not JSON.
+  /// All parts but `json`, which the job parses from the body later. With `json`, the node would discard a response
+  /// that is not JSON.
   private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
   /// The `want` that `--rows` gives a task, with and without `--next`.
   private static let splitWants: [JSONValue?] = [#"["status","json"]"#, #"["status","json","headers"]"#].map {
     JSONValue(trusted: ArraySlice($0.utf8))
   }
+  /// The body limit for a task whose whole response is kept.
   private static let keptBodyBytes = 32 << 20
   private static let attempts = Array("\"attempts\":\(JobDescription.defaultAttempts),".utf8)
 
   private let job: JobDescription
+  /// The parts that the user's columns need; nil if the user named no columns.
   private let named: Wants?
+  /// The parts that the summary field needs.
   private let summed: Wants
-  /// By raw value, the member `want`.
+  /// The serialized `want` member for each set of parts, indexed by the set's raw value.
   private let members: [[UInt8]]
 
   init(_ job: JobDescription) {
@@ -47,7 +52,7 @@ struct JobDefaults {
   ///   task decides that itself.
   func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
     let isSplit = job.splitsResponses && Self.splitWants.contains(task.args?["want"]) && task.args?["save"] == nil
-    // A repeatable POST may have been paid for too.
+    // Keep the whole response of a write. Even a repeatable POST may have cost money.
     let keepsAll = (hasSideEffects || job.isRepeatable && task.isWrite) && job.stateDirectory != nil
     guard isSplit, keepsAll, !task.mayAddTasks, let args = task.args else {
       return write(task, isSplit: isSplit, keepsAll: keepsAll, into: &line)

@@ -6,33 +6,38 @@ package import JSON
 package import Messages
 package import Tables
 
-/// All tasks of a job, read before any is sent: what to do with one depends on the others.
+/// All tasks of a job, one for each input row. They are read before any is sent, because the handling of one depends on
+/// the others.
+///
+/// For a job with state on disk, it also computes the digests with which a rerun recognizes rows. A role is a category
+/// of a task's parts, such as request, credentials or timeout. A write is a task with side effects, a flow is a task
+/// with several steps, and a listing is a paginated request.
 package struct JobInput: Sendable {
   typealias Role = TaskParts.Role
 
-  /// A request is stored only to show a difference later, which is not worth a copy of every URL of a large job.
-  /// From the first write on, all are stored.
+  /// The maximum number of read-only requests whose text is stored. The text serves only to show a difference later,
+  /// which is not worth a copy of every URL of a large job. From the first write on, all requests are stored.
   private static let describedReads = 10_000
   private static let describedBytes = 64 << 10
 
   let job: JobDescription
-  /// With the job's defaults.
+  /// The tasks, one per line, with the job's defaults applied.
   let lines = LineFile()
   /// For the first rows, an object with the parts of the request, or an empty line if that is not to be stored.
   let descriptions = LineFile()
   private(set) var rows: [InputRow] = []
-  /// Of all requests and their credentials, in order.
+  /// The digest of all requests and their credentials, in order.
   private(set) var requests = Digest()
-  /// The same without the first row.
+  /// Like `requests`, but without the first row.
   private var laterRequests = Digest()
-  /// The first task's method and origin.
+  /// The digest of the first task's type, method and origin.
   private(set) var target = Digest()
   /// For each role in which all tasks agree, their parts.
   private(set) var sharedParts: [Role: JSONValue] = [:]
   private(set) var isTaskFile = false
-  /// A task has `ok_if`.
+  /// Whether any task has `ok_if`.
   private(set) var hasConditions = false
-  /// A task starts a listing or a crawl.
+  /// Whether any task starts a listing or a crawl.
   package private(set) var hasPages = false
   /// The ids to resend that no row has.
   private(set) var unmatchedIDs: Set<String>
@@ -42,18 +47,18 @@ package struct JobInput: Sendable {
   package private(set) var hasWrites = false
   package private(set) var hasTimedFlows = false
   package private(set) var hasOnlyFlows = true
-  /// Results may add tasks, so `count` says nothing about the job's size.
+  /// Whether results may add child tasks, in which case `count` says nothing about the job's size.
   package private(set) var mayGrow = false
-  /// Tasks that were dropped for their `once` key.
+  /// The number of tasks that were dropped because an earlier task has the same `once` (deduplication) key.
   package private(set) var duplicates = 0
-  /// Nil if no task sets one.
+  /// Nil if no task sets a timeout.
   package private(set) var longestTimeout: Duration?
   package private(set) var hasUploads = false
-  /// Empty for an embedded run, whose one store sees all files.
+  /// Empty for an in-process run, where all downloads go to one directory that shows any name conflict.
   package private(set) var downloadNames = DownloadNames()
-  /// Whether the cluster knows `save.shared_names`, and some download may need it.
+  /// Whether the cluster supports `save.shared_names`, and some download may need it.
   package var marksSharedNames = false
-  /// Of the rows' file.
+  /// The order of day and month in the input file's dates.
   package var dateOrder = DateOrder()
   /// Whether an earlier run may have taken the first row for headings.
   package var hasFormerHeading = false
@@ -62,10 +67,12 @@ package struct JobInput: Sendable {
   private let defaults: JobDefaults
   private var parts: TaskParts
   private var variants = URLVariants()
+  /// The outline of the task that `variants` compares later tasks with.
   private var model: TaskOutline?
+  /// The running digest of all tasks, from which `fingerprint` derives.
   private var everything = Digest()
   private var onceKeys: Set<OnceKey> = []
-  /// By role, those of the first task and of the current one.
+  /// The digest of each role in the first task. `digests` has those of the current task.
   private var firstDigests: [Digest] = []
   private var digests = Role.allCases.map { _ in Digest() }
   /// The number of lines in `descriptions`.
@@ -96,17 +103,18 @@ package struct JobInput: Sendable {
 
   var attempts: Int { sharedParts[.attempts]?["attempts"]?.int ?? JobDescription.defaultAttempts }
 
-  /// Equal for two runs that would submit the same tasks, but for their limit.
+  /// A digest that is equal for two runs that would submit the same tasks, ignoring their rate or concurrency limit.
   var fingerprint: Digest {
     let flags = "\(job.first ?? -1) \(job.sendsOnlyNew) \(job.idempotencyHeader ?? "") \(job.start?.text ?? "")"
     let digest = everything.appending(Digest(flags)).appending(job.resend.digest)
-    // Stored rounds have fingerprints without this choice.
+    // Append this flag only if it is set, so that fingerprints stored by older releases still match.
     return job.resend.changedFiles ? digest.appending(Digest("changed")) : digest
   }
 
   /// - Parameters:
-  ///   - content: the digest of its row's cells; nil in a file of tasks.
-  ///   - former: see `FormerHeading`. Either all rows have it, or none.
+  ///   - content: the digest of the row's cells; nil in a file of tasks.
+  ///   - former: the row's digests if the first row is read as headings (see `FormerHeading`). Either all rows have it,
+  ///     or none.
   package mutating func add(
     _ json: JSONValue, content: UInt64?, normalized: NormalizedRow? = nil,
     former: (content: OnceKey, normalized: NormalizedRow)? = nil
@@ -242,7 +250,7 @@ package struct JobInput: Sendable {
     target = Digest("\(task.type.text) \(method) \(url.flatMap { ParsedURL($0)?.origin } ?? "")")
   }
 
-  /// Call it after the last task.
+  /// Checks that the ids are unique. Call it after the last task.
   package mutating func finish() throws(JobError) {
     onceKeys = []
     guard let column = job.idColumn else { return }
@@ -253,7 +261,7 @@ package struct JobInput: Sendable {
     throw .refusal("rows \(positions[0] + 1) and \(positions[1] + 1) both have the \(column) \(id); ids must be unique")
   }
 
-  /// Gives each row the digest under which a stored job knows its request.
+  /// Replaces each row's request digest with the one under which a stored job knows the request.
   mutating func replaceRequests(with stored: (TaskOutline, Digest) -> Digest) throws(JobError) {
     let reader = LineFile.Reader(lines)
     requests = Digest()
@@ -274,7 +282,7 @@ package struct JobInput: Sendable {
     heading.reconcile(&ledger, with: &rows, dateOrder: dateOrder)
   }
 
-  /// Reads all tasks before it.
+  /// Returns the task at `position`. This takes linear time, because it reads all earlier tasks.
   func task(at position: Int) throws(JobError) -> JSONValue {
     let reader = LineFile.Reader(lines)
     for _ in 0..<position { _ = try reader.nextLine() }

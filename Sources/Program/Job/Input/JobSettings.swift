@@ -3,7 +3,10 @@ import Fetch
 import JSON
 import Messages
 
-/// Digests of the credentials, timeout, attempts, proxy, filters and remedies that all tasks of an input share.
+/// Digests of the settings that all tasks of a job's input share. A rerun compares them to find out what has changed.
+///
+/// Settings are grouped by role: credentials, timeout, attempts, proxy, crawl filters, and remedies. Remedies are
+/// arguments that error messages suggest as a fix, such as `verify_tls`.
 struct JobSettings: Equatable, Sendable {
   typealias Role = TaskParts.Role
 
@@ -18,7 +21,7 @@ struct JobSettings: Equatable, Sendable {
 
   init() {}
 
-  /// - Parameter values: as `TaskParts.object` gives them.
+  /// - Parameter values: each role's settings, as `TaskParts.object` returns them.
   init(values: [Role: JSONValue]) { digests = values.mapValues { $0.fields.mapValues { Digest($0.bytes) } } }
 
   init(json: JSONValue?) {
@@ -48,13 +51,14 @@ struct JobSettings: Equatable, Sendable {
     Self.roles.filter { differs(in: $0.role, from: old) }.compactMap(\.label) + changedRemedies(since: old)
   }
 
-  /// Their names; none if either side is unknown.
+  /// The names of the remedies that have changed; empty if the old or the new remedies are unknown.
   private func changedRemedies(since old: JobSettings) -> [String] {
     guard let own = digests[.remedies], let others = old.digests[.remedies] else { return [] }
     return TaskAmendment.argumentNames.filter { own[$0] != others[$0] }
   }
 
-  /// Turns tasks that have these settings into tasks with those `values`.
+  /// Returns the changes that a retry must apply to tasks with these settings, so that they get the settings in
+  /// `values`.
   func amendment(to values: [Role: JSONValue]) -> TaskAmendment {
     let new = JobSettings(values: values)
     func changed(_ role: Role) -> JSONValue? {

@@ -3,21 +3,24 @@ import JSON
 import Messages
 import Tables
 
-/// Finds the row of `crawl FILE` that a page belongs to.
+/// Finds the input row of `crawl FILE` that a crawled page belongs to. Each row has a start URL.
 ///
-/// Rows of one site share its pages, and each is requested only once. So if a page's own row has left the input, it
-/// passes to another row of that site, whose path contains the page or the start URL that led to it.
+/// Rows of one site share the site's pages, and each page is requested only once. So if a page's own row was removed
+/// from the input, the page passes to another row of that site, whose path contains the page or the start URL that led
+/// to it.
 struct SiteRows {
+  /// Whether a stored page stays in the output.
   enum Fate {
     case kept
-    /// No row needs it.
+    /// No row needs the page.
     case orphaned
-    /// Another row of its site may link to it, but has another path.
+    /// No row covers the page's path, but another row of its site may link to it.
     case orphanedOnListedSite
   }
 
-  /// The offsets of tasks, by `meta.site` as it was written, and by the first of a start URL's `directories`.
+  /// The byte offset of each row's task, keyed by its `meta.site` as written.
   private var byText: [Digest: Int] = [:]
+  /// The same offsets, keyed by the innermost directory of the start URL.
   private var byDirectory: [Digest: Int] = [:]
   private var sites: Set<OnceKey> = []
   private var startURLs: Set<OnceKey> = []
@@ -39,7 +42,7 @@ struct SiteRows {
     }
   }
 
-  /// The parts of a result that decide its fate; nil unless it is a site's.
+  /// The parts of a result that `fate` needs; nil if the result has no `meta.site`.
   static func description(of result: JSONValue) -> JSONValue? {
     guard let site = result["meta"]?["site"] else { return nil }
     return .object { page in
@@ -52,13 +55,13 @@ struct SiteRows {
   func fate(of page: JSONValue) -> Fate {
     guard let text = page["meta"]?["site"]?.string, byText[Digest(text)] == nil else { return .kept }
     guard let start = CrawlURL(siteOf: page["meta"]), sites.contains(start.siteKey) else { return .orphaned }
-    // A row is replaced because its start URL has failed.
+    // If the start URL failed and no row has it any more, the user has replaced that row, so drop the failure.
     let key = start.key(.second)
     if page["error"] != nil, Self.url(of: page)?.key(.second) == key, !startURLs.contains(key) { return .orphaned }
     return offset(ofRowWith: page) == nil ? .orphanedOnListedSite : .kept
   }
 
-  /// A page's result with the cells that its row has now.
+  /// Returns a page's result with its row's current cells in `meta`.
   func withCells(_ result: JSONValue) throws(JobError) -> JSONValue {
     guard let offset = offset(ofRowWith: result) else { return result }
     let cells = SiteCells.cells(in: JSONValue(trusted: try tasks.line(at: offset))["meta"])
@@ -74,7 +77,8 @@ struct SiteRows {
 
   private static func url(of page: JSONValue) -> CrawlURL? { page["id"]?.string.flatMap { CrawlURL($0) } }
 
-  /// From the innermost to the site's root. A last segment counts unless it names a file.
+  /// The digests of the URL's directories, from the innermost to the site's root. The last path segment counts unless
+  /// it names a file.
   private static func directories(of url: CrawlURL) -> [Digest] {
     var segments = url.path.split(separator: UInt8(ascii: "/"))
     if url.path.last != UInt8(ascii: "/"), segments.last?.contains(UInt8(ascii: ".")) == true { segments.removeLast() }

@@ -3,7 +3,9 @@ import Fetch
 import Flow
 import JSON
 
-/// What a job needs to know of one task.
+/// The fields and traits that a job needs from one task, read in a single pass over the task's JSON.
+///
+/// A task is an `http` request, a flow (a task with several steps), or of a type that only the nodes know.
 struct TaskOutline {
   private static let idName = ArraySlice("id".utf8)
 
@@ -12,13 +14,14 @@ struct TaskOutline {
   private(set) var kind: FetchKind?
   private(set) var args: JSONValue?
   private(set) var id: JSONValue?
+  /// The deduplication key.
   private(set) var once: String?
   private(set) var attempts: JSONValue?
   private(set) var timeout: JSONValue?
-  /// Of `id` and `meta`, which its result repeats.
+  /// The digest of `id` and `meta`, which the task's result repeats.
   private(set) var echo = Digest()
   private var echoWithoutID = Digest()
-  /// Of the fields that decide where and how it runs.
+  /// The digest of the fields that decide where and how the task runs.
   private(set) var scheduling = Digest()
   private(set) var hasKey = false
   private(set) var hasLimit = false
@@ -26,40 +29,42 @@ struct TaskOutline {
   private(set) var hasFiles = false
   private(set) var hasURL = false
   private(set) var hasBodyLimit = false
-  /// It has `ok_if`.
+  /// Whether the task has `ok_if`.
   private(set) var hasCondition = false
   /// The union of the traits of the task's `http` arguments.
   private var traits: FetchArgument.Traits = []
-  /// GET or HEAD.
+  /// Whether the method is GET or HEAD.
   private(set) var isRead = true
-  /// Nil if only the nodes know.
+  /// Whether the task is safe to run twice; nil if only the nodes know.
   private(set) var isRepeatable: Bool?
   private(set) var mayAddTasks = false
+  /// Whether the flow has a `wait_until` step.
   private(set) var hasTimedStep = false
   private var addsSideEffects = false
   private var hasWritingStep = false
 
+  /// Whether the task itself decides which parts of the response its result has, as with `want` or `save`.
   var choosesValue: Bool { traits.contains(.choosesValue) }
   var parsesBody: Bool { traits.contains(.parsesBody) }
   var hasSideEffects: Bool { isRepeatable != true || addsSideEffects }
   /// Includes PUT and DELETE, which may run twice, but would undo later edits on the server.
   var isWrite: Bool { hasSideEffects || !isRead || hasWritingStep }
-  /// Without a `timeout`, only an idle connection ends such a transfer.
+  /// Whether the task uploads or downloads a file. Without a `timeout`, only an idle connection ends such a transfer.
   var transfersFile: Bool { uploadedPath != nil || hasFiles || choosesValue && args?["save"] != nil }
   var mayUpload: Bool { uploadedPath != nil || hasFiles || hasWritingStep }
-  /// The stored files that it sends. None for a flow that saves files, because it may replace them itself.
+  /// The files that the task uploads. Empty for a flow that saves files, because the flow may replace them itself.
   var uploads: [StoredFile] {
     let requests = kind == .flow ? FlowOutline(args).requests : args.map { [$0] } ?? []
     return kind == .flow && requests.contains { $0["save"] != nil } ? [] : requests.flatMap(StoredFile.all(in:))
   }
-  /// The arguments that say what it requests: URLs, their queries, and a crawl's scope.
+  /// The arguments that determine what the task requests: URLs, their queries, and a crawl's scope.
   var locations: [JSONValue] {
     guard kind == .flow else { return ["url", "query", "crawl"].compactMap { args?[$0] } }
     let flow = FlowOutline(args)
     return flow.requests.flatMap { [flow.url(of: $0).map(JSONValue.string), $0["query"]].compactMap(\.self) }
       + flow.addedTasks.flatMap { TaskOutline($0).locations }
   }
-  /// It stands in for an invalid row.
+  /// Whether the task is a placeholder for an invalid row.
   var isStandIn: Bool { kind == nil && type.isString("fail") }
 
   init(_ task: JSONValue) {
@@ -96,7 +101,7 @@ struct TaskOutline {
     isRepeatable = kind == .http && isRead ? true : TaskSpec.isRepeatable(type: type.string ?? "", args: args)
   }
 
-  /// Takes the URL and id of a line that `URLVariants` has matched against this task.
+  /// Turns this outline into that of `line`, which differs from this task only in its URL and id.
   mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) {
     (bytes, args, id) = (line, JSONValue(trusted: line[variant.args]), variant.id)
     echo = echoWithoutID

@@ -3,11 +3,15 @@ import Fetch
 import JSON
 import Messages
 
-/// Splits a task into what it does, which must not change once it has run, and how it runs, which may.
+/// Splits a task into parts, and assigns each part a role. The `request` parts say what the task does, and must not
+/// change once it has run. The other parts say how it runs, and may change when its job is rerun.
+///
+/// Added tasks are child tasks that a result creates, such as a crawl's pages.
 struct TaskParts {
   enum Role: Int, CaseIterable {
     case request, credentials, timeout, attempts, proxy, filters, other
-    /// Settings that error messages advise, and that a rerun passes on to added tasks. Each is also in `other`.
+    /// Settings that error messages suggest as a fix, and that a rerun passes on to added tasks. Each is also in
+    /// `other`.
     case remedies
 
     /// The roles that `JobSettings` compares.
@@ -23,14 +27,14 @@ struct TaskParts {
 
   private let saveLocation: String?
   private let cellHeaders: Set<String>
-  /// By spelling. Classifying a name costs more than the rest of a row.
+  /// Caches each header name's classification, which costs more than processing the remainder of a row.
   private var headers: [Digest: (name: ArraySlice<UInt8>, isCredential: Bool)] = [:]
 
   init(_ job: JobDescription) { (saveLocation, cellHeaders) = (job.saveLocation, job.cellHeaders) }
 
   private static func name(_ text: String) -> ArraySlice<UInt8> { ArraySlice(text.utf8) }
 
-  /// An object of the parts with one role.
+  /// Returns a JSON object of the task's parts that have the given role.
   mutating func object(_ wanted: Role, of task: TaskOutline) -> JSONValue {
     .object { object in
       forEach(of: task) { if $0 == wanted { object.member(String(decoding: $1, as: UTF8.self), $2) } }
@@ -71,7 +75,7 @@ struct TaskParts {
         visit(.request, key.raw, .string((saveLocation ?? "") + (value["path"]?.string ?? "")))
         if let sum = value["sha256"] { visit(.request, Self.name("sha256"), sum) }
         visit(saveLocation == nil ? .request : .other, Self.name("store"), value["store"] ?? .null)
-      // `rows` comes from `--rows`, which is a choice of columns.
+      // `rows` is left out because it comes from `--rows`, which affects only the output.
       case .next where value.kind == .object:
         visit(.request, key.raw, value.setting("rows", to: nil).setting("total", to: nil))
         if let total = value["total"] { Self.remedy(Self.name(TaskAmendment.totalName), total, visit) }
@@ -117,7 +121,9 @@ struct TaskParts {
     visit(.remedies, name, value)
   }
 
-  /// A credential of added tasks can be replaced, but not introduced: a crawl would have queued its action links.
+  /// Visits a credential. If the task adds tasks, the credential's presence is part of the request, so a rerun can
+  /// replace it but not introduce it. An anonymous crawl has already queued action links, such as "delete", which must
+  /// not be sent with credentials.
   private static func credential(_ name: ArraySlice<UInt8>, _ value: JSONValue, of task: TaskOutline, _ visit: Visitor)
   {
     visit(.credentials, name, value)
@@ -141,7 +147,7 @@ struct TaskParts {
     return .string(base + suffix)
   }
 
-  /// Looks for `@`, and for the last two letters of a credential parameter.
+  /// A fast filter that looks for `@`, and for a parameter name that ends in "ey" or "en", as "key" and "token" do.
   private static func mayHaveCredentials(_ url: ArraySlice<UInt8>) -> Bool {
     url.withUnsafeBufferPointer { bytes in
       bytes.indices.dropFirst(2).contains { index in

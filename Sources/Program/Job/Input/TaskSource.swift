@@ -5,13 +5,15 @@ package import Loop
 package import Messages
 package import Tables
 
-/// The tasks of an input file, or the items for a pool: one JSON document, or lines that are made as the file is read.
+/// Reads an input file and produces its tasks, either as one JSON document or as lines that are generated while the
+/// file is read. It can also produce the items of a pool (a set of values that tasks draw from).
 ///
 /// Call `document` once. If it returns nil, call `nextLines` or `nextEncodedLines` until that returns nil.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 package final class TaskSource: @unchecked Sendable {
   package struct Options {
+    /// How rows are converted to tasks.
     package var order = TaskMaker.Order()
     /// Whether a file without tasks is valid, as for an open batch.
     package var allowsEmpty = false
@@ -23,15 +25,15 @@ package final class TaskSource: @unchecked Sendable {
     package init() {}
   }
 
-  /// The name in messages.
+  /// The input's name in messages.
   package let name: String
-  /// Guesses about the file that may be wrong, each with its fix.
+  /// Warnings about guesses that may be wrong, such as which column has the URLs. Each includes its fix.
   package private(set) var doubts: [(code: String, text: String)] = []
   private let loop: EventLoop
   private let onEnd: (RowRemarks) -> Void
   private var options: Options
   private var buffer: InputBuffer
-  /// Nil if the file's own text can be sent.
+  /// Converts rows to tasks; nil if the file's own text can be sent.
   private var maker: TaskMaker?
   private var hasReadAll = false
   private var hasEnded = false
@@ -74,9 +76,9 @@ package final class TaskSource: @unchecked Sendable {
   package var isCompressed: Bool { maker == nil && buffer.isGzip }
   /// The number of invalid lines that have become failing tasks so far, under `skipsInvalid`.
   package var invalidCount: Int { maker?.invalid.count ?? 0 }
-  /// The latest row's line number; nil for JSON, whose lines are the tasks'.
+  /// The latest row's line number; nil for JSON input, where each line is one task.
   package var lineNumber: Int? { maker?.isText == false ? maker?.line : nil }
-  /// Under `digestsRows`, one for each line that `nextLines` has just returned. Empty for a file of tasks.
+  /// If `digestsRows` is set, the digest of each row that `nextLines` has just returned. Empty for a file of tasks.
   package var rowDigests: [OnceKey] { maker?.rowDigests ?? [] }
   package var normalizedRows: [NormalizedRow] { maker?.normalizedRows ?? [] }
   package var formerRows: [(content: OnceKey, normalized: NormalizedRow)] { maker?.formerRows ?? [] }
@@ -90,7 +92,7 @@ package final class TaskSource: @unchecked Sendable {
   /// The body of `POST /batches`; nil if the input consists of lines.
   ///
   /// - Parameter batchName: replaces the document's own name.
-  /// - Returns: also the file's bytes, if they are the body in gzip.
+  /// - Returns: the body, and also the file's raw bytes if they are that body compressed with gzip.
   package func document(batchName: String? = nil) async throws(JobError) -> (body: [UInt8], gzip: [UInt8]?)? {
     // An item is any JSON value, so a document of items would look like one item.
     guard !options.order.makesItems, maker?.isText ?? !(options.allowsEmpty && InputForm.isEmpty(buffer.text)),

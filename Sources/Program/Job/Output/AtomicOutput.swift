@@ -1,18 +1,19 @@
 import Glibc
 import Loop
 
-/// A job's output file, which is written under another name and then renamed.
+/// A job's output file, which is written under a temporary name and then renamed. The previous output can be kept as a
+/// backup.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class AtomicOutput {
   private let choice: OutputChoice
   private let emit: (OutputEvent) -> Void
-  /// This file and the writer's stay open and locked until the command ends.
+  /// The existing output. It and the writer's file stay open and locked until the command ends.
   private let current: OutputFile
   private(set) var writer: ResultWriter?
   private var replacement: AtomicFile?
   private var hasKeptPrevious = false
-  /// The path has no symbolic links, which a rename would replace.
+  /// The output's directory, with symbolic links resolved, because a rename would replace a link.
   private let directory: Substring
   private let name: Substring
 
@@ -52,7 +53,8 @@ final class AtomicOutput {
     guard let writer, let replacement else { preconditionFailure("an output is published before it has begun") }
     writer.end()
     try writer.output.sync()
-    // Only the writer knows that rows are missing. A file that is no larger has no rows either.
+    // Keep a backup if the writer found no rows where it expected some. An old file that is no larger has no rows
+    // either, so it needs no backup.
     if writer.hasMissedRows, current.byteCount > writer.output.byteCount { try keepPrevious() }
     current.keep()
     do { _ = try replacement.publish() } catch {

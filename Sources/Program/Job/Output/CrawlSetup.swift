@@ -1,18 +1,19 @@
 import Clockwork
 package import JSON
 
-/// The successful result of a task that read robots.txt or a sitemap, probed a link, or requested nothing. It is no
-/// page, so `crawl` leaves it out of its output and its counts.
+/// The successful result of a crawl's helper task, which read robots.txt or a sitemap, checked a link, or requested
+/// nothing. Such a result is not a page, so `crawl` leaves it out of its output and its counts.
 package struct CrawlSetup {
   /// The number of such results.
   package struct Counts {
     package private(set) var all = 0
-    /// The submitted tasks among them: one for a crawl of URLs, and one for each site of a file.
+    /// How many of them belong to seeds, the tasks that the user submitted. A crawl of URLs has one seed, and a crawl
+    /// of a file has one for each site.
     fileprivate var seeds = 0
 
     package init() {}
 
-    /// As the coordinator has counted them for one batch.
+    /// Reads the counts from the coordinator's description of a batch.
     package init(of batch: JSONValue) {
       all = batch["setup_results"]?.int ?? 0
       seeds = min(all, (batch["total"]?.int ?? 0) - (batch["added"]?.int ?? 0))
@@ -37,7 +38,7 @@ package struct CrawlSetup {
 
   package var isSeed: Bool { value["crawl"]?.isString("robots") == true }
 
-  /// What the user has to know of it.
+  /// Messages for the user about origins that are not crawled.
   package var remarks: [String] {
     (value["origins"]?.elements ?? []).compactMap { site in
       guard let origin = site["origin"]?.string, let cause = site["unreachable"]?.string else { return nil }
@@ -45,7 +46,8 @@ package struct CrawlSetup {
     }
   }
 
-  /// A summary by a part of `value`, without so many of these results, which have none of a page's parts.
+  /// Removes `count` setup results from a summary that groups by a member of `value`. They lack a page's members, so
+  /// the summary counts them under "(none)".
   package static func subtracting(_ count: Int, fromSummary summary: JSONValue) -> JSONValue {
     let absent = "(none)"
     guard count > 0, summary["by"]?.string?.hasPrefix("value.") == true, let counts = summary["counts"],
@@ -60,7 +62,7 @@ package struct CrawlSetup {
     }
   }
 
-  /// A batch, as the API describes it, without so many of these results.
+  /// Removes the setup results from the counts in the API's description of a batch.
   package static func subtracting(_ counts: Counts, from batch: JSONValue) -> JSONValue {
     guard counts.all > 0 else { return batch }
     let surplus = ["total": counts.all, "ok": counts.all, "added": counts.all - counts.seeds]

@@ -1,15 +1,15 @@
 package import Messages
 
-/// Reads all results with which a remembered job ends, in input order.
+/// Receives all final results of a job that has state on disk, in input order.
 package protocol ResultObserver: AnyObject {
-  /// All results follow, even if some have come before.
+  /// Called before the complete set of results is passed to `add`. Some of them may have been passed before.
   func begin()
   func add(_ result: ArraySlice<UInt8>)
   /// The result without the parts that are meant only for this observer.
   func shown(_ result: ArraySlice<UInt8>) -> ArraySlice<UInt8>
 }
 
-/// Passes the results with which a remembered job ends to its observers, and to its file if it has one.
+/// Passes the final results of a job that has state on disk to its observers, and to its output file if it has one.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 package final class FinalResults: JobOutput {

@@ -2,25 +2,26 @@ import Clockwork
 
 /// The destination and the format of a command's results.
 package struct OutputChoice: Equatable, Sendable {
-  /// Nil if the user has named none; `-` is standard output.
+  /// Nil if the user has not named an output; `-` is standard output.
   package var path: String?
   package var format = ResultFormat.lines
   /// Nil for all fields.
   package var columns: [String]?
-  /// The output omits each `CrawlSetup`.
+  /// Whether the results are a crawl's. The output then omits helper tasks, such as reading robots.txt (`CrawlSetup`).
   package var isCrawl = false
   /// The results are those of `crawl FILE`, so each item gets the column `meta.site`.
   package var hasSites = false
-  /// The members of `meta` come first, and the rows are in input order.
+  /// Whether the output keeps the input's columns, which are the members of `meta`. They come first, and the rows are
+  /// in input order.
   package var keepsColumns = false
   /// The output is one JSON array instead of a value per line.
   package var isArray = false
-  /// Nil if each result is a row.
+  /// How `--rows` or `--each` splits a result into several rows; nil if each result is one row.
   package var split: ResultSplit?
   /// The members of the value, or of each item, that `--extract` fills.
   package var extracted: [String] = []
   package var hasMarkdown = false
-  /// The values have a `PageChange`.
+  /// Whether each result's value reports how the page differs from its cached version.
   package var hasChanges = false
 
   package init() {}
@@ -31,10 +32,11 @@ package struct OutputChoice: Equatable, Sendable {
     return split != nil || paths.contains { $0.count == 1 || ["body", "body_base64", "json"].contains($0[1]) }
   }
 
-  /// Rows keep the order of the input, so that repeating a job gives the same file.
+  /// Whether rows must keep the order of the input, so that repeating a job gives the same file.
   package var needsInputOrder: Bool { keepsColumns && !hasSites || split != nil && path ?? "-" != "-" }
 
-  /// A spreadsheet needs the mark in a file. A program that reads a pipe would treat it as part of the first heading.
+  /// A spreadsheet needs a byte order mark in a file. A program that reads a pipe would treat the mark as part of the
+  /// first heading.
   package var hasByteOrderMark: Bool { [.csv, .semicolons].contains(format) && path ?? "-" != "-" }
 
   /// The message for a file whose extension suggests another format.

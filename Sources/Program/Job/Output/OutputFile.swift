@@ -10,7 +10,7 @@ package final class OutputFile: @unchecked Sendable {
 
   package let isStandardOutput: Bool
   let file: File
-  /// The file was created here, and has to be removed unless the output begins.
+  /// Whether this command created the file, and must remove it because no output has begun.
   private var isUnused: Bool
   @exclusivity(unchecked) private var pending: [UInt8] = []
   /// The first error, after which nothing more is written. The batch continues regardless.
@@ -33,7 +33,8 @@ package final class OutputFile: @unchecked Sendable {
     guard input?.isSameFile(as: file) != true else {
       throw .refusal("'\(path.printable)' is the input file and would be overwritten: choose another file")
     }
-    // Two writers would interleave their lines. `flock links.csv ignareo submit …` holds flock(2) for this command.
+    // Lock the file, because two writers would interleave their lines. The lock is not flock(2), which a wrapper such
+    // as `flock links.csv ignareo submit …` already holds.
     guard (try? file.status().isRegular) != true || file.tryWriteLock() else {
       throw .refusal("another command is writing to '\(path.printable)': wait for it to finish")
     }

@@ -2,11 +2,12 @@ import Loop
 
 /// The file that keeps a job's last complete output, under a name that none of the user's files has.
 ///
-/// A job that succeeds leaves no state, so an extended attribute marks the copy. Editing or renaming the copy
-/// invalidates the mark, and so makes it the user's.
+/// A job that succeeds leaves no state, so an extended attribute marks the file as a backup. Editing or renaming the
+/// file invalidates the mark, and the file is then treated as the user's.
 struct PreviousOutput {
   private static let infixes = ["previous"] + (2...9).map { "previous-\($0)" }
-  /// Always replaced, which bounds the copies on a file system without extended attributes.
+  /// The last resort. A file with this infix is always replaced, which bounds the number of backups on a file system
+  /// without extended attributes.
   private static let reservedInfix = "ignareo-previous"
 
   let name: String
@@ -31,7 +32,7 @@ struct PreviousOutput {
   private var attribute: ExtendedAttribute { ExtendedAttribute("user.ignareo.previous", of: path) }
   private var isMarked: Bool { version.map(attribute.equals) == true }
 
-  /// Nil if the file does not exist.
+  /// The file's name, size and modification time; nil if the file does not exist.
   private var version: [UInt8]? {
     guard let status = try? FileStatus(at: path, followsLink: false) else { return nil }
     let modified = status.modified.components

@@ -1,15 +1,16 @@
-/// How results are written, one after the other.
+/// The file format in which results are written.
 package enum ResultFormat: Equatable, Sendable {
-  /// NDJSON: a JSON object a line.
+  /// NDJSON: one JSON object per line.
   case lines
   /// RFC 4180, with a row of headings.
   case csv
-  /// The same with tabs.
+  /// Like `csv`, but separated by tabs.
   case tsv
-  /// The same with semicolons, and with commas in numbers: how spreadsheets save and read it where people write so.
+  /// Like `csv`, but separated by semicolons and with decimal commas, as spreadsheets expect in locales that use a
+  /// decimal comma.
   case semicolons
 
-  /// What a file's name asks for by its ending; nil where that says nothing.
+  /// Infers the format from the file's extension; nil if the extension is unknown.
   package init?(fileName: String) {
     let name = fileName.lowercased()
     if name.hasSuffix(".csv") {
@@ -23,7 +24,8 @@ package enum ResultFormat: Equatable, Sendable {
     }
   }
 
-  /// Endings of files that are not written here, and what serves instead: else `results.xlsx` would hold NDJSON.
+  /// Returns an error message, with an alternative, if the extension names an unsupported format. Without this check,
+  /// `results.xlsx` would contain NDJSON.
   package static func refusal(ofFileName fileName: String) -> String? {
     let name = fileName.lowercased()
     if [".xlsx", ".xls", ".ods", ".numbers"].contains(where: name.hasSuffix) {
@@ -35,7 +37,7 @@ package enum ResultFormat: Equatable, Sendable {
     return nil
   }
 
-  /// What stands between two cells; nil where there are none.
+  /// The byte that separates cells; nil for NDJSON.
   package var delimiter: UInt8? {
     switch self {
     case .lines: nil

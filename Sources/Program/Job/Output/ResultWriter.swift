@@ -7,7 +7,7 @@ package enum OutputEvent: Sendable {
   case formatNote(String)
   /// A finding about the results, which may come while a progress bar is shown.
   case remark(String)
-  /// The new output is incomplete, so the last complete one has this name now.
+  /// The new output is incomplete, so the last complete output was kept under this name.
   case keptPrevious(name: String)
 }
 
@@ -25,7 +25,8 @@ package final class ResultWriter: @unchecked Sendable {
   package let output: OutputFile
   private let emit: (OutputEvent) -> Void
   private var isCrawl = false
-  /// Exactly one of `pages`, `rows` and `pager` is set.
+  /// Exactly one of `pages`, `rows` and `pager` is set. `pages` splits each result into several rows, `rows` writes one
+  /// row per result, and `pager` formats results for a terminal.
   private var pages: PageWriter?
   @exclusivity(unchecked) private var rows: ResultRows?
   @exclusivity(unchecked) private var pager: (any ResultPager)?

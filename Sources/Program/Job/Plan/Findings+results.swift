@@ -2,6 +2,10 @@ import JSON
 import Loop
 import Messages
 
+/// Gathers the facts that planning a job's rerun needs from stored results and the file system.
+///
+/// The ledger is the job's stored state, with one numbered row for each input row and each added (child) task. The open
+/// round is the batch whose results are not stored yet. An orphan is a crawled page whose input row was removed.
 extension RerunPlan.Findings {
   /// Reads the stored results only if the flags or the ids need them.
   init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {
@@ -44,7 +48,8 @@ extension RerunPlan.Findings {
     let requests = Set(input.rows.lazy.map(\.request))
     guard ledger.rows.contains(where: { !$0.flags[.added] && !requests.contains($0.request) }) else { return [:] }
     let file = try results()
-    // The pages of another kind of job do not name their rows, and a new query makes the crawl start over.
+    // Only the pages of a crawl with `separate_sites` name their rows. A changed query makes the crawl start over
+    // anyway.
     guard ledger.rows.contains(where: { $0.describedRequest(in: file)?["crawl"]?["separate_sites"] != nil }),
       try Restart.urlChange(ledger, input, results: file) != .query
     else { return nil }

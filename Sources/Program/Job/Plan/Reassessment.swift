@@ -2,11 +2,14 @@ import Fetch
 import JSON
 import Messages
 
-/// Applies a new, corrected or removed `--ok-if` to stored responses, so that no write has to be sent again for it.
+/// Applies a new, corrected or removed `--ok-if` condition to a job's stored responses, so that no write (a request
+/// with side effects) has to be sent again.
 ///
-/// Only a row's outcome changes. Its stored result stays as it is, for the next correction.
+/// Only the row's outcome in the ledger (the job's stored state) changes. The stored result stays as it is, so that the
+/// condition can be corrected again.
 enum Reassessment {
-  /// Call it after planning: a mistyped condition must not choose the rows of the same command's `--resend failed`.
+  /// Call this after planning, so that a mistyped condition cannot affect which rows the same command's
+  /// `--resend failed` sends.
   static func update(_ ledger: inout JobLedger, _ input: JobInput, results: LineFile, _ summary: inout RerunSummary)
     throws(JobError)
   {
@@ -19,7 +22,7 @@ enum Reassessment {
         let result = try? JSONValue.parse(results.line(at: row.resultOffset))
       else { continue }
       guard let response = result["value"] ?? rejectedResponse(in: result) else {
-        // An ignored check has made it a success without a response.
+        // The row has no response, for example because `--ignore-check` turned its failure into a success.
         if isNew, row.outcome == .ok { summary.unassessed += 1 }
         continue
       }
@@ -40,7 +43,7 @@ enum Reassessment {
     row.resultOffset >= 0 && row.outcome != .unknown && (input.hasConditions || row.outcome == .failedAfterSending)
   }
 
-  /// A stored result with the status that its row has now.
+  /// Rewrites a stored result so that its status matches the row's current outcome.
   static func applied(to result: JSONValue, isOK: Bool, wants: FetchPlan.Wants) -> JSONValue {
     guard isOK != (result["status"]?.isString("ok") == true) else { return result }
     let detail: JSONValue
@@ -67,7 +70,7 @@ enum Reassessment {
     }
   }
 
-  /// Nil if the stored result cannot decide it.
+  /// Whether the response meets the task's condition; nil if the stored result is not enough to decide.
   private static func verdict(on response: JSONValue, in result: JSONValue, of task: TaskOutline) -> Bool? {
     let wasOK = result["value"] != nil
     // A forgotten flag must not turn the failures that a node reported into successes.

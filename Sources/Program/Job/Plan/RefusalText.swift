@@ -2,8 +2,12 @@ import Fetch
 import JSON
 import Messages
 
-/// Explains a refusal with one difference, and the ways forward.
+/// Builds the error message for a rerun that a job refuses because its input conflicts with the ledger (its stored
+/// state). The message shows one example of a difference, and how the user can proceed.
+///
+/// A row's `number` is its index in the ledger, and its `position` is its index in the current input.
 struct RefusalText {
+  /// The number of characters to show before the first difference.
   private static let context = 40
 
   let ledger: JobLedger

@@ -1,4 +1,5 @@
-/// Applies `--repeatable`, or its removal, to rows that were sent under the other choice.
+/// Updates a job's stored rows when a rerun adds or removes `--repeatable`, which declares that the tasks are safe to
+/// run twice. The ledger is the job's stored state.
 struct Repeatability {
   private let isDeclared: Bool
   private let wasDeclared: Bool
@@ -19,7 +20,7 @@ struct Repeatability {
     return stored.sorted() == input.rows.map { $0.request.appending($0.files).bits }.sorted()
   }
 
-  /// - Parameter hasSideEffects: as the current input says of this row.
+  /// - Parameter hasSideEffects: whether the row has side effects according to the current input.
   func update(_ stored: inout StoredRow, hasSideEffects: Bool) {
     // A forgotten flag must not send the rows again.
     if wasDeclared, hasSideEffects, stored.outcome == .ok { stored.flags.formUnion([.sideEffects, .mayHaveActed]) }

@@ -3,31 +3,39 @@ import Fetch
 import Messages
 import Tables
 
-/// Compares a job's stored rows with its input, and decides what to send. It does no I/O.
+/// Compares a job's stored rows with its current input, and decides what a rerun sends. It does no I/O.
+///
+/// The ledger is the job's stored state. A row's `number` is its index in the ledger, and its `position` is its index
+/// in the input. Added tasks are child tasks that results created, and a write is a task with side effects. A respelled
+/// row differs only in formatting, such as `007` and `7`. A key is a row's idempotency key. To waive a check is to
+/// apply `--ignore-check` to a stored failure.
 struct RerunPlan {
+  /// Why the rerun must not send anything.
   enum Refusal: Error, Equatable {
+    /// The stored state belongs to a different job.
     case anotherJob
+    /// The requests of `count` rows that succeeded or may have taken effect have changed.
     case changed(number: Int, position: Int, count: Int)
     /// Rows that may have taken effect vanished, and others appeared.
     case edited(number: Int, position: Int, count: Int)
     /// A new row may be another spelling of one that vanished.
     case ambiguous(number: Int, position: Int)
-    /// A new row has such an id, and other cells.
+    /// A new row's id is another spelling of a vanished row's id, but its other cells differ.
     case respelledID(RespelledIDs.Match)
-    /// Resending it would repeat the tasks that it added.
+    /// Resending the row would repeat the tasks that it added.
     case hasAddedTasks(position: Int)
     /// Rows whose later pages the job has are no longer in the input.
     case lostFirstPage(count: Int)
     case tooManyIDColumns
   }
 
-  /// What only the stored results and the file system can tell, as row numbers.
+  /// Facts that come from the stored results and the file system. Rows are identified by their numbers.
   struct Findings {
     var missingFiles: Set<Int> = []
     var chosenAddedTasks: Set<Int> = []
     var failedChecks: [Int: CheckSet] = [:]
     var respelledIDs = RespelledIDs()
-    /// The pages whose rows have left the input; nil unless pages can leave with their row.
+    /// The crawled pages whose rows were removed from the input; nil if this kind of job does not drop such pages.
     var orphans: [Int: SiteRows.Fate]?
   }
 
@@ -35,10 +43,12 @@ struct RerunPlan {
   private let old: JobRecord
   private let findings: Findings
   private let now: Timestamp
-  /// Empty while an earlier run's same choice is being carried out.
+  /// The rows to resend. Only `safeFailures` is kept if this run continues an interrupted run with the same `--resend`,
+  /// whose rows are already queued.
   private let resend: JobDescription.Resend
   private let continuesResend: Bool
   private let hasNewCredentials: Bool
+  /// Whether a setting that may fix a failure, such as `verify_tls`, has changed.
   private let hasNewRemedies: Bool
   /// The traits shared by all rows that may add tasks, because an added task does not know its row.
   private let parents: (areReads: Bool, waived: CheckSet)
@@ -47,7 +57,7 @@ struct RerunPlan {
   private let idColumn: UInt8
   private let matching: RowMatching
 
-  /// Whether the job is forgotten before this run.
+  /// Whether the job's stored state is discarded before this run.
   static func startsOver(_ ledger: JobLedger, _ input: JobInput) -> Bool {
     let lacksFlag = ledger.record.isRepeatable && input.hasSideEffects
     return ledger.record.isFinished && !ledger.hasSideEffects && !lacksFlag && !input.job.continuesFinishedJob
@@ -171,14 +181,15 @@ struct RerunPlan {
     return keepsKeys && stored.flags[.keyed] && age < JobDescription.idempotencyWindow
   }
 
-  /// The output now shows a part of the response that was not kept, and that is free to fetch.
+  /// Whether the output shows a part of the response that was not stored, and that can be fetched without side effects.
   private func lacksColumns(_ stored: StoredRow, _ row: InputRow) -> Bool {
     let available = stored.fetched.contains(.body) ? stored.fetched.union(.json) : stored.fetched
     return stored.outcome == .ok && !stored.flags[.sideEffects] && row.isRead && !row.mayAddTasks
       && !stored.fetched.isEmpty && !row.shown.isSubset(of: available)
   }
 
-  /// Turns a failure into a success if all checks that caused it are waived, and the user's condition needs no test.
+  /// Turns a failure into a success if all checks that caused it are waived, unless `--ok-if` would have to test the
+  /// response.
   private func waive(
     _ checks: CheckSet, for stored: inout StoredRow, _ number: Int, needsResponse: Bool = false,
     _ summary: inout RerunSummary
@@ -241,7 +252,7 @@ struct RerunPlan {
   }
 
   private func update(_ stored: inout StoredRow, _ number: Int, _ summary: inout RerunSummary) {
-    // A choice to repeat an effect holds only for the command that made it.
+    // A `--resend` that repeats side effects applies only to the command that specified it.
     if stored.flags[.mayHaveActed], !continuesResend { stored.flags[.queued] = false }
     if !keepsKeys { stored.flags[.keyed] = false }
     if stored.flags[.added] || !matching.isMatched(number) {
@@ -281,7 +292,7 @@ struct RerunPlan {
     let isExplicit = isExplicitlyResent(stored, as: row)
     if matching.respelled.contains(position), stored.isBoundToRequest, !isExplicit {
       summary.respelled += 1
-      // A provider may scope its keys by URL, so a respelled request is not retried unasked.
+      // An API provider may scope its idempotency keys by URL, so a respelled request is not retried automatically.
       if stored.request != row.request { (stored.request, stored.flags[.keyed]) = (row.request, false) }
     }
     if stored.hasRequest(of: row), !isExplicit {

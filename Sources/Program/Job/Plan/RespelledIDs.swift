@@ -1,7 +1,11 @@
 import JSON
 import Tables
 
-/// Finds a new row whose id is another spelling of a write's that has just vanished, whatever its other cells are.
+/// Finds a new input row whose id is another spelling of a removed row's id, such as `7` for `007`, regardless of its
+/// other cells. Only removed writes (rows with side effects) count, because sending the new row could repeat their
+/// effect.
+///
+/// A row's `number` is its index in the ledger (the job's stored state), and its `position` is its index in the input.
 struct RespelledIDs {
   struct Match: Equatable {
     let position: Int
@@ -11,7 +15,8 @@ struct RespelledIDs {
 
   private static let longestPaddedID = 24
 
-  /// The stored writes that the input lacks. A row has only its id's digest, so the text is its result's, if any.
+  /// The stored writes that the input lacks. A stored row has only its id's digest, so `text` comes from its result, if
+  /// it has one.
   private var vanished: [(number: Int, digest: Digest, text: String?)] = []
   private var appeared: [(position: Int, id: String)] = []
   private var order = DateOrder()
@@ -52,7 +57,7 @@ struct RespelledIDs {
 
   private static func id(of json: JSONValue) -> String? { json["id"].map { $0.string ?? $0.text } }
 
-  /// The first one among the rows that nothing else has paired.
+  /// Returns the first match among the rows that `matching` has left unpaired.
   func match(besides matching: RowMatching) -> Match? {
     var byForm: [Form: String] = [:]
     var withoutText: Set<Digest> = []
@@ -69,12 +74,14 @@ struct RespelledIDs {
     return nil
   }
 
-  /// An id under one order of day and month. Both ids are read alike, because 04/03 follows 03/04 in a monthly file.
+  /// A normalized id under one order of day and month. The old and the new id are read in the same order, because 03/04
+  /// and 04/03 can be different dates in one file.
   private struct Form: Hashable {
     let cell: NormalizedRow
     let order: UInt8
 
-    /// A spreadsheet drops trailing zeros and seconds, but adds none: `1.10` after `1.1` is a new id.
+    /// The forms that this id may take after a spreadsheet saves it. A spreadsheet drops trailing zeros and seconds,
+    /// but adds none, so `1.10` after `1.1` is a new id.
     var savedForms: [Form] {
       [cell, cell.ignoringTrailingZeros, cell.withoutSeconds].map { Form(cell: $0, order: order) }
     }
@@ -87,7 +94,7 @@ struct RespelledIDs {
     return (orders.contains(order) ? [order] : orders).map { Form(cell: cell.resolved(by: $0), order: $0.rawValue) }
   }
 
-  /// The usual ones, to be tried against a digest.
+  /// The common spellings of an integer id, to be compared with a digest when the old text is unknown.
   private static func spellings(ofInteger id: String) -> [String] {
     let whole = id.dropFirst(id.hasPrefix("+") ? 1 : 0).dropLast(id.hasSuffix(".0") ? 2 : 0)
     guard !whole.isEmpty, whole.count < longestPaddedID, whole.utf8.allSatisfy({ $0 &- 0x30 < 10 }) else { return [] }

@@ -1,6 +1,9 @@
 import Tables
 
-/// Recognizes stored rows in an input that a spreadsheet has saved with other spellings.
+/// Recognizes a job's stored rows in an input that a spreadsheet has reformatted, for example from `007` to `7`.
+///
+/// A `number` is the index of a stored row, and a `position` is the index of an input row. A stored row has vanished if
+/// no input row matches it exactly.
 struct Respelling {
   typealias Pair = (number: Int, position: Int)
 
@@ -23,17 +26,18 @@ struct Respelling {
       guard numbers.allSatisfy({ stored[$0].content == old.content }),
         positions.allSatisfy({ input.rows[$0].content == new.content })
       else { return [] }
-      // `19.90` is a mere value if another column identifies the row.
+      // Trailing zeros, as in `19.90`, do not matter if another column identifies the row.
       let zerosMatter = input.job.idColumn == nil || new.hasFractionalID
       let isExact = [new.normalized, new.normalized.resolved(by: input.dateOrder)].contains(old.normalized)
       return isExact || !zerosMatter ? zip(numbers, positions).map { ($0, $1) } : []
     }
   }
 
-  /// A new row that may be a write which has vanished.
+  /// Finds a new row that may be the same as a vanished row that succeeded or may have taken effect.
   func ambiguity(_ numbers: [Int], _ positions: [Int]) -> Pair? {
     var vanished: [NormalizedRow: Int] = [:]
-    // A daily file reaches 04/03 a month after 03/04, so the dates of rows that left long ago are read as they are.
+    // Rows that were removed in an earlier run are matched without swapping day and month, because a daily file
+    // legitimately reaches 04/03 a month after 03/04.
     var older: [NormalizedRow: Int] = [:]
     for number in numbers where stored[number].isBoundToRequest {
       let form = stored[number].normalized
@@ -51,7 +55,8 @@ struct Respelling {
     return rounding(numbers, positions)
   }
 
-  /// No digest can match a number that has lost digits, so a rounded one may be any exact one that has just vanished.
+  /// A long number that a spreadsheet has rounded (1.23E+12) matches no digest, so its row may be any just-vanished row
+  /// with an exact long number.
   private func rounding(_ numbers: [Int], _ positions: [Int]) -> Pair? {
     let number = numbers.first {
       stored[$0].normalized.longNumbers == .exact && stored[$0].position >= 0 && stored[$0].isBoundToRequest

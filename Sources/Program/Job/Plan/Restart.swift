@@ -1,10 +1,12 @@
 import JSON
 
-/// Why a job that only reads starts over, where a job of writes would be refused.
+/// The reason why a read-only job discards its ledger (its stored state) and starts over. In the same situation, a job
+/// with side effects refuses to run.
 package enum Restart: Error, Sendable {
-  /// See `TraversalChange`.
+  /// A pagination or crawl option has changed. See `TraversalChange`.
   case traversalChanged
   case urlChanged
+  /// The coordinator no longer has a batch that held child tasks of the job.
   case batchMissing
 
   enum URLChange { case query, resource }
@@ -19,7 +21,7 @@ package enum Restart: Error, Sendable {
     return change == .query || refusal == .anotherJob && !input.job.sendsOnlyNew
   }
 
-  /// How the first new row differs from the first one that has vanished; nil if starting over is no option.
+  /// How the URL of the first new row differs from that of the first removed row; nil if the job must not start over.
   static func urlChange(_ ledger: JobLedger, _ input: JobInput, results: LineFile) throws(JobError) -> URLChange? {
     guard isHarmless(ledger, input), input.job.resend.ids.isEmpty else { return nil }
     let (stored, current) = (Set(ledger.rows.lazy.map(\.request)), Set(input.rows.lazy.map(\.request)))
@@ -35,7 +37,8 @@ package enum Restart: Error, Sendable {
     return resource(of: old) == resource(of: new) ? .query : .resource
   }
 
-  /// The parts that say what is fetched. A flow has its URLs in its steps and variables.
+  /// The parts that determine what is fetched. A flow (a task with several steps) has its URLs in its steps and
+  /// variables.
   private static func location(of request: JSONValue) -> [String: JSONValue] {
     request.fields.filter { ["url", "steps", "vars"].contains($0.key) || $0.key.hasPrefix("query") }
   }

@@ -1,17 +1,21 @@
 import Tables
 
-/// Pairs the rows of an input with the rows that a job remembers.
+/// Pairs the rows of a job's current input with the rows in its ledger (its stored state). It matches by id, then by
+/// content, then by content with formatting ignored, and finally by request.
+///
+/// A `position` is the index of an input row, and a `number` is the index of a stored row.
 struct RowMatching {
-  /// By position, the stored row's number.
+  /// The number of the matching stored row, for each position.
   private var numbers: [Int32]
   private var isTaken: [Bool]
-  /// Rows that may have taken effect, and whose cells have changed.
+  /// The number of rows that may have taken effect, and that match only by request because their cells have changed.
   private(set) var matchedByRequest = 0
   /// The positions of rows that differ from their stored rows only in spelling.
   private(set) var respelled: Set<Int> = []
+  /// A new row and a stored row that may be the same, but not certainly.
   private(set) var ambiguity: Respelling.Pair?
 
-  /// - Parameter idColumn: the current one, as `StoredRow.idColumn` counts.
+  /// - Parameter idColumn: the current id column, numbered as in `StoredRow.idColumn`; 0 for none.
   init(_ ledger: JobLedger, _ input: JobInput, idColumn: UInt8) {
     let (stored, rows) = (ledger.rows, input.rows)
     numbers = [Int32](repeating: Int32(StoredRow.absent), count: rows.count)
@@ -31,20 +35,21 @@ struct RowMatching {
     }
     matchByRequest(ledger, input, hasID: hasID)
     ambiguity = unmatched(stored).flatMap(respelling.ambiguity)
-    // No spelling explains a change of the template.
+    // If the request template has changed, formatting alone cannot explain a changed request.
     guard input.template == ledger.record.template else { return }
     respelled = Set(
       rows.indices.filter { position in self[position].map { respelling.isRespelled($0, position) } == true })
   }
 
-  /// Nil if no stored row is left whose spelling is known.
+  /// The unmatched stored rows and input rows; nil if no unmatched stored row has a normalized digest.
   private func unmatched(_ stored: [StoredRow]) -> (numbers: [Int], positions: [Int])? {
     let free = stored.indices.filter { !isTaken[$0] && stored[$0].normalized.key != 0 }
     return free.isEmpty ? nil : (free, numbers.indices.filter { numbers[$0] < 0 })
   }
 
-  /// An unmatched row differs in cells that the request does not use, or is new. It is the same row if all requests are
-  /// the same as before, or if the user asks for what has not succeeded yet.
+  /// Matches the remaining rows by their request. Such a row either differs in cells that the request does not use, or
+  /// is new. It counts as the same row if all of the job's requests are unchanged, or if the user asks only for the
+  /// rows that have not succeeded yet.
   private mutating func matchByRequest(_ ledger: JobLedger, _ input: JobInput, hasID: (Int) -> Bool) {
     let (stored, rows) = (ledger.rows, input.rows)
     let isUnchanged = input.hasRequests(of: ledger.record)
@@ -53,7 +58,7 @@ struct RowMatching {
     guard !candidates.isEmpty else { return }
     var ambiguous: Set<Digest> = []
     if !isUnchanged, !input.settings.sharesCredentials || !ledger.record.settings.sharesCredentials {
-      // Equal requests are those of several accounts.
+      // Equal requests may belong to different accounts, so they cannot be matched.
       let requests = stored.map(\.request.bits).sorted()
       ambiguous = Set(zip(requests, requests.dropFirst()).filter(==).map { Digest(bits: $0.0) })
     }

@@ -1,18 +1,20 @@
 import Batch
 import JSON
 
+/// Derives the outcome of a job's row from its task's result.
 extension StoredRow {
   /// Records a result.
   ///
   /// - Parameters:
-  ///   - changed: the request that has this result, if it is not the stored one.
-  ///   - changedFiles: the same for its files.
+  ///   - offset: where the result is in the job's results file.
+  ///   - changed: the digest of the request that produced the result, if it differs from the stored one.
+  ///   - changedFiles: the digest of that request's uploaded files, if it differs from the stored one.
   mutating func take(_ result: JSONValue, at offset: Int, of changed: Digest? = nil, files changedFiles: Digest? = nil)
   {
     let new = outcome(of: result)
     flags[.queued] = false
     if flags[.keyed] { key.record(result, new) }
-    // A resend without effect leaves things as the earlier result says.
+    // If a resend fails without effect, keep the earlier result of a row that may have taken effect.
     guard !new.isHarmlessFailure || !flags[.mayHaveActed] else { return }
     (outcome, resultOffset) = (new, offset)
     if let changed { (request, requestOffset) = (changed, Self.absent) }
@@ -26,12 +28,12 @@ extension StoredRow {
     if status.isString("unknown") { return flags[.sideEffects] ? .unknown : .failed }
     let (code, http) = (result["error"]?["code"]?.string, result["error"]?["http"]?["status"]?.int ?? 0)
     if flags[.keyed] {
-      // 409 says that a request with this key is in progress.
+      // A 409 means that a request with this idempotency key is in progress.
       guard http != 409, ResendSafety.isSafe(result, isRepeatable: false) else { return .failedAfterSending }
     } else if flags[.sideEffects], !ResendSafety.isSafe(result, isRepeatable: flags[.nonRepeatable] ? false : nil) {
       return .failedAfterSending
     }
-    // An added task that the coordinator refused has no node, and its batch has only a stand-in.
+    // A child task that the coordinator rejected has no node, and its batch has only a placeholder for it.
     if code == "bad_arguments" || flags[.added] && status.isString("error") && result["node"] == nil { return .invalid }
     return http == 401 || http == 403 ? .denied : .failed
   }

@@ -1,11 +1,13 @@
 import JSON
 
-/// A new option of a listing or a crawl, such as `--max-pages` or `--follow-actions`. Stored results lack the links
-/// that were not followed, so the option takes effect only if the job reads its pages again.
+/// Detects that a rerun of a job changes a pagination or crawl option, such as `--max-pages` or `--follow-actions`.
+/// Stored results lack the links that were not followed, so the option takes effect only if the job discards its ledger
+/// (its stored state) and reads its pages again.
 enum TraversalChange {
   private static let names = ["next", "crawl"]
 
-  /// Whether nothing else has changed, and starting over repeats only reads.
+  /// Whether the job must start over: only such options have changed, and starting over repeats only read-only
+  /// requests.
   static func restarts(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile)
     throws(JobError) -> Bool
   {
@@ -17,7 +19,8 @@ enum TraversalChange {
     let new = parts.object(.request, of: TaskOutline(try input.task(at: 0)))
     func rest(_ request: JSONValue) -> JSONValue { names.reduce(request) { $0.setting($1, to: nil) } }
     guard old != new, rest(old) == rest(new) else { return false }
-    // A flag that the user forgot to repeat must not discard a job, nor a typo an unfinished one.
+    // An omitted option must not discard a job, because the user may have forgotten to repeat it. A changed value,
+    // which may be a typo, discards only a finished job.
     return names.allSatisfy { name in
       (old[name]?.fields ?? [:]).allSatisfy { option, value in
         new[name]?[option].map { $0 == value || ledger.record.isFinished } ?? false

@@ -2,13 +2,15 @@ import Fetch
 import JSON
 import Messages
 
-/// Applies `--ignore-check` to a stored failure, so that a false alarm is corrected without sending anything.
+/// Applies `--ignore-check` to a job's stored failure, so that a false alarm is corrected without sending anything. A
+/// check is a built-in test that fails a suspicious response, such as a login page.
 ///
-/// That is sound only if the task had nothing left to do: at the end of a listing, or after a plain write.
+/// This is correct only if the task had nothing left to do: at the last page of a listing (a paginated request), or
+/// after a write that neither parses nor saves its response.
 enum Waiver {
   private static let listingEnds = CheckSet(of: [.morePages, .unmetTotal, .shortPage])
   private static let writes = CheckSet(of: [.loginPage, .redirectedWrite])
-  /// The messages of commit 6bb1acf2 name no checks.
+  /// Identifies the check in messages stored by an older release (commit 6bb1acf2), which do not name their checks.
   private static let releasedPhrases: [(check: Check, text: String)] = [
     (.loginPage, "; check or renew the credentials"), (.redirectedWrite, "set follow_redirects to false instead"),
     (.unmetTotal, "pass --next-total none"),
@@ -23,14 +25,15 @@ enum Waiver {
     return ignored.intersection(isPlainWrite ? writes : listingEnds)
   }
 
-  /// Nil unless checks have failed the result.
+  /// The check failure in the result; nil if the result has not failed a check.
   static func failure(in result: JSONValue) -> CheckFailure? {
     guard let message = result["error"]?["message"]?.string else { return nil }
     return CheckFailure(message: message)
       ?? releasedPhrases.first { message.contains($0.text) }.map { CheckFailure([$0.check], message) }
   }
 
-  /// The result of a row that stays failed, without the advice that the user has followed.
+  /// Rewrites the error of a row that stays failed because `--ok-if` has no response to test. The new message omits the
+  /// advice to ignore the check, which the user has already followed.
   static func untested(_ result: JSONValue, after failure: CheckFailure) -> JSONValue {
     let message =
       "--ok-if cannot be tested, because an ignored check had failed the row and stored no response; it may have "
@@ -38,7 +41,7 @@ enum Waiver {
     return result.setting("error", to: result["error"]?.setting("message", to: .string(message)))
   }
 
-  /// The result of a row that counts as ok. A failure stores no response, so its value is null.
+  /// Rewrites a failed result as a success with warnings. A failure stores no response, so the value is null.
   static func applied(to result: JSONValue) -> JSONValue {
     guard result["status"]?.isString("ok") == false, let failure = failure(in: result) else { return result }
     var warnings = TaskWarnings(json: result["warnings"] ?? .null)

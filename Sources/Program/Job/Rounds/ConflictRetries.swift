@@ -1,20 +1,24 @@
 import Batch
 
-/// Retries rows that get 409 after an earlier run's request ended in doubt.
+/// Retries a job's rows that get 409 (their idempotency key is still being processed) after a request in an earlier run
+/// ended with an unknown outcome.
 ///
-/// The coordinator applies `ConflictBackoff` within a batch, but to a new batch that 409 is a first response.
+/// The coordinator retries such a 409 within a batch, but a new batch does not know about the earlier request.
 struct ConflictRetries {
+  /// The indexes of the candidate rows in the ledger, which is the job's stored state.
   private var numbers: [Int]
   private let limit: Int
   private var attempts = 1
 
-  /// - Parameter ledger: as planned, before this run's first round.
+  /// - Parameter ledger: the ledger after planning, before this run submits its first batch.
   init(_ ledger: JobLedger, attempts limit: Int) {
     numbers = ledger.rows.indices.filter { ledger.rows[$0].key.isUnsettled && ledger.rows[$0].isUnfinished }
     self.limit = limit
   }
 
-  /// - Returns: how long to wait before sending the rows that it has queued; nil if there are none.
+  /// Queues the rows again whose key is still in progress.
+  ///
+  /// - Returns: how long to wait before sending them; nil if no row was queued.
   mutating func requeue(in ledger: inout JobLedger) -> Duration? {
     numbers.removeAll { ledger.rows[$0].key != .inProgress || !ledger.rows[$0].flags[.keyed] }
     guard !numbers.isEmpty, attempts < limit else { return nil }

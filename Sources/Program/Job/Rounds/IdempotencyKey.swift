@@ -2,7 +2,8 @@ import Clockwork
 import Fetch
 import JSON
 
-/// A row's key, in the form of a version 4 UUID because some providers accept nothing else.
+/// The idempotency key for one row of a job. It is derived from a seed, and formatted as a version 4 UUID because some
+/// API providers accept nothing else.
 struct IdempotencyKey {
   let text: String
 
@@ -15,7 +16,10 @@ struct IdempotencyKey {
     text = String(digits)
   }
 
-  /// - Parameter expires: for a cluster, which would otherwise retry after an outage of any length.
+  /// Returns the task with this key in `header`, marked as repeatable.
+  ///
+  /// - Parameter expires: whether to give the task a deadline within the key's lifetime. Without one, a cluster would
+  ///   retry after an outage of any length.
   func added(to original: JSONValue, header: String, expires: Bool) -> JSONValue {
     guard FetchKind(task: original) == .http, let args = original["args"] else { return original }
     // Of names that differ in case, the last one counts.

@@ -2,9 +2,15 @@ import Clockwork
 import JSON
 import Loop
 
-/// Takes a job's batches from submission to stored results. Each step is committed before it has an effect, so a crash
-/// at any point is recovered by the next run.
+/// Takes a job's batches from submission to stored results. Each step is committed to disk before it has an effect, so
+/// the next run recovers from a crash at any point.
+///
+/// The ledger is the job's stored state, with a row for each task. A round is one batch of the job. It is open until
+/// its results are folded (merged) into the ledger. Added tasks are child tasks that results created, and origins are
+/// the ended rounds whose batches hold them. An embedded run uses an in-process coordinator.
 struct JobRounds {
+  /// For this long after a submission, a coordinator that does not know its idempotency key is assumed never to have
+  /// received it.
   private static let keyTrust = Duration.seconds(86_400)
 
   let input: JobInput
@@ -27,11 +33,13 @@ struct JobRounds {
     try await backend.open(journal: store.journal(of: record))
   }
 
+  /// Whether the coordinator can change the settings of retried tasks. Releases that support key lookups can.
   private func canAmend() async throws -> Bool { try await backend.lookUp(key: Self.uniqueID()) != .unsupported }
 
   // MARK: An earlier run's round
 
-  /// Finds the batch of a run that ended while it submitted, or closes its round if there is none.
+  /// Recovers the round that an earlier run left open. If that run ended during the submission, this finds the batch,
+  /// or closes the round if there is none.
   ///
   /// - Throws: `Restart` or `LostTasks` if a batch with added tasks is missing.
   func recover(_ ledger: inout JobLedger, isDryRun: Bool) async throws {
@@ -64,7 +72,8 @@ struct JobRounds {
     }
   }
 
-  /// A result is durable before any client sees it, so only an older copy of the data can lack one.
+  /// Detects a batch that was restored from a backup. A result is durable before any client sees it, so only an older
+  /// copy of the data can lack a result that the job has received.
   private func checkStaleness(of batch: String, _ ledger: inout JobLedger) async throws {
     guard ledger.hasSideEffects,
       let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
@@ -84,7 +93,8 @@ struct JobRounds {
   private func foldMissing(_ round: JobRecord.Round, into ledger: inout JobLedger, isDryRun: Bool) throws {
     if !isDryRun { try store.commitRecord(of: ledger) }
     let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
-    // An older release wrote the results of a stopped round only to the output, so a copy of that has to stay.
+    // An older release wrote the results of a stopped round only to the output. Mark the output as complete, so that a
+    // backup of it is kept.
     if received == nil, input.hasWrites { ledger.record.isOutputComplete = true }
     let members = ledger.members
     ledger = try RoundFold(ledger, round, results: isDryRun ? nil : try store.results(), received: received)
@@ -95,7 +105,8 @@ struct JobRounds {
         rerun: members.count { ledger.rows[$0].isUnfinished }))
   }
 
-  /// The ledger with the results that were received from a missing batch; nil if the output may have more.
+  /// Returns the ledger with the results that were received from a missing batch; nil if the existing output may have
+  /// more results.
   func salvage(_ ledger: JobLedger) throws(JobError) -> JobLedger? {
     guard let round = ledger.record.round, round.fingerprint == input.fingerprint,
       let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
@@ -104,7 +115,8 @@ struct JobRounds {
       .finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: false))
   }
 
-  /// Nil for reads, which can be repeated, and for an embedded run, whose journal is a part of the job's state.
+  /// The local copy of the open round's results. None is created for read-only tasks, which can be repeated, or for an
+  /// embedded run, whose journal is part of the job's state.
   func receivedResults(of record: JobRecord) throws(JobError) -> ReceivedResults? {
     try ReceivedResults(at: store.received(of: record), creates: job.coordinator != nil && input.hasWrites)
   }
@@ -126,14 +138,14 @@ struct JobRounds {
     !ledger.rows.contains { $0.flags[.inRound] && $0.outcome == .pending }
   }
 
-  /// Whether the open round's batch can go on as it is.
+  /// Whether the open round's batch can continue unchanged.
   func canResume(_ ledger: JobLedger) async throws -> Bool {
     guard let round = ledger.record.round, let batch = round.batch, !round.isSuperseded else { return false }
-    // An embedded crash leaves results to correct, and keys may have expired meanwhile.
+    // After an embedded run crashes, its results need correcting. Idempotency keys may also have expired since.
     let needsReview = ledger.hasSideEffects && (!round.isDrained || job.idempotencyHeader != nil)
     if round.fingerprint == input.fingerprint { return job.coordinator != nil || !needsReview }
     let isSameWork = input.requests == ledger.record.requests && job.first == nil
-    // A released job does not say when its `--at` was, nor which settings its running batch has.
+    // A job stored by an older release records neither when its `--at` was, nor which settings its running batch has.
     if round.fingerprint == nil, isSameWork, job.coordinator != nil || job.start != nil { return true }
     guard input.mayGrow, try await !backend.state(of: batch).hasEnded, try await !canAmend() else { return false }
     guard isSameWork else {
@@ -190,15 +202,16 @@ struct JobRounds {
       guard await isCertain(rejection, of: request) else { throw rejection.cause }
       ledger.closeRound()
       if isFirst { (ledger.rows, ledger.record.roundCount) = ([], 0) }
-      // An output without state counts as complete.
+      // Keep the state if the output is incomplete, because an output without state counts as complete.
       if isFirst, ledger.record.isOutputComplete { store.forget() } else { try store.commit(ledger) }
       throw rejection.cause
     }
-    // Copies have the limit of the batch that they came from.
+    // Copied tasks have the rate or concurrency limit of their source batch, so `resume` applies the current one.
     if ledger.record.round?.isCopied == true { try await resume(&ledger) } else { try store.commitRecord(of: ledger) }
   }
 
-  /// An earlier attempt of the same submission may have been accepted. Then the round stays open for the next run.
+  /// Whether the rejection proves that no batch was created. An earlier attempt of the same submission may have been
+  /// accepted, in which case the round stays open for the next run.
   private func isCertain(_ rejection: BatchRejection, of request: BatchRequest) async -> Bool {
     guard job.coordinator != nil, rejection.mayHaveArrived else { return true }
     guard rejection.isExplicit, let key = request.key, key != job.batchKey else { return rejection.isExplicit }
@@ -212,9 +225,11 @@ struct JobRounds {
     try store.commitRecord(of: ledger)
   }
 
-  /// Takes the results so far, and closes the round if its batch has ended. If it throws, discard the ledger.
+  /// Merges the batch's results so far into the ledger, and closes the round if the batch has ended. If this throws,
+  /// the caller must discard the ledger.
   ///
-  /// - Parameter isProvisional: the ledger will not be committed, so the results also go into `ReceivedResults`.
+  /// - Parameter isProvisional: true if the ledger will not be committed. The results then also go into
+  ///   `ReceivedResults`.
   func fold(into ledger: inout JobLedger, storesResults: Bool, isProvisional: Bool = false) async throws {
     guard let round = ledger.record.round, let batch = round.batch else { return }
     let (state, count) = (try await backend.state(of: batch), ledger.rows.count { $0.flags[.inRound] })

@@ -1,12 +1,14 @@
 import Batch
 import JSON
 
-/// Updates the rows of closed rounds with what has happened to their tasks on the cluster since.
+/// Updates a job's ledger (its stored state, with a numbered row for each task) with what has happened on the cluster
+/// since its rounds (batches) were closed. Another client may have retried failed tasks, or a missing batch may have
+/// been restored.
 struct Reconciliation {
   let backend: any JobBackend
-  /// Nil for a dry run, which changes nothing on the cluster.
+  /// The job's results file; nil for a dry run, which changes nothing on the cluster.
   let results: LineFile?
-  /// Whether it waits for a retry that is still running. Otherwise a later run takes that batch's results.
+  /// Whether to wait for a retry that is still running. If not, a later run collects that batch's results.
   let waits: Bool
   let emit: (JobEvent) -> Void
 
@@ -22,9 +24,10 @@ struct Reconciliation {
     try await adoptSecondRetries(into: &ledger)
   }
 
-  /// `retry --again` can run a task whose row has moved on to another retry, which matters if it takes effect.
+  /// Handles tasks that were retried twice. `retry --again` can rerun an old task although its row already tracks a
+  /// newer retry, which matters if that rerun takes effect.
   private func adoptSecondRetries(into ledger: inout JobLedger) async throws {
-    // By batch and index, the rows' current tasks and their ancestors.
+    // Maps batch and task index to a row number, for the rows' current tasks and the tasks that those retried.
     var lineage = ledger.trackedTasks
     for batch in ledger.record.formerBatches.reversed() {
       let retries = try await backend.retries(of: batch)
@@ -38,11 +41,11 @@ struct Reconciliation {
     }
   }
 
-  /// Follows the tasks through their retries, and the retries of those, until each has succeeded or has no other.
+  /// Follows the tasks through their chains of retries, until each has succeeded or has no further retry.
   ///
   /// - Parameters:
-  ///   - tasks: by index in the batch, row numbers.
-  ///   - lineage: if set, its tasks are skipped, and only the possible effects of others count.
+  ///   - tasks: maps a task's index in the batch to its row number.
+  ///   - lineage: if set, the tasks in it are skipped, and other retries count only if they may have taken effect.
   private func adoptRetries(
     of batch: String, _ tasks: [Int: Int], outside lineage: [String: [Int: Int]]? = nil, into ledger: inout JobLedger
   ) async throws {
@@ -61,7 +64,9 @@ struct Reconciliation {
     }
   }
 
-  /// - Parameter tasks: gains the failed tasks that the batch's results have added.
+  /// Merges the results of a retry batch into the ledger.
+  ///
+  /// - Parameter tasks: is extended with the batch's child tasks that have failed.
   /// - Returns: whether the tasks have ended in this batch.
   private func adopt(_ tasks: inout [Int: Int], from batch: String, onlyEffects: Bool, into ledger: inout JobLedger)
     async throws -> Bool
@@ -74,7 +79,7 @@ struct Reconciliation {
     }
     let settled = try await settledTasks(among: tasks, of: batch, onlyEffects: onlyEffects, in: ledger)
     guard !settled.isEmpty else { return true }
-    // A retry has the limit and the settings of its source.
+    // A retry has the rate or concurrency limit and the settings of its source batch.
     let origin = ledger.record.origins.dropFirst(Int(ledger.rows[first].origin)).first
     let round = JobRecord.Round(
       key: "", batch: batch, limit: origin?.limit ?? "", settings: origin?.settings ?? ledger.record.settings)
@@ -91,7 +96,7 @@ struct Reconciliation {
   private func settledTasks(among tasks: [Int: Int], of batch: String, onlyEffects: Bool, in ledger: JobLedger)
     async throws -> [Int: Int]
   {
-    // A failed retry does not tell whether the attempt in a missing batch took effect, so its row keeps waiting.
+    // A failed retry does not show whether the attempt in a missing batch took effect, so its row keeps waiting.
     var settled = tasks.filter { !onlyEffects && !ledger.rows[$0.value].flags[.awaitsBatch] }
     guard settled.count < tasks.count else { return tasks }
     try await backend.readResults(of: batch) { line in
@@ -104,7 +109,8 @@ struct Reconciliation {
     return settled
   }
 
-  /// Without links, any failed write may be among the retried tasks.
+  /// Marks failed rows with side effects as possibly executed, because the coordinator has not recorded which tasks
+  /// `batch` retried.
   private func distrust(_ numbers: some Sequence<Int>, retriedBy batch: String, in ledger: inout JobLedger) {
     let writes = numbers.filter { ledger.rows[$0].flags[.sideEffects] && ledger.rows[$0].outcome.isHarmlessFailure }
     guard !writes.isEmpty, !ledger.record.origins.contains(where: { $0.batch == batch }) else { return }
@@ -115,7 +121,8 @@ struct Reconciliation {
     emit(.possiblyTakenOver(by: batch, rows: writes.count))
   }
 
-  /// Ends a batch that was missing, because the job may have changed or resent its unsent rows meanwhile.
+  /// Cancels a missing batch that has reappeared, and merges its results. The batch must not continue, because the job
+  /// may have changed or resent its unsent rows since.
   private func settle(_ round: JobRecord.Round, _ batch: String, in ledger: inout JobLedger) async throws {
     if results != nil, try await !backend.state(of: batch).hasEnded {
       try await backend.drain(batch)
@@ -130,7 +137,7 @@ struct Reconciliation {
     emit(.batchFound(batch, rows: tasks.count))
   }
 
-  /// - Parameter tasks: by index in the batch, row numbers.
+  /// - Parameter tasks: maps a task's index in the batch to its row number.
   private func fold(_ tasks: [Int: Int], of batch: String, as round: JobRecord.Round, into ledger: inout JobLedger)
     async throws
   {

@@ -2,17 +2,18 @@ import Fetch
 import JSON
 import Messages
 
-/// Writes a job's stored results as the current input and columns need them: the input's rows in order, and then the
-/// tasks that results added.
+/// Writes a job's stored results to its output, adapted to the current input and columns. The input's rows come first,
+/// in order, followed by the added tasks (child tasks that results created). The ledger is the job's stored state.
 struct ResultExport {
   typealias Wants = FetchPlan.Wants
 
   private let input: JobInput
   private let results: LineFile.Reader
   private let tasks: LineFile.Reader
-  /// Only the pages of a listing or a crawl inherit `want`.
+  /// The response parts that the output shows for added tasks. Only the pages of a paginated request or a crawl inherit
+  /// `want`.
   private let shownByAdded: Wants
-  /// Nil unless pages have their row's cells.
+  /// Nil unless crawled pages include the cells of their input row.
   private let sites: SiteRows?
   private var tasksRead = 0
   private var totals = JobTotals()
@@ -30,9 +31,9 @@ struct ResultExport {
     return totals
   }
 
-  /// Nil if the row has no result.
+  /// Returns the row's result as the output shows it, and counts it; nil if the row has no result.
   ///
-  /// - Parameter index: in the output. It must ascend from call to call.
+  /// - Parameter index: the row's index in the output. It must ascend from call to call.
   mutating func stored(_ row: StoredRow, at index: Int) throws(JobError) -> ArraySlice<UInt8>? {
     guard row.resultOffset >= 0 else { return nil }
     guard var result = try? JSONValue.parse(results.line(at: row.resultOffset), depthLimit: 2 * JSONLimits.depth) else {
@@ -64,15 +65,16 @@ struct ResultExport {
     return result.bytes
   }
 
-  /// A page has inherited the cells that its row had when its site began, if any.
+  /// Gives a crawled page the current cells of its input row. The stored result has the cells, if any, from when its
+  /// site's crawl began.
   func withCells(_ result: JSONValue, of row: StoredRow) throws(JobError) -> JSONValue {
     guard row.flags[.added], let sites else { return result }
     return try sites.withCells(result)
   }
 
-  /// Gives a result its index in the output, and the parts of the response that the output shows.
+  /// Gives a result its index in the output, and keeps only the parts of the response that the output shows.
   ///
-  /// - Returns: false if that makes it an error.
+  /// - Returns: false if the result becomes an error, because the output needs JSON and the body is not JSON.
   @discardableResult func adapt(_ result: inout JSONValue, of row: StoredRow, at index: Int) -> Bool {
     result = Self.renumbered(result, index)
     let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
@@ -109,6 +111,7 @@ struct ResultExport {
     return JSONValue(trusted: line[...])
   }
 
+  /// Returns the result with the task's current `id` and `meta`.
   private static func echoing(_ task: JSONValue, in result: JSONValue) -> JSONValue {
     .object { object in
       result.forEachMember { key, value in
@@ -118,9 +121,9 @@ struct ResultExport {
     }
   }
 
-  /// Leaves the parts of the response that the task would have returned with `want`.
+  /// Keeps only the parts of the response that the task would have returned if its `want` had been `shown`.
   ///
-  /// - Returns: false if that makes it an error.
+  /// - Returns: false if the result becomes an error, because `shown` needs JSON and the body is not JSON.
   private static func project(_ result: inout JSONValue, from fetched: Wants, to shown: Wants) -> Bool {
     guard let value = result["value"], value.kind == .object else { return true }
     let needsJSON = shown.contains(.json) && value["json"] == nil && (value["body"] ?? value["body_base64"]) != nil

@@ -1,28 +1,30 @@
 import JSON
 
-/// Emits the result of each row of a remembered job once, as soon as nothing in this run can replace it.
+/// Emits the result of each row of a job once, as soon as nothing in this run can replace it. Results come from the
+/// ledger (the job's stored state) and from the open round (the batch that is running).
 ///
 /// Guarded by: the loop's thread, on which the job runs.
 final class ResultFeed: ResultSink, @unchecked Sendable {
-  /// Stored results are emitted in turns of about this size, between which the job can be interrupted.
+  /// After emitting about this many bytes of stored results, the feed yields, so that the job can be interrupted.
   private static let bytesPerTurn = 1 << 20
 
   private struct Round {
-    /// By index in the batch, the rows that were submitted, and their indexes in the output.
+    /// The submitted rows and their indexes in the output, in batch order.
     let members: [(row: StoredRow, index: Int)]
+    /// The initial state of a child task's row.
     let addedRow: StoredRow
     /// The output index of the first task that the batch's results add.
     let firstAdded: Int
     let export: ResultExport
     let received: ReceivedResults?
-    /// Another client may have retried its failures, whose rows then get that batch's results.
+    /// Whether another client may have retried the batch's failures, whose rows then get that retry's results.
     let mayBeRetried: Bool
   }
 
   private let store: JobStore
   private let backend: any JobBackend
   private let emit: (JobEvent) -> Void
-  /// By index in the output, which a row keeps once the run is planned.
+  /// Indexed by a row's index in the output, which does not change once the run is planned.
   private var isEmitted: [Bool] = []
   private var round: Round?
 
@@ -51,7 +53,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
 
   /// Prepares for the results of the open round's batch.
   func expect(_ batch: String, of ledger: JobLedger, _ input: JobInput, received: ReceivedResults?) async throws {
-    // An interruption must reach `follow`, which pauses the batch.
+    // Ignore errors here, because an interruption must reach `follow`, which pauses the batch.
     let retries = input.job.coordinator == nil ? [] : try? await backend.retries(of: batch)
     let (order, members) = (ledger.outputOrder, ledger.members)
     var indexes = [Int](repeating: StoredRow.absent, count: ledger.rows.count)
@@ -67,7 +69,8 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     guard let round, let task = result["index"]?.integer(as: Int32.self).map(Int.init), task >= 0 else { return }
     let added = task - round.members.count
     let (row, index) = added < 0 ? round.members[task] : (round.addedRow, round.firstAdded + added)
-    // As in `RoundFold`: a coordinator that was restored from a backup knows less than the job does.
+    // Prefer a result that the job received earlier, because a coordinator that was restored from a backup may have
+    // lost it.
     if result["status"]?.isString("ok") != true { result = (try? round.received?.result(at: task)) ?? result }
     guard index >= 0, Self.isFinal(result, for: row, in: round), claim(index) else { return }
     result = (try? round.export.withCells(result, of: row)) ?? result
@@ -77,14 +80,15 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
 
   func flush() { emit(.caughtUp) }
 
-  /// Any other result waits for `replay`, because the attempt log may correct it, another round may repeat it, or the
-  /// row may keep its earlier result.
+  /// Whether the result can be emitted at once. If not, `replay` emits it later, because the node's attempt log may
+  /// correct it, another round may repeat the task, or the row may keep its earlier result.
   private static func isFinal(_ result: JSONValue, for row: StoredRow, in round: Round) -> Bool {
     let status = result["status"] ?? .null
     guard status.isString("error") else { return status.isString("ok") }
     return !round.mayBeRetried && !row.flags[.mayHaveActed] && !row.key.isUnsettled
   }
 
+  /// Marks the index as emitted. Returns false if it already was.
   private func claim(_ index: Int) -> Bool {
     if index >= isEmitted.count { isEmitted += repeatElement(false, count: index + 1 - isEmitted.count) }
     return !exchange(&isEmitted[index], with: true)

@@ -3,7 +3,11 @@ import Clockwork
 import Fetch
 import JSON
 
-/// Opens a job's next round: chooses its rows, and makes the request for its batch.
+/// Opens a job's next round (one batch of the job): chooses its rows, and builds the request for its batch.
+///
+/// The ledger is the job's stored state, with a numbered row for each task. Added tasks are child tasks that results
+/// created. Only earlier batches (origins) hold them, so they are resent by asking the coordinator to retry copies of
+/// them.
 struct RoundBuilder {
   /// Keeps the body of a retry under 1 MiB.
   private static let copiesPerRound = 100_000
@@ -15,7 +19,8 @@ struct RoundBuilder {
 
   /// The input's rows go first, and then the added tasks of one earlier batch at a time.
   ///
-  /// - Parameter canAmend: false for a released coordinator.
+  /// - Parameter canAmend: false if the coordinator runs an older release that cannot change the settings of retried
+  ///   tasks.
   func open(in ledger: inout JobLedger, key: String, results: LineFile, canAmend: Bool) throws(JobError) -> BatchRequest
   {
     let origins = ledger.record.origins
@@ -54,7 +59,8 @@ struct RoundBuilder {
     return request
   }
 
-  /// Leaves rows for a later round if one batch cannot record all their earlier tasks.
+  /// Links each row to the earlier task that it retries. If one batch cannot record all links, the remaining rows are
+  /// removed from `due` and left for a later round.
   private func link(_ due: inout [Int], in ledger: JobLedger) -> [RetryLink] {
     guard job.coordinator != nil else { return [] }
     let batches = ledger.record.batches.compactMapValues { UUIDv7($0) }
@@ -67,7 +73,8 @@ struct RoundBuilder {
     return builder.links
   }
 
-  /// A released coordinator can retry only all failures of a batch that are safe to resend.
+  /// Restricts the round to what a coordinator of an older release can retry, which is all of a batch's failures that
+  /// are safe to resend, and no subset.
   private func narrowToResendable(_ due: inout [Int], in ledger: inout JobLedger) throws(JobError) {
     for number in due where ledger.rows[number].outcome == .invalid { ledger.rows[number].flags[.queued] = false }
     due.removeAll { ledger.rows[$0].outcome == .invalid }
@@ -117,6 +124,7 @@ struct RoundBuilder {
     stored.request = row.request
   }
 
+  /// Stores the text of the round's requests, so that a later run can show what has changed.
   private func describe(_ ledger: inout JobLedger, in results: LineFile) throws(JobError) {
     let descriptions = LineFile.Reader(input.descriptions)
     for number in ledger.inputOrder {
@@ -144,7 +152,7 @@ struct RoundBuilder {
     let includes = { ledger.rows[order[$0]].flags[.inRound] }
     return try lines(since: record.startedAt, startTime: record.startTime, names: names, includes: includes) {
       let generation = ledger.rows[order[$0]].keyGeneration
-      // A provider rejects a known key with other parameters, so a corrected row needs a new one.
+      // An API provider rejects a known idempotency key with different parameters, so a corrected row needs a new key.
       let request = record.keyRequest(ofRow: order[$0], input.rows[$0].request)
       return "\(record.id) \(order[$0]) \(request.text)\(generation == 0 ? "" : " \(generation)")"
     }
@@ -152,7 +160,7 @@ struct RoundBuilder {
 
   /// - Parameters:
   ///   - since: when the job began or started over, in RFC 3339.
-  ///   - keySeed: by position, what makes a row's idempotency key unique.
+  ///   - keySeed: returns the text that makes the idempotency key of the row at an input position unique.
   func lines(since: String, startTime: String?, names: DownloadNames, includes: (Int) -> Bool, keySeed: (Int) -> String)
     throws(JobError) -> LineFile
   {
@@ -175,7 +183,8 @@ struct RoundBuilder {
     return lines
   }
 
-  /// The time is no part of the input, whose fingerprint must be the same in each run of the job.
+  /// Adds the job's start time to the task's `cache` argument. The time is not part of the input, whose fingerprint
+  /// must be the same in each run of the job.
   private func cached(_ task: JSONValue, since: String) -> JSONValue {
     guard let args = task["args"], let cache = args[CacheArgument.name], FetchKind(task: task) == .http else {
       return task

@@ -1,24 +1,31 @@
 import Fetch
 import JSON
 
-/// Moves the results of a batch into the ledger.
+/// Merges the results of one round (a batch of a job) into the ledger, which is the job's stored state with a numbered
+/// row for each task.
+///
+/// An added task is a child task that a result created. A withdrawn task is one that the job canceled in order to
+/// resend it with other settings.
 ///
 /// Guarded by: the task that runs the job.
 final class RoundFold {
   private var ledger: JobLedger
   private let round: JobRecord.Round
-  /// By index in the batch, row numbers; `StoredRow.absent` for a task whose result is not wanted.
+  /// The row number for each task index in the batch; `StoredRow.absent` for a task whose result is not wanted.
   private var members: [Int]
   private var hasResult: [Bool]
+  /// The initial state of an added task's row.
   private let addedRow: StoredRow
   private let results: LineFile?
+  /// The results that the job copied while the batch ran.
   private let received: ReceivedResults?
+  /// The path of the in-process node's log, which shows which tasks were actually sent.
   private let attemptLog: String?
   private lazy var history = attemptLog.flatMap { AttemptHistory(at: $0, of: round) }
 
   /// - Parameters:
-  ///   - members: nil for those of the open round.
-  ///   - results: nil to record only outcomes.
+  ///   - members: nil to use the rows of the job's current round.
+  ///   - results: the job's results file; nil to record only outcomes.
   init(
     _ ledger: consuming JobLedger, _ round: JobRecord.Round, members: [Int]? = nil, results: LineFile?,
     received: ReceivedResults? = nil, attemptLog: String? = nil
@@ -37,13 +44,15 @@ final class RoundFold {
     }
     extend(to: index + 1)
     guard !exchange(&hasResult[index], with: true) else { return }
-    // A coordinator that was restored from a backup knows less than the job does.
+    // Prefer a result that the job received earlier, because a coordinator that was restored from a backup may have
+    // lost it.
     if let received, result["status"]?.isString("ok") != true { result = try received.result(at: index) ?? result }
     guard let final = try corrected(result, at: index) else { return try describe(withdrawn: result, at: index) }
     try record(final, at: index)
   }
 
-  /// Closes the round of a batch that the coordinator lacks. A write without a received result becomes `unknown`.
+  /// Closes the round of a batch that the coordinator no longer has. A task with side effects and no received result
+  /// becomes `unknown`.
   func finishMissing() throws(JobError) -> JobLedger {
     try takeReceived()
     let lost = members.indices.filter { !hasResult[$0] && ledger.rows[members[$0]].flags[.sideEffects] }
@@ -55,12 +64,12 @@ final class RoundFold {
     return try finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
   }
 
-  /// - Parameter batch: as it was before its results were read. The round is closed if it had ended.
+  /// - Parameter batch: the batch's state before its results were read. The round is closed if the batch had ended.
   func finish(_ batch: BatchState) throws(JobError) -> JobLedger {
     extend(to: batch.submitted + batch.added)
     try takeReceived()
     for index in members.indices where !hasResult[index] && ledger.rows[members[index]].flags[.sideEffects] {
-      // Without a result in an ended batch, the journal is damaged.
+      // If an ended batch lacks a result, its journal is corrupt.
       guard batch.hasEnded || !round.isDrained && history != nil else { break }
       let lost = Self.unknown(.object { $0.member("index", index) })
       if let result = try corrected(lost, at: index) {
@@ -102,7 +111,7 @@ final class RoundFold {
   private func record(_ result: JSONValue, at index: Int) throws(JobError) {
     let (number, offset) = (members[index], results?.byteCount ?? StoredRow.absent)
     var result = result
-    // A resend whose response is lost must not cost the response that the row has.
+    // If the response to a resend is lost, keep the row's earlier response.
     if let results, ledger.rows[number].resultOffset >= 0, result["status"]?.isString("unknown") == true {
       let earlier = try LineFile.Reader(results).line(at: ledger.rows[number].resultOffset)
       result = result.setting("value", to: (try? JSONValue.parse(earlier, depthLimit: 2 * JSONLimits.depth))?["value"])
@@ -111,7 +120,8 @@ final class RoundFold {
     try results?.append(result.bytes)
   }
 
-  /// Only the batch has an added task, but a rerun must know whether it belongs to a site that has left the input.
+  /// Stores the id and site of a withdrawn crawl page. Only the batch has the task itself, but a rerun must know
+  /// whether the page's site was removed from the input.
   private func describe(withdrawn result: JSONValue, at index: Int) throws(JobError) {
     let row = ledger.rows[members[index]]
     guard let results, row.flags[.added], row.requestOffset < 0, let page = SiteRows.description(of: result)
@@ -120,7 +130,9 @@ final class RoundFold {
     try results.append(page.bytes)
   }
 
-  /// - Returns: nil if the task is still to run.
+  /// Corrects a canceled or `unknown` result with what is known about whether its request was sent.
+  ///
+  /// - Returns: nil if the task still has to run.
   private func corrected(_ result: JSONValue, at index: Int) throws(JobError) -> JSONValue? {
     let status = result["status"] ?? .null
     let wasWithdrawn = round.isSuperseded && status.isString("cancelled") && result["error"] == nil
@@ -136,7 +148,7 @@ final class RoundFold {
     case .sent, nil: guard wasWithdrawn else { return result }
     }
     let hasAttempts = result["attempts"]?.int != 0
-    // A keyed task goes back into the queue when its node is lost, and that attempt is not counted.
+    // A task with an idempotency key goes back into the queue when its node is lost, and that attempt is not counted.
     if flags[.keyed] { return hasAttempts || ledger.record.coordinator == nil ? Self.unknown(result) : nil }
     return hasAttempts && result["node"] != nil ? Self.unknown(result) : nil
   }

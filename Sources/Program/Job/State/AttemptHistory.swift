@@ -1,12 +1,13 @@
 import JSON
 import Loop
 
-/// Reads an embedded node's `AttemptLog`. After a crash, the journal knows only which tasks the node had been given.
+/// Reads the `AttemptLog` of a job's in-process node, to find out which tasks were actually sent. After a crash, the
+/// journal shows only which tasks the node had been given.
 struct AttemptHistory {
   enum Evidence {
     case unsent
     case sent
-    /// The members of its result.
+    /// The task has ended. The JSON has the members of its result.
     case ended(JSONValue)
   }
 
@@ -14,10 +15,12 @@ struct AttemptHistory {
     .map(String.init)
 
   private let reader: LineFile.Reader
-  /// By index: the attempts that may have acted, and the offset of the last one's result.
+  /// For each task index, the number of attempts that may have taken effect, and the offset of the last attempt's
+  /// result.
   private var tasks: [Int: (attempts: Int, result: Int?)] = [:]
 
-  /// Nil unless the log is known to be whole.
+  /// Returns nil unless the log is known to be complete: it was synced when the round (the job's batch) was suspended,
+  /// or the host has not rebooted since it was written.
   init?(at path: String, of round: JobRecord.Round) {
     guard round.boot != nil, round.isDrained || round.boot == Self.currentBoot, let file = try? LineFile(path: path)
     else { return nil }

@@ -1,19 +1,21 @@
 import Tables
 
-/// Matches the stored rows of a table whose first row an earlier run took for headings: because it lacked
-/// `--no-headings`, or because releases up to 0.6.0 did not recognize ids.
+/// Matches a job's stored rows if an earlier run mistook the table's first row for headings. That happens if the run
+/// lacked `--no-headings`, or because releases up to 0.6.0 did not recognize a first row of ids as data.
 ///
-/// A row's digests include its headings, so such rows are stored under other digests than they have now.
+/// A row's digests include its headings, so the ledger (the job's stored state) has such rows under different digests
+/// than the current input.
 struct FormerHeading: Sendable {
   typealias Row = (content: Digest, normalized: NormalizedRow)
 
-  /// By position in the input; empty for one column, whose heading does not count.
+  /// The digests that the earlier run computed, by position in the input. Empty for a table with one column, whose
+  /// heading is not part of the digests.
   private var rows: [Row] = []
 
   mutating func append(_ row: Row) { rows.append(row) }
 
-  /// Gives unchanged stored rows their current digests. A row that may have been respelled since can be recognized only
-  /// by its former ones, so the input adopts those, and a later run replaces them.
+  /// Gives unchanged stored rows their current digests. A row that a spreadsheet may have reformatted since can be
+  /// recognized only by its former digests, so the input row adopts those, and a later run replaces them.
   func reconcile(_ ledger: inout JobLedger, with input: inout [InputRow], dateOrder: DateOrder) {
     guard !rows.isEmpty else { return }
     let positions = Dictionary(zip(rows.map(\.content), rows.indices)) { first, _ in first }

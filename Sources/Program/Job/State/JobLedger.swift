@@ -1,6 +1,10 @@
-/// Everything that a job remembers, but for the text of its requests and results.
+/// A job's stored state, except for the text of its requests and results.
+///
+/// It has a row for each input row and each added task (a child task that a result created). A row's number is its
+/// index in `rows`, and its position is its index in the input. A round is one batch of the job, and is open until its
+/// results are stored.
 struct JobLedger: Equatable, Sendable {
-  /// Each costs a request in every run.
+  /// The maximum number of batches that are checked for retries by other clients. Each costs a request in every run.
   private static let trackedBatches = 1_000
   private static let trackedFormerBatches = 20
 
@@ -32,7 +36,7 @@ struct JobLedger: Equatable, Sendable {
     return rows.indices.filter { rows[$0].flags[.inRound] }.sorted { (rows[$0].index, $0) < (rows[$1].index, $1) }
   }
 
-  /// By batch id and index, the numbers of the rows whose tasks `record.batches` have.
+  /// Maps batch id and task index to a row number, for the batches in `record.batches`.
   var trackedTasks: [String: [Int: Int]] {
     var tasks: [String: [Int: Int]] = [:]
     for (number, row) in rows.enumerated() where row.batch != 0 {
@@ -41,7 +45,7 @@ struct JobLedger: Equatable, Sendable {
     return tasks
   }
 
-  /// What a task that a result added has in common with the submitted tasks of its batch.
+  /// The initial row for an added task, with the traits that it shares with the submitted tasks of its batch.
   func addedRow(after members: [Int]) -> StoredRow {
     var row = StoredRow(flags: hasSideEffects ? [.added, .sideEffects] : .added)
     if let first = members.first(where: { $0 >= 0 }) { row.fetched = rows[first].fetched }
@@ -66,7 +70,7 @@ struct JobLedger: Equatable, Sendable {
     }
     record.batches = record.batches.filter { needed.contains($0.key) }
     record.formerBatches = needed.isEmpty ? [] : formerIDs.sorted().suffix(Self.trackedFormerBatches)
-    // Also those that no row waits for, because a batch that comes back must be cancelled.
+    // Keep missing batches even if no row waits for them, because a batch that reappears must be canceled.
     record.missing = record.missing.filter { $0.batch != nil }.suffix(Self.trackedBatches)
   }
 

@@ -1,31 +1,37 @@
 import JSON
 
-/// What `job.json` says of a job, apart from its rows.
+/// The contents of `job.json`: a job's stored state, apart from its rows (one for each task).
+///
+/// An added task is a child task that a result created. A respelled row is one whose cells a spreadsheet has
+/// reformatted.
 struct JobRecord: Equatable, Sendable {
   /// One batch of a job, from before its submission until its results are stored.
   struct Round: Equatable, Sendable {
-    /// Stored before the submission, so that the batch can be found after a crash.
+    /// The submission's idempotency key. It is stored before the submission, so that the batch can be found after a
+    /// crash.
     var key: String
     var batch: String?
-    /// `JobInput.fingerprint`; nil for a released job.
+    /// The `JobInput.fingerprint` of the run that submitted the batch; nil if an older release stored the job.
     var fingerprint: Digest?
-    /// As JSON.
+    /// The tasks' rate or concurrency limit, as JSON.
     var limit: String
     var settings = JobSettings()
-    /// Its tasks are copies from an earlier batch, in the order that they had there.
+    /// Whether the tasks are copies from an earlier batch, in the order that they had there.
     var isCopied = false
-    /// The boot in which the attempt log was last written. The log is not synced, so it does not outlast that.
+    /// The kernel's boot id when the in-process node last wrote its attempt log. The log is not synced, so it is
+    /// unreliable after a reboot.
     var boot: String?
-    /// It was suspended with nothing in flight and its attempt log synced.
+    /// Whether the batch was suspended with no task in flight and its attempt log synced.
     var isDrained = false
-    /// The job has cancelled it, to send the rest with other settings.
+    /// Whether the job has canceled the batch, to send the remaining tasks with other settings.
     var isSuperseded = false
-    /// Its batch comes from an older copy of the coordinator's data, so its queued tasks may have been sent.
+    /// Whether the batch was restored from an older copy of the coordinator's data, so that its queued tasks may have
+    /// been sent.
     var isStale = false
     /// By row number, the changed requests of rows that may have taken effect. A row keeps its old request as long as
     /// it keeps that request's result.
     var changedRequests: [Int: Digest] = [:]
-    /// The same for the content of their files.
+    /// Like `changedRequests`, for the content of the rows' uploaded files.
     var changedFiles: [Int: Digest] = [:]
   }
 
@@ -35,13 +41,13 @@ struct JobRecord: Equatable, Sendable {
   var coordinator: String?
   var journal = "journal-0"
   var isFinished = false
-  /// It has run with `--only-new`, so it is not forgotten when it succeeds.
+  /// Whether the job has run with `--only-new`, in which case its state is kept when it succeeds.
   var keepsResults = false
-  /// Its latest run had `--repeatable`.
+  /// Whether the latest run had `--repeatable`.
   var isRepeatable = false
   /// Whether the output file is empty, or has a successful result for every row of the run that wrote it.
   var isOutputComplete = false
-  /// These four are the latest input's.
+  /// This and the next three properties are copied from the latest run's `JobInput`.
   var requests = Digest()
   var target = Digest()
   var template: Digest?
@@ -54,18 +60,21 @@ struct JobRecord: Equatable, Sendable {
   /// The `--resend` choice whose rows are queued. Repeating an interrupted command must not choose them again.
   var resend: Digest?
   var roundCount = 0
+  /// The round whose results are not stored yet.
   var round: Round?
   /// The ended rounds since results first added tasks. Only their batches have those tasks.
   var origins: [Round] = []
-  /// By `StoredRow.batch`, the ids of a cluster's batches that have the tasks of rows which have not succeeded.
+  /// The ids of the cluster's batches that hold the tasks of unsuccessful rows, keyed by `StoredRow.batch`.
   var batches: [UInt32: String] = [:]
   /// The ids of batches that had such tasks before a retry, oldest first. An operator can still retry those.
   var formerBatches: [String] = []
-  /// The requests that the idempotency keys of respelled rows derive from, by a digest of the row and its new request.
+  /// For each respelled row, the original request from which its idempotency key derives. The dictionary's key is a
+  /// digest of the row's number and its new request.
   private(set) var keyRequests: [Digest: Digest] = [:]
   /// The rounds whose batches the coordinator lacked. Each run looks for them again.
   var missing: [Round] = []
-  /// The settings that the digests of some rows may include; nil until `ReleasedIdentity` has looked for them.
+  /// The settings that an older release included in some rows' request digests; nil until `ReleasedIdentity` has looked
+  /// for them.
   var digestedSettings: [JSONValue]? = []
 
   func keyRequest(ofRow number: Int, _ request: Digest) -> Digest {

@@ -1,7 +1,8 @@
 import JSON
 import Loop
 
-/// `OUTPUT.ignareo/`. The lock on the output file keeps other commands out of it.
+/// Reads and writes a job's state directory, `OUTPUT.ignareo/`. The lock on the output file keeps other commands out of
+/// it. The ledger is the job's record plus its rows, a round is one batch of the job, and "embedded" means in-process.
 ///
 ///     job.json           the `JobRecord`, and which files count; replacing it commits a change
 ///     rows-N             the `StoredRow`s
@@ -13,10 +14,10 @@ import Loop
 /// Guarded by: the task that runs the job.
 final class JobStore {
   private static let format = 3
-  /// That of commit 6bb1acf2, whose rows are shorter.
+  /// The format of an older release (commit 6bb1acf2), whose rows are shorter.
   private static let shortRowFormat = 2
   private static let prefixes = ["job.json", "rows-", "results-", "attempts-", "received-", "journal-"]
-  /// Fits into one piece of a `LineFile`.
+  /// The number of rows that are read or written at once. They fit into one chunk of a `LineFile`.
   private static let rowsPerPiece = 2_048
 
   let path: String
@@ -25,7 +26,7 @@ final class JobStore {
   private var resultsNumber = 0
   private var resultsBytes = 0
   private var openResults: LineFile?
-  /// The files that the committed record needs; nil while that is unknown, or has a released format.
+  /// The files that the committed record needs; nil if they are unknown, or if the state has an older release's format.
   private var needed: [String]?
 
   init(path: String) { self.path = path }
@@ -41,8 +42,8 @@ final class JobStore {
   func results() throws(JobError) -> LineFile {
     if let openResults { return openResults }
     do { try Directory.create(path) } catch { throw JobError(FileError("create \(path)", code: error.code)) }
-    // Otherwise a power failure could lose the record of all sent writes. As for `job.json`, a directory that cannot
-    // be synced does not stop the job.
+    // Sync the parent directory, or a power failure could lose the record of which requests were sent. As with
+    // `job.json`, a directory that cannot be synced does not stop the job.
     try? Directory.syncParent(of: path)
     let file = try LineFile(path: resultsPath, length: resultsBytes)
     openResults = file
@@ -59,12 +60,12 @@ final class JobStore {
     }
   }
 
-  /// For a job that is about to be discarded.
+  /// The stored record, or nil if it is missing or unreadable. For a job that is about to be discarded.
   func readableRecord() -> JobRecord? { (try? manifest()).flatMap { JobRecord($0) ?? ReleasedState($0)?.record } }
 
-  /// Changes nothing on disk.
+  /// Loads the ledger, and changes nothing on disk.
   ///
-  /// - Parameter input: identifies the rows of a released job.
+  /// - Parameter input: identifies the rows if an older release stored the job.
   func load(for input: JobInput) throws(JobError) -> JobLedger? {
     guard let json = try manifest() else { return nil }
     if let released = ReleasedState(json) {
@@ -129,7 +130,7 @@ final class JobStore {
     try? Directory.removeFile(oldRows)
   }
 
-  /// For a ledger whose rows are those of the last load or commit.
+  /// Commits only the record, if possible. The ledger's rows must be unchanged since the last load or commit.
   func commitRecord(of ledger: JobLedger) throws(JobError) {
     if needed == nil { try commit(ledger) } else { try write(ledger.record) }
   }
@@ -155,7 +156,8 @@ final class JobStore {
       + (record.round == nil && record.origins.isEmpty ? [] : [journal(of: record)])
   }
 
-  /// Only the record goes at once, so that an interrupted removal leaves no job that lacks its files.
+  /// Discards the job. Only `job.json` is deleted here, so that an interruption cannot leave a record whose files are
+  /// missing. `prune` deletes the other files.
   func forget() {
     try? Directory.removeFile("\(path)/job.json")
     (generation, resultsNumber, resultsBytes, openResults, needed) = (0, 0, 0, nil, [])
@@ -163,7 +165,7 @@ final class JobStore {
 
   /// Deletes what the record does not need.
   ///
-  /// - Parameter journal: one that is open, and so has to stay.
+  /// - Parameter journal: the path of an open journal, which must not be deleted.
   func prune(sparing journal: String? = nil) {
     guard var needed else { return }
     if let journal { needed.append(journal) }

@@ -1,13 +1,13 @@
 import JSON
 
-/// What a provider knows of a row's current idempotency key.
+/// What the remote API knows about the current idempotency key of a job's row.
 enum KeyState: UInt8 {
   case unused
-  /// It has given a definite response, which it would replay.
+  /// The API has sent a definite response, which it would replay for this key.
   case spent
   /// A request ended without a definite response.
   case inDoubt
-  /// It has responded 409 after such a request, which it is probably still processing.
+  /// The API has responded with 409 after such a request, which it is probably still processing.
   case inProgress
 
   var isUnsettled: Bool { self == .inDoubt || self == .inProgress }

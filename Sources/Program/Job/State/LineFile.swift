@@ -2,24 +2,25 @@ import Glibc
 import Loop
 import Net
 
-/// Lines that are appended and read, in any number of passes. Few of them stay in memory.
+/// An append-only file of lines that can be read any number of times. Only a bounded amount stays in memory.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 package final class LineFile: @unchecked Sendable {
   private static let pieceBytes = 256 << 10
-  /// A temporary one gets a file only beyond this size.
+  /// A temporary `LineFile` stays in memory until it exceeds this size.
   private static let memoryBytes = 8 << 20
 
   private let name: String
   private var file: File?
   private var fileBytes = 0
-  /// What follows the bytes in the file.
+  /// Appended bytes that are not written to the file yet.
   @exclusivity(unchecked) private var tail: [UInt8] = []
 
-  /// One without a name, which ends with the process.
+  /// Creates a temporary file that has no path and disappears with the process.
   package init() { name = "a temporary file in \(ScratchDirectory.parent) (set TMPDIR to use another directory)" }
 
-  /// - Parameter length: how much of it counts; appending overwrites the rest. Nil is all of it, and 0 creates it.
+  /// - Parameter length: the number of valid bytes. Appending overwrites any bytes after them. Nil means the whole
+  ///   file, and 0 creates the file if it is missing.
   package init(path: String, length: Int? = nil) throws(JobError) {
     name = path
     let size: Int
@@ -47,7 +48,8 @@ package final class LineFile: @unchecked Sendable {
   }
 
   private func flushIfFull() throws(JobError) {
-    // Pages that are only reserved cost nothing, whereas each doubling would copy all and touch new ones.
+    // Reserve the capacity once. Untouched memory pages cost nothing, whereas each doubling would copy the whole
+    // buffer.
     if file == nil, tail.count >= Self.pieceBytes { tail.reserveCapacity(Self.memoryBytes + Self.pieceBytes) }
     if tail.count >= (file == nil ? Self.memoryBytes : Self.pieceBytes) { try flush() }
   }
@@ -57,7 +59,7 @@ package final class LineFile: @unchecked Sendable {
     do { try file?.sync(.data) } catch { throw JobError(FileError("write \(name)", code: error.code)) }
   }
 
-  /// Forgets what was appended beyond that length.
+  /// Discards the bytes beyond `length`.
   func truncate(to length: Int) {
     tail = Array(tail.prefix(max(0, length - fileBytes)))
     fileBytes = min(fileBytes, length)
@@ -106,7 +108,7 @@ package final class LineFile: @unchecked Sendable {
       (self.file, offset, end) = (file, bytes.lowerBound, bytes.upperBound)
     }
 
-    /// Any number of bytes; nil at the end. Do not mix it with `nextLine`.
+    /// The next chunk, which need not end at a line break; nil at the end. Do not mix it with `nextLine`.
     package func nextPiece() throws(JobError) -> [UInt8]? {
       let piece = try nextSlice()
       return piece.isEmpty ? nil : Array(piece)
@@ -128,7 +130,7 @@ package final class LineFile: @unchecked Sendable {
       return line
     }
 
-    /// Without its line break; nil at the end.
+    /// The next line without its line break; nil at the end.
     package func nextLine() throws(JobError) -> ArraySlice<UInt8>? {
       var searched = 0
       while true {

@@ -1,17 +1,18 @@
 import JSON
 import Loop
 
-/// The results of the open round, copied from its cluster as they arrive, so that they outlast their batch.
+/// A local log of the results of a job's running batch. They are copied from the cluster as they arrive, so that they
+/// survive if the cluster loses the batch.
 ///
-/// Appending to a log costs nothing per stored row, whereas committing the ledger rewrites all of them.
+/// Appending to this log is cheap, whereas committing the job's state rewrites all of its rows.
 /// Guarded by: the loop's thread, on which the command runs.
 package final class ReceivedResults: @unchecked Sendable {
   private let file: LineFile
   private let reader: LineFile.Reader
-  /// By index in the batch.
+  /// The file offset of each result, by its task's index in the batch.
   private var offsets: [Int: Int] = [:]
 
-  /// Drops a tail that a crash has torn.
+  /// Indexes the file, and drops a partial last line that a crash has left.
   init(_ file: LineFile) throws(JobError) {
     let lines = LineFile.Reader(file)
     var end = 0
@@ -22,7 +23,7 @@ package final class ReceivedResults: @unchecked Sendable {
     (self.file, reader) = (file, LineFile.Reader(file))
   }
 
-  /// Nil if the file is missing, and not to be created.
+  /// Returns nil if the file is missing and `creates` is false.
   convenience init?(at path: String, creates: Bool) throws(JobError) {
     let exists = Directory.exists(path)
     guard exists || creates else { return nil }

@@ -1,12 +1,15 @@
 import Fetch
 import JSON
 
-/// Matches rows of commit 6bb1acf2, whose request digests include `follow_redirects`, `max_redirects` and `next.total`.
+/// Matches a job's input with rows stored by an older release (commit 6bb1acf2), whose request digests include the
+/// settings `follow_redirects`, `max_redirects` and `next.total`.
 ///
-/// The stored digests stay as they are, because idempotency keys derive from them. The input's rows adopt them instead.
+/// The digests in the ledger (the job's stored state) stay as they are, because idempotency keys derive from them. The
+/// input's rows adopt them instead. A row is described if the text of its request is stored too.
 enum ReleasedIdentity {
   private static let names = ["follow_redirects", "max_redirects"]
-  /// Each is tried on every new row. Rows with further combinations match as long as their settings are unchanged.
+  /// The maximum number of combinations of these settings, each of which is tried on every new row. Rows with further
+  /// combinations match only if their settings are unchanged.
   private static let mostCombinations = 16
 
   static func adopt(_ ledger: inout JobLedger, by input: inout JobInput, results: () throws(JobError) -> LineFile)
@@ -29,7 +32,7 @@ enum ReleasedIdentity {
     ledger.record.digestedSettings = combinations
   }
 
-  /// A stored request as `TaskParts` describes it.
+  /// Removes these settings from a stored request, so that it has the form that `TaskParts` produces.
   static func withoutSettings(_ request: JSONValue) -> JSONValue {
     let next = request["next"].map { $0.kind == .object ? $0.setting("total", to: nil) : $0 }
     return names.reduce(request.setting("next", to: next)) { $0.setting($1, to: nil) }
@@ -37,7 +40,8 @@ enum ReleasedIdentity {
 
   private static func described(in ledger: JobLedger, results: LineFile) throws(JobError) -> [JSONValue] {
     let reader = LineFile.Reader(results)
-    // Never empty: a row without a description may be absent now, and return with its settings in a later run.
+    // Always include the empty combination, because a row without a description may be absent from this input, and
+    // return with its settings in a later run.
     var combinations: [JSONValue] = [.object { _ in }]
     for row in ledger.rows where row.requestOffset >= 0 {
       let line = try reader.line(at: row.requestOffset)
@@ -53,7 +57,8 @@ enum ReleasedIdentity {
     combinations.append(settings)
   }
 
-  /// Nil if there are none. It has all of `next`, whose digest depends on the order of its members.
+  /// The task's values for these settings; nil if it has none. All of `next` is included, because its digest depends on
+  /// the order of its members.
   private static func settings(in args: JSONValue) -> JSONValue? {
     let settings = JSONValue.object { object in
       for name in names { object.member(name, ifPresent: args[name]) }
@@ -62,7 +67,8 @@ enum ReleasedIdentity {
     return settings.members?.isEmpty == false ? settings : nil
   }
 
-  /// Nil if the settings belong to another pagination rule.
+  /// The request's digest as the older release computed it with `settings`; nil if they belong to another pagination
+  /// rule.
   private static func digest(_ request: Digest, of args: JSONValue, with settings: JSONValue) -> Digest? {
     var digest = request
     if let rule = settings["next"]?.setting("total", to: nil) {

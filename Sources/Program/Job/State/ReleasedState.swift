@@ -2,15 +2,18 @@ import Batch
 import Fetch
 import JSON
 
-/// A state directory of commit bcc77c34 (format 1). It has one digest for all tasks, so its rows can be identified only
-/// by an input that begins with the same tasks.
+/// Reads a job's state directory as an older release wrote it (commit bcc77c34, format 1), and converts it to a
+/// `JobLedger`. That format has one digest for all tasks, so its rows can be identified only by an input that begins
+/// with the same tasks. A round is one batch of the job.
 struct ReleasedState {
   private(set) var record: JobRecord
-  /// Of the file with one result for each task; nil during the first round.
+  /// The number in the name of the results file, which has one result for each task; nil during the first round.
   let resultsNumber: Int?
   private let digest: String
+  /// The digest of the tasks that succeeded.
   private let succeeded: String?
   private let isRepeatable: Bool
+  /// Whether results have added child tasks.
   private let hasGrown: Bool
 
   init?(_ json: JSONValue) {
@@ -103,7 +106,7 @@ struct ReleasedState {
     return nil
   }
 
-  /// `--retry-failed` allowed changes to the rows that had failed.
+  /// Whether the input differs only in rows that had failed, which that release allowed with `--retry-failed`.
   private func isCorrection(_ tasks: LineFile.Reader, of results: LineFile?) throws(JobError) -> Bool {
     guard let succeeded, let results else { return false }
     let reader = LineFile.Reader(results)

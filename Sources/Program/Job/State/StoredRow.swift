@@ -1,12 +1,14 @@
 import Fetch
 import Tables
 
-/// What a job remembers of one row, or of one task that a result added. Its number in the ledger never changes.
+/// The stored state of one input row of a job, or of one added task (a child task that a result created). Its index in
+/// the `JobLedger` never changes.
 struct StoredRow: Equatable, Sendable {
   enum Outcome: UInt8 {
     case pending, ok
-    /// These three had no effect. An invalid task would fail again.
+    /// These three failures had no effect. `denied` is a 401 or 403, and an `invalid` task would fail again.
     case failed, denied, invalid
+    /// A failure that may have taken effect.
     case failedAfterSending
     case unknown
 
@@ -19,21 +21,21 @@ struct StoredRow: Equatable, Sendable {
     static var added: Flags { Flags(rawValue: 1) }
     /// To be sent although it has a result.
     static var queued: Flags { Flags(rawValue: 2) }
-    /// In the batch of the open round.
+    /// The task is in the job's current batch.
     static var inRound: Flags { Flags(rawValue: 4) }
     static var sideEffects: Flags { Flags(rawValue: 8) }
     static var nonRepeatable: Flags { Flags(rawValue: 16) }
     /// Sent with an idempotency key.
     static var keyed: Flags { Flags(rawValue: 32) }
-    /// In any round, so a resend that fails does not clear it.
+    /// Some request for the row may have taken effect. A resend that fails does not clear this flag.
     static var mayHaveActed: Flags { Flags(rawValue: 64) }
-    /// Its stored result may have another `id` or `meta` than its task now has.
+    /// The stored result may have a different `id` or `meta` than the row's current task.
     static var staleEcho: Flags { Flags(rawValue: 128) }
-    /// Its result is in a batch that is missing.
+    /// The row's result is in a batch that the coordinator has lost.
     static var awaitsBatch: Flags { Flags(rawValue: 256) }
-    /// It counts as sent only because that batch may have sent it.
+    /// The row counts as sent only because a lost batch may have sent it.
     static var presumedSent: Flags { Flags(rawValue: 512) }
-    /// An added page whose row has left the input. It is neither sent nor written, until the row returns.
+    /// A crawled page whose input row was removed. It is neither sent nor written until the row returns.
     static var orphaned: Flags { Flags(rawValue: 1_024) }
 
     subscript(flag: Flags) -> Bool {
@@ -48,33 +50,37 @@ struct StoredRow: Equatable, Sendable {
   var id = Digest()
   var content = Digest()
   var request = Digest()
-  /// See `InputRow.files`.
+  /// The digest of the files that the row uploads; zero if there are none or they are unknown.
   var files = Digest()
   var normalized = NormalizedRow()
-  /// How often its idempotency key was replaced.
+  /// How many times the row's idempotency key was replaced.
   var keyGeneration: UInt16 = 0
-  /// Offsets in the results file. For a site's page without a result, the request is its `SiteRows.description`.
+  /// This and `requestOffset` are offsets in the results file. For a crawled page without a result, the stored request
+  /// is its `SiteRows.description`.
   var resultOffset = Self.absent
   var requestOffset = Self.absent
-  /// In the latest input.
+  /// The row's index in the latest input.
   var position = Int32(Self.absent)
-  /// Where its task is: at this index of one of the record's `origins`, and of one of its `batches` unless that is 0.
+  /// The task's index in the batch that `origin` and `batch` identify.
   var index = Int32(Self.absent)
+  /// An index into `JobRecord.origins`.
   var origin: UInt32 = 0
+  /// A key of `JobRecord.batches`; 0 if the batch is not tracked.
   var batch: UInt32 = 0
-  /// That of its task in the latest input.
+  /// A hash of the task's `id` and `meta` in the latest input.
   var echo: UInt32 = 0
-  /// In Unix seconds, the earliest time at which a provider can have seen its idempotency key.
+  /// The earliest time at which the remote API can have seen the row's idempotency key, in Unix seconds.
   var keyedAt: UInt32 = 0
   var outcome = Outcome.pending
   var key = KeyState.unused
   var flags = Flags()
   var fetched = FetchPlan.Wants()
-  /// Which of the record's `idColumns` gave its id, from 1.
+  /// The 1-based index in `JobRecord.idColumns` of the column that gave the id; 0 for none.
   var idColumn: UInt8 = 0
 
   var isInOutput: Bool { position >= 0 || flags[.added] && !flags[.orphaned] }
-  /// It succeeded or may have taken effect, so only an explicit choice sends another request for it.
+  /// Whether the row succeeded or may have taken effect. Only an explicit `--resend` sends another request for such a
+  /// row.
   var isBoundToRequest: Bool { outcome == .ok || flags[.mayHaveActed] }
   var isUnfinished: Bool { isInOutput && (outcome == .pending || flags[.queued]) }
 
@@ -83,7 +89,8 @@ struct StoredRow: Equatable, Sendable {
 
   func hasRequest(of row: InputRow) -> Bool { request == row.request && hasFiles(of: row) }
 
-  /// For a request that is to be performed again, whose earlier response the provider would otherwise replay.
+  /// Replaces a used idempotency key before a request is performed again. With the old key, the API would replay its
+  /// earlier response.
   mutating func replaceSpentKey() {
     guard key == .spent else { return }
     (keyGeneration, key, flags[.keyed]) = (keyGeneration &+ 1, .unused, false)
@@ -97,7 +104,7 @@ struct StoredRow: Equatable, Sendable {
 }
 
 extension StoredRow {
-  /// The stored form, in little-endian order. Commit 6bb1acf2 stored only the head.
+  /// The on-disk form, in little-endian order. An older release (commit 6bb1acf2) stored only `head`.
   typealias Words = (head: SIMD8<UInt64>, tail: SIMD4<UInt64>)
 
   var words: Words {

@@ -1,7 +1,8 @@
 import HTTP
 import Loop
 
-/// Reads ahead in a stage so that its format can be detected, and decompresses a gzip file.
+/// Reads ahead in an `InputStage` (a source of input bytes) so that its format can be detected, and decompresses a gzip
+/// file.
 ///
 /// After any calls of `read`, the input is consumed from its beginning by either `nextText` or `nextBytes`.
 final class InputBuffer {
@@ -15,7 +16,8 @@ final class InputBuffer {
   /// The bytes before this offset are decompressed.
   private var offset = 0
   private var hasEnded = false
-  /// Set before the magic number is consumed. The content of a container is never treated as gzip.
+  /// Caches `isGzip` before the magic number is consumed. The content of a zip archive or sitemap is never treated as
+  /// gzip.
   private var knownGzip: Bool?
 
   init(_ stage: any InputStage) {

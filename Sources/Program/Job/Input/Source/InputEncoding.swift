@@ -27,7 +27,7 @@ package enum InputEncoding {
     return ". Pass \(shown); or save it as UTF-8 (in Excel \"CSV UTF-8\")"
   }
 
-  /// A real word has one script, and no capital letter after a lowercase one.
+  /// Whether the word is plausible: it uses one script, and has no uppercase character after a lowercase one.
   private static func isOneScript(_ word: String) -> Bool {
     let kinds = Set(
       word.unicodeScalars.map { scalar in

@@ -11,7 +11,8 @@ package final class InputFile: InputStage, @unchecked Sendable {
 
   /// The name in messages.
   package let name: String
-  /// A pipe or a terminal may stay silent for any time. A regular file does not, and epoll would refuse it.
+  /// Whether the input is a pipe or a terminal, which may block indefinitely. A regular file does not, and epoll would
+  /// reject it.
   package let isStream: Bool
   let origin = TextOrigin.file
   let note: String? = nil

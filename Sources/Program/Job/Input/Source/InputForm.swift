@@ -9,11 +9,11 @@ package enum InputForm: Equatable {
 
   /// The longest task and its line break, which is enough to distinguish the forms.
   package static let headBytes = 1 << 20 + 1
-  /// The contract's limit on a JSON body.
+  /// The API's limit on a JSON body.
   static let documentBytes = 64 << 20
 
-  /// The extension decides if it says NDJSON. Otherwise the first line does: a complete object with `task` is the first
-  /// of many, and anything else begins a document. So a `.json` file with one task per line works too.
+  /// Detects the form. An NDJSON extension means lines. Otherwise the first line decides: a complete object with `task`
+  /// means lines, and anything else begins a document. So a `.json` file with one task per line works too.
   ///
   /// - Throws: if the file is blank.
   init(of file: String, head: [UInt8]) throws(JobError) {
@@ -25,7 +25,8 @@ package enum InputForm: Equatable {
     self = isLines ? .lines : .document
   }
 
-  /// Whether the head distinguishes the forms: it has the first line that is not blank, or enough of it.
+  /// Whether `head`, the start of the file, suffices to detect the form: it has the first nonblank line, or enough of
+  /// it.
   static func isDecided(by head: [UInt8]) -> Bool {
     head.count >= headBytes || beginning(of: head).map { head[$0...].contains(UInt8(ascii: "\n")) } == true
   }

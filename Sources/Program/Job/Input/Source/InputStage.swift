@@ -27,7 +27,7 @@ final class ArchiveStage: InputStage {
       let limit = "\(TableLimits.archiveBytes >> 20) MiB"
       throw JobError("\(input.name.printable): the zip archive exceeds the limit of \(limit): extract it first")
     }
-    // A workbook's string table can take seconds, in which the loop still has to handle signals.
+    // Parsing a workbook's string table can take seconds. Do it on another thread, so that the loop can handle signals.
     let opened = try? await BlockingCall.run("archive", on: loop) { [bytes = archive.text] in
       Result { () throws(TableError) in try ArchiveReader(bytes, sheet: sheet) }
     }

@@ -2,20 +2,22 @@ import Fetch
 import JSON
 import Tables
 
-/// Classifies an apparent heading in a job that uploads the files which its rows name. The output of `find` has no
-/// heading, and its paths look like any other words.
+/// Decides whether a table's first line is a heading or a data row, in a job that uploads the files that its rows name.
+/// The output of `find` has no heading, but its first path looks like one.
 enum UploadHeading {
   /// No cell names a file to upload.
   case unrelated
+  /// The first line is a heading.
   case heading
-  /// Its upload is a regular file.
+  /// The first line is data, because it names an existing regular file.
   case data
-  /// Its upload looks like the next row's, but is missing, or is on a cluster's nodes.
+  /// The first line's path resembles the next row's, but the file is missing, or cannot be checked because it is on a
+  /// cluster's nodes.
   case doubtful(path: String)
 
   /// - Parameters:
-  ///   - canUpload: nil on a cluster.
-  ///   - maker: starts to read the file with an order.
+  ///   - canUpload: checks whether a file can be uploaded; nil on a cluster.
+  ///   - maker: starts to read the file with the given options.
   init(_ order: TaskMaker.Order, canUpload: ((StoredFile) -> Bool)?, maker: (TaskMaker.Order) -> TaskMaker?) {
     let template = TaskLayers(defaults: order.defaults, overrides: order.overrides)
       .applied(to: order.template?.value ?? .object { $0.member("task", "http") })
@@ -30,7 +32,7 @@ enum UploadHeading {
       (try? maker.next()).flatMap { try? JSONValue.parse($0) }.map(StoredFile.all(inTask:)) ?? []
     }
     let (first, second) = (nextUploads(), nextUploads())
-    // A file that every row attaches says nothing about this one.
+    // Ignore fixed paths that every row uploads, because they say nothing about the first line.
     let filled = (0..<min(first.count, patterns.count)).filter { first[$0].path != patterns[$0].path }
     if let canUpload, filled.contains(where: { canUpload(first[$0]) }) {
       self = .data

@@ -1,14 +1,15 @@
 import JSON
 
-/// Finds the columns of a table for which nobody has named any: what every result has, and a column for each member of
-/// the values of the first results. Those that hold pages and lists stand behind all others, out of the eye's way.
+/// Chooses a table's columns if the user has named none, from a sample of the first results. The table gets the
+/// standard fields, and a column for each member of the results' `value`. Columns with long content, such as pages and
+/// lists, come last.
 struct ColumnSample {
-  /// More columns than this are no table: then the values stand whole in one.
+  /// With more members than this, the whole `value` goes into one column.
   static let mostMembers = 100
 
-  /// In the order of first sight.
+  /// The column names for the members of `value`, in order of first appearance.
   private(set) var members: [String] = []
-  /// The members' own names.
+  /// The keys of those members, without the `value.` prefix.
   private var isKnown: Set<String> = []
   private var isLong: Set<String> = []
   private var hasPlainValues = false
@@ -17,7 +18,7 @@ struct ColumnSample {
   private var hasTarget = false
   private var hasStart = false
   private var hasLateness = false
-  /// The members of `meta`, in the order of first sight.
+  /// The members of `meta`, which are the input's columns, in order of first appearance.
   private(set) var input: [String] = []
   private var isInput: Set<String> = []
 
@@ -37,7 +38,7 @@ struct ColumnSample {
     result["meta"]?.forEachMember { key, _ in if isInput.insert(key.string).inserted { input.append(key.string) } }
   }
 
-  /// The members of `meta` that only a later result has.
+  /// The members of this result's `meta` that the sample did not have.
   func missingInput(in result: JSONValue) -> [String] {
     (result["meta"]?.members ?? []).map(\.key.string).filter { !isInput.contains($0) }
   }
@@ -53,9 +54,9 @@ struct ColumnSample {
     return ResultColumns(names + (isSpread ? members.filter(isLong.contains) : []))
   }
 
-  /// What of a later result has no column.
+  /// The members of a later result's `value` that have no column.
   ///
-  /// - Parameter isCovered: as `ResultColumns.appendRow` has returned it, which saves a second pass.
+  /// - Parameter isCovered: the return value of `ResultColumns.appendRow`, which saves a second pass over the result.
   func missing(in result: JSONValue, isCovered: Bool) -> [String] {
     guard isSpread, !isCovered || hasDottedMember, let value = result["value"] else { return [] }
     if value.kind != .object { return value.isNull ? [] : ["value"] }
@@ -66,7 +67,7 @@ struct ColumnSample {
 
   private static func name(_ key: JSONKey) -> String { "value.\(key.string)" }
 
-  /// Text of several lines or more than fits a cell on a screen; objects and lists.
+  /// Whether the value is an object, an array, or text that has several lines or is too long for a cell on a screen.
   private static func isLong(_ value: JSONValue) -> Bool {
     switch value.kind {
     case .object, .array: true

@@ -1,20 +1,22 @@
 import JSON
 
-/// Fields by their steps, so that one walk over a result finds them all, however long the page is that it holds.
+/// A trie of the paths of the output columns, which finds all of their values in one pass over a result, however large
+/// the result is. A step is one component of a path.
 ///
-/// It is flat and deals in offsets, because references and slices would be counted at each step of each row.
+/// The trie is stored in flat arrays and uses offsets, because references and slices would cause reference counting at
+/// each step of each row.
 struct FieldTree: Equatable {
   private struct Node: Equatable {
     /// The range of its step in `names`.
     var name = 0..<0
     var children = 0..<0
-    /// In `columns`.
+    /// The range in `columns` of the columns whose path ends at this node.
     var columns = 0..<0
   }
 
   private struct Column: Equatable {
     let index: Int
-    /// The name may also be read in this way; the usual one wins.
+    /// Whether this is the field's fallback path, which applies only if the primary path has no value.
     let isOther: Bool
   }
 
@@ -55,7 +57,7 @@ struct FieldTree: Equatable {
     for (child, branch) in zip(children, branches) { add(branch.paths, at: child) }
   }
 
-  /// Puts the offsets of each field's value at its column; those that are not there stay as they are.
+  /// Stores the byte range of each field's value in its element of `cells`. The cells of missing fields stay unchanged.
   ///
   /// - Returns: whether the tree has a step for every member of the objects below the root that it has entered.
   @discardableResult

@@ -1,33 +1,35 @@
 import Clockwork
 package import JSON
 
-/// Notices a field that no result has: a misspelt name would give a column of blanks in silence.
+/// Detects a requested column that no result has. Without this warning, a misspelled name would silently give an empty
+/// column.
 package struct FieldWatch {
-  /// So many results that could have had it decide.
+  /// The number of results that must lack a field before the warning is shown early.
   package static let enough = 100
   private static let mostNames = 20
 
   private struct Watched {
     let field: ResultField
-    /// Results that have the field's parent and not the field.
+    /// The number of results that have the field's parent but not the field.
     var lacking = 0
     var isReported = false
   }
 
   private var watched: [Watched]
-  /// What is there instead, in the order of first sight.
+  /// The fields that the results have instead, in order of first appearance. They serve as suggestions.
   private var names: [String] = []
 
   package init(_ columns: [String]) {
-    // One that every coordinator gives may be missing for good: nothing need fail.
+    // Standard fields are not watched, because their absence is normal: `error` is missing if no task fails.
     watched = columns.filter { !ResultField.known.contains($0) }.map { Watched(field: ResultField($0)) }
   }
 
   package var isWatching: Bool { !watched.isEmpty }
-  /// A field that was reported early and appeared later is not among them.
+  /// Warnings for the fields that are still missing. A field that was reported early but appeared later is not
+  /// included.
   var warnings: [String] { watched.filter { $0.lacking > 0 }.map(warning) }
 
-  /// - Returns: what is to be told now.
+  /// - Returns: the warnings to show now.
   package mutating func take(_ result: JSONValue) -> [String] {
     guard !watched.isEmpty else { return [] }
     watched.removeAll { $0.field.value(in: result) != nil }
@@ -39,10 +41,10 @@ package struct FieldWatch {
     return tell { $0.lacking >= Self.enough }
   }
 
-  /// - Returns: what is left to be told when no more results come.
+  /// - Returns: the warnings that remain to be shown after the last result.
   mutating func end() -> [String] { tell { $0.lacking > 0 } }
 
-  /// The members of the deepest object on the field's path.
+  /// Records the members of the deepest object on the field's path as suggestions.
   private mutating func learn(along field: ResultField, _ parent: String, _ value: JSONValue) {
     var (parent, value) = (parent, value)
     for name in field.path.tokens.dropFirst().dropLast() {

@@ -1,21 +1,22 @@
 import JSON
 import Tables
 
-/// The fields of a result that are written, in their order.
+/// The fields of a result that the output has, in order. Writes a result as a table row or as a JSON line.
 struct ResultColumns: Equatable {
   let fields: [ResultField]
 
   private let tree: FieldTree
 
   private let headings: [String]
-  /// How many of the first columns are the input's.
+  /// The number of leading columns that come from the input file.
   private let inputCount: Int
 
   /// - Parameter input: the members of `meta` that come first, under their own headings.
   init(_ names: [String], after input: [(key: String, heading: String)] = []) {
     fields = input.map { ResultField(inputColumn: $0.key) } + names.map { ResultField($0) }
     let input = input.map(\.heading)
-    // Readers that go by headings would lose one of two equal ones.
+    // Prefix a name that an input column also has, because a reader that looks up columns by heading would lose one of
+    // the two.
     (headings, inputCount) = (input + names.map { input.contains($0) ? "result.\($0)" : $0 }, input.count)
     tree = FieldTree(fields)
   }
@@ -26,12 +27,12 @@ struct ResultColumns: Equatable {
     return (cells, isCovered)
   }
 
-  /// The row of headings, the names as they were given.
+  /// Appends the heading row, with the names as the user gave them.
   func appendHead(delimiter: UInt8, to bytes: inout [UInt8]) {
     SheetCell.append(headings: headings, inputCount: inputCount, delimiter: delimiter, to: &bytes)
   }
 
-  /// - Returns: false if an object that is spread over columns may have members without one.
+  /// - Returns: false if an object whose members are separate columns may have a member without a column.
   @discardableResult
   func appendRow(_ result: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
     let (cells, isCovered) = cells(of: result)
@@ -46,14 +47,14 @@ struct ResultColumns: Equatable {
         SheetCell.append(result[offsets: cell], delimiter: delimiter, to: &bytes)
       }
     }
-    // Readers skip a line that holds nothing, and the rows below would move up.
+    // CSV readers skip empty lines, which would shift the following rows up.
     if bytes.count == start { bytes += Array("\"\"".utf8) }
     bytes.append(0x0d)
     bytes.append(0x0a)
     return isCovered
   }
 
-  /// An object of the fields; one that the result lacks is `null`, so that all lines are of one form.
+  /// Appends the fields as a JSON object. A missing field is `null`, so that all lines have the same members.
   func appendLine(_ result: JSONValue, to bytes: inout [UInt8]) {
     var writer = JSONWriter()
     writer.object { writer in

@@ -1,14 +1,15 @@
 package import JSON
 
-/// A field of a result by its name, a full stop between the steps: `status`, `value.items.0.price`.
+/// A field of a result, named by a dot-separated path such as `status` or `value.items.0.price`.
 package struct ResultField: Equatable {
   let name: String
   let path: JSONPointer
-  /// `value.content.type` may also be the member `content.type` of the value. A request that failed for its answer has
-  /// no value: its status and URL stand in the error.
+  /// The path to try if `path` has no value. `value.content.type` may also mean the member `content.type` of the value.
+  /// And a request that failed because of its response has no value, so `value.status` and `value.url` fall back to
+  /// `error.http`.
   let other: JSONPointer?
 
-  /// Those that every coordinator gives, in the order of a table; all others are parts of `value`.
+  /// The standard fields that every coordinator provides, in table order. All other fields are parts of `value`.
   package static let known = [
     "id", "index", "seq", "status", "value", "error", "error.code", "error.message", "error.retryable", "error.pointer",
     "error.http", "error.http.url", "error.http.status", "node", "attempts", "started_at", "queued_ms", "duration_ms",
@@ -34,10 +35,11 @@ package struct ResultField: Equatable {
 
   package func value(in result: JSONValue) -> JSONValue? { result.at(path) ?? other.flatMap { result.at($0) } }
 
-  /// `value` for `value.price`: a result without it says nothing about the field's name.
+  /// The path's first component, such as `value` for `value.price`. A result that lacks the parent is no evidence that
+  /// the field's name is wrong.
   var parent: String? { path.tokens.count > 1 ? path.tokens[0] : nil }
 
-  /// What is wrong with a part of the value that no `http` task gives, and is nearly the name of one that it gives.
+  /// Returns an error message if `name` looks like a misspelled member of an `http` task's value.
   package static func problem(ofPage name: String) -> String? {
     let steps = name.split(separator: ".").map(String.init)
     guard steps.count == 2, steps[0] == "value", !ofPages.contains(steps[1]),
@@ -53,13 +55,13 @@ package struct ResultField: Equatable {
     return isKnown ? nil : NearestName.of(name, among: parts).map { "no result has '\(name)'; did you mean \($0)?" }
   }
 
-  /// `value.status` for `status.value`.
+  /// Turns `status.value` into `value.status`; nil for a name of any other form.
   private static func swapped(_ name: String) -> String? {
     let steps = name.split(separator: ".")
     return steps.count == 2 && steps[1] == "value" ? "value.\(steps[0])" : nil
   }
 
-  /// What is wrong with a name that no result can have; nil for one that may be there.
+  /// Returns an error message if no result can have this field; nil if the name may be valid.
   package static func problem(of name: String) -> String? {
     let first = String(name.prefix { $0 != "." })
     guard !known.contains(first) else {
@@ -67,7 +69,7 @@ package struct ResultField: Equatable {
       return first == name || first == "value" || first == "meta" ? nil : problem(ofPart: name, of: first)
     }
     if let near = NearestName.of(name, among: known) { return "no result has '\(name)'; did you mean \(near)?" }
-    // `status_code` and `http_status` are what others call it.
+    // Recognize names that other tools use, such as `status_code` and `http_status`.
     let part = ofPages.first { name.hasPrefix($0) || name.hasSuffix($0) } ?? name
     return "no result has '\(name)'; a task's output is in value: did you mean value.\(part)?"
   }

@@ -2,19 +2,19 @@ import Clockwork
 import JSON
 import Tables
 
-/// Turns results, one after the other, into the bytes of a file: as they are, or the chosen fields of each.
+/// Converts a stream of results into the bytes of an output file, either unchanged or as the chosen fields of each.
 package struct ResultRows {
-  /// A table without named columns takes them from so many results, which are held back until then.
+  /// A table without named columns infers them from this many results, which are buffered until then.
   static let sampleResults = 1000
   static let sampleBytes = 4 << 20
-  /// UTF-8's mark: without it Excel takes the letters beyond ASCII for others.
+  /// Without the UTF-8 byte order mark, Excel decodes non-ASCII characters incorrectly.
   package static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
   private static let mostMissing = 10
 
   private enum State {
     /// No row has been written.
     case sampling(ColumnSample, held: [ArraySlice<UInt8>], heldBytes: Int)
-    /// With the sample where the columns come from one.
+    /// Rows are being written. The sample is nil if the columns were not inferred from one.
     case writing(ResultColumns, ColumnSample?)
     /// Lines go through as they are.
     case passing
@@ -27,6 +27,7 @@ package struct ResultRows {
   private let hasSites: Bool
   private var state: State
   private var watch: FieldWatch?
+  /// Fields that later results have, but that got no column.
   private var missing: [String] = []
   private var hasHead = false
 
@@ -49,7 +50,7 @@ package struct ResultRows {
   var isVerbatim: Bool { if case .passing = state { true } else { false } }
 
   /// - Parameter line: a result without its line break.
-  /// - Returns: remarks for the person in front.
+  /// - Returns: messages for the user.
   mutating func take(_ line: ArraySlice<UInt8>, into bytes: inout [UInt8]) -> [String] {
     switch state {
     case .passing:
@@ -57,7 +58,7 @@ package struct ResultRows {
       bytes.append(UInt8(ascii: "\n"))
       return []
     case .sampling(var sample, var held, let heldBytes):
-      state = .passing  // The arrays are changed in place while nobody else holds them.
+      state = .passing  // Avoids copy-on-write of the arrays.
       sample.take(JSONValue(trusted: line))
       held.append(line)
       state = .sampling(sample, held: held, heldBytes: heldBytes + line.count)
@@ -76,7 +77,7 @@ package struct ResultRows {
     }
   }
 
-  /// Writes what is still held back, and the headings of a table that has no row.
+  /// Writes the buffered results, and the headings of a table that has no rows.
   mutating func end(into bytes: inout [UInt8]) -> [String] {
     if case .sampling = state { decide(into: &bytes) }
     if case .writing(let columns, _) = state, !hasHead { writeHead(columns, into: &bytes) }

@@ -2,18 +2,19 @@ import Clockwork
 import Fetch
 package import JSON
 
-/// Notices a selector of `--extract` or `--each` that matches on no page.
+/// Detects a selector of `--extract` or `--each` that matches on no page. `--each` selects a page's repeated elements
+/// (items), and `--extract` selects fields of the page or of each item.
 package struct SelectorWatch {
   private struct Watched {
-    /// The member of a value or an item that it fills.
+    /// The member of the result's value, or of each item, that the selector fills.
     let name: String
-    /// As the user knows it.
+    /// The flag as the user typed it.
     let flag: String
     let isInItems: Bool
-    /// On how many pages it was looked for.
+    /// The number of pages that were searched without a match.
     var pages = 0
 
-    /// Nil if the page was not searched for it.
+    /// Nil if the selector was not applied to the page.
     func hasMatch(in value: JSONValue) -> Bool? {
       guard isInItems else { return value[name].map(Self.isMatch) }
       var hasMatch: Bool?

@@ -3,14 +3,15 @@ import Fetch
 import JSON
 import Pagination
 
-/// The rows of `--rows`: the elements at a pointer.
+/// Finds the output rows of `--rows`, which are the array elements at a JSON pointer in each response.
 struct ElementFinder: RowFinder {
   private static let longestMessage = 500
 
   private let pointer: PagePointer
   private var doubts = RowDoubts()
+  /// The number of responses that have nothing at the pointer.
   private var lacking = 0
-  /// About the first result that lacks the pointer.
+  /// A hint for the user about the first such response.
   private var hint: String?
 
   init(at pointer: PagePointer) { self.pointer = pointer }
@@ -18,7 +19,7 @@ struct ElementFinder: RowFinder {
   mutating func rows(in value: JSONValue, members fields: [String: JSONValue], of name: String) -> JSONValue? {
     let isResponse = fields["http_version"] != nil
     let hasBody = fields["json"] != nil || fields["body"] != nil
-    // The value itself has the rows of other task types, and the fields of `extract`.
+    // For other task types, and for the fields of `extract`, the pointer applies to the value itself.
     let document: JSONValue? =
       if isResponse, hasBody {
         fields["json"] ?? fields["body"]?.string.flatMap { try? JSONValue.parse($0) }
@@ -52,7 +53,8 @@ struct ElementFinder: RowFinder {
     return ((mismatch ?? []) + doubts.warnings).map { ("rows_mismatch", $0) }
   }
 
-  /// The cache accepts the 404 or 410 of a page that has existed, and drops its body.
+  /// Describes a page that was removed. With the response cache, a 404 or 410 for a page that existed before counts as
+  /// a success without a body.
   private static func removal(_ fields: [String: JSONValue]) -> String? {
     guard fields[PageChange.field] != nil, let status = fields["status"]?.int, CachedResponse.isMissing(status: status)
     else { return nil }

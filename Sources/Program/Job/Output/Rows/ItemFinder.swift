@@ -3,11 +3,12 @@ import Fetch
 import JSON
 import Messages
 
-/// The rows of `--each`. A page has no row of its own, so this reports what such a row would have shown.
+/// Finds the output rows of `--each`, which are the items (repeated elements) that its selector matches on each page. A
+/// page has no row of its own, so this type also collects warnings about pages, such as dead links.
 struct ItemFinder: RowFinder {
   private static let rememberedPages = 1_000_000
 
-  /// Pages of one kind, and the first of them.
+  /// Counts the pages with one kind of problem, and keeps the first as an example.
   private struct Tally {
     var count = 0
     var example = ""
@@ -24,7 +25,8 @@ struct ItemFinder: RowFinder {
     }
   }
 
-  /// The URLs of `run` are the user's choice, but a crawl may find one list under several.
+  /// Only a crawl is checked for repeated pages, because it may find one list under several URLs. The URLs of `run` are
+  /// the user's choice.
   private let isCrawl: Bool
   private var seen: Set<UInt64> = []
   private var hasItems = false
@@ -43,7 +45,8 @@ struct ItemFinder: RowFinder {
 
   mutating func rows(in value: JSONValue, members: [String: JSONValue], of name: String) -> JSONValue? {
     guard let items = members[ItemSelectors.field], items.kind == .array else {
-      // The page after a listing's last one and a crawl's robots.txt need none.
+      // No items are expected from a crawl's robots.txt, or from the page that follows the last page of a paginated
+      // list.
       if (members["page_end"] ?? members["crawl"]) == nil { unsearched.add(name) }
       return nil
     }
@@ -56,7 +59,7 @@ struct ItemFinder: RowFinder {
     if count == 0, members[LinkSelectors.field]?.elements?.contains(where: { $0.bool == true }) == false {
       deadEnds.add(name)
     }
-    // Single items can be equal by right.
+    // Two pages with a single item may legitimately be equal.
     if count > 1, seen.count < Self.rememberedPages, !seen.insert(TaskKey(items.bytes).hash).inserted {
       repeated.add(name)
     }

@@ -2,15 +2,16 @@ import Clockwork
 package import JSON
 import Messages
 
-/// Turns results into the rows of `--rows` or `--each`, and keeps track of the results that have failed.
+/// Splits results into the output rows of `--rows` or `--each`, and keeps track of the results that have failed. A page
+/// is the rows of one result, and a listing is a series of pages fetched by pagination (`next`).
 package struct PageReader {
   package struct Page {
-    /// An array, on one line.
+    /// The rows, as a JSON array on one line.
     package let rows: JSONValue
-    /// An object with the members that a file adds to each row, or null.
+    /// An object with the members that the output adds to each row, or null.
     var shared: JSONValue
     var meta: JSONValue?
-    /// Nil for a task without `next`.
+    /// Identifies the page's listing; nil for a task without `next`.
     let listing: String?
     let isLast: Bool
   }
@@ -30,7 +31,7 @@ package struct PageReader {
       }
   }
 
-  /// Nil for a result that is no page of rows.
+  /// Returns nil if the result has failed or contains no rows.
   package mutating func page(of result: JSONValue) -> Page? {
     let members = result.fields
     guard members["status"]?.isString("ok") == true else {

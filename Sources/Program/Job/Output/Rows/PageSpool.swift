@@ -1,13 +1,14 @@
 import JSON
 
-/// Holds pages in a temporary file, and returns each listing's pages together, in the order of the first pages.
+/// Buffers pages of output rows in a temporary file, and returns them grouped by listing (the pages of one paginated
+/// request). Listings are ordered by their first page.
 ///
 /// Memory grows only with the pages of listings that are interleaved.
 struct PageSpool {
   private let file = LineFile()
-  /// Runs of the file; those of a lower rank come first.
+  /// Byte ranges of the file. The rank is the sort key, so ranges with a lower rank are returned first.
   private var extents: [(rank: Int, bytes: Range<Int>)] = []
-  /// Of the listings that have more pages.
+  /// The ranks of the listings that expect more pages.
   private var ranks: [String: Int] = [:]
   private var lastRank = 0
   /// The listing that has `lastRank`. Once it has ended, the next one can share that rank.

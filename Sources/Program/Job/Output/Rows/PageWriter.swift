@@ -3,10 +3,10 @@ import Fetch
 import JSON
 import Tables
 
-/// Writes the rows of `--rows` or `--each`.
+/// Writes the output of `--rows` or `--each`, which split each result (a page) into several rows.
 ///
-/// A file, and a table whose columns the rows decide, is written at the end, so that it has the columns of all pages.
-/// Anything else streams.
+/// Output to a file, and any table whose columns depend on the rows, is written at the end, so that it has the columns
+/// of all pages. Other output is streamed.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class PageWriter {
@@ -71,7 +71,7 @@ final class PageWriter {
     reader.warnings + columns.remarks(isTable: choice.format != .lines).map { ("rows_mismatch", $0) }
   }
 
-  /// Empty after the first call.
+  /// The table's heading row; empty after the first call.
   private func heading() -> [UInt8] {
     guard let delimiter = choice.format.delimiter, !exchange(&hasHeading, with: true) else { return [] }
     var bytes = choice.hasByteOrderMark ? ResultRows.byteOrderMark : []

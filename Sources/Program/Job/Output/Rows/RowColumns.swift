@@ -2,18 +2,20 @@ import Clockwork
 import JSON
 import Tables
 
-/// The columns of `--rows` and `--each`: the input's, if they are kept, and then the members of the elements.
+/// The output columns of `--rows` and `--each`, which write one row for each element of a response. The input file's
+/// columns come first if they are kept, followed by the members of the elements.
 ///
 /// An element that is not an object is the column `value`.
 struct RowColumns {
-  /// Beyond this, the members' names are data, and each row would be mostly empty cells.
+  /// The maximum number of columns. With more, the member names are probably data, and each row would be mostly empty
+  /// cells.
   static let limit = 2_000
 
   private struct Names {
     private(set) var inOrder: [String] = []
     private(set) var indexes: [String: Int] = [:]
 
-    /// False if it is new and there are too many.
+    /// Returns false if the name is new and the maximum is reached.
     mutating func insert(_ name: String) -> Bool {
       guard indexes[name] == nil else { return true }
       guard inOrder.count < RowColumns.limit else { return false }

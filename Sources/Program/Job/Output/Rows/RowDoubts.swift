@@ -3,7 +3,8 @@ import JSON
 import Messages
 import Pagination
 
-/// Notices an export that may lack rows although all its requests succeeded.
+/// Detects signs that the output of `--rows` is incomplete although all requests succeeded: further pages that were not
+/// fetched, and rows that repeat within a listing (the pages of one paginated request).
 struct RowDoubts {
   private static let rememberedRows = 1_000_000
 
@@ -19,7 +20,7 @@ struct RowDoubts {
     }
     let salt = TaskKey(listing.utf8).hash
     rows.forEachElement { row in
-      // Rows without an id can be equal by right.
+      // Rows without an id may legitimately be equal.
       guard seen.count < Self.rememberedRows, row["id"] != nil else { return }
       if !seen.insert(salt ^ TaskKey(row.bytes).hash).inserted { repeats += 1 }
     }

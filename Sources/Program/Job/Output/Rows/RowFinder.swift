@@ -3,20 +3,21 @@ package import Pagination
 
 /// How one result gives several rows.
 package enum ResultSplit: Equatable, Sendable {
-  /// `--rows`
+  /// `--rows`: the array elements at a JSON pointer.
   case elements(PagePointer)
-  /// `--each`, with its selector. `results` does not know that.
+  /// `--each`: the elements that a selector matches. The selector is nil in the `results` command, which does not know
+  /// it.
   case items(String?)
 }
 
-/// Finds the rows in the values of successful results, and notices what they may lack.
+/// Finds the output rows in the values of successful results, and warns if rows may be missing.
 protocol RowFinder {
-  /// An array on one line; nil for a value that is no page of rows.
+  /// Returns the rows as a JSON array on one line; nil if the value contains no rows.
   ///
-  /// - Parameter name: of the task, for a message.
+  /// - Parameter name: the task's name, for messages.
   mutating func rows(in value: JSONValue, members: [String: JSONValue], of name: String) -> JSONValue?
 
-  /// See `PageReader.Page.shared`.
+  /// Returns an object with the members to add to each of these rows, such as the page's URL, or null.
   func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue
 
   /// Whether a result had nothing where the user expects rows.
