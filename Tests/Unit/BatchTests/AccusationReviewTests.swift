@@ -3,7 +3,8 @@ import Clockwork
 import Testing
 
 @Suite("When gossip's accusations apply to a node") struct AccusationReviewTests {
-  /// One node, polled on each full second while it runs.
+  /// Drives an `AccusationReview` for one node, which responds to a poll every second while `process` is set. The
+  /// review delays gossip's accusations while the node responds, and challenges the node to refute them.
   private struct Bench {
     var review = AccusationReview(probeInterval: .seconds(1))
     var process: UInt64? = 1

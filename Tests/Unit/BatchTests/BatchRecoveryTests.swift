@@ -6,12 +6,13 @@ import Testing
 
 @testable import Batch
 
-/// What a batch's logs give back after a crash.
+/// Tests the state that is recovered from a batch's task log and result log after a crash.
 @Suite struct BatchRecoveryTests {
   static let id = UUIDv7("0197a000-0000-7000-8000-000000000001")!
   static let shard = UUIDv7("0197a000-0000-7000-8000-000000000002")!
 
-  /// Both logs of a batch of `total` tasks in two lanes; `results` have ended, in this order.
+  /// Builds both logs of a batch of `total` tasks in two lanes (groups of tasks with the same scheduling traits).
+  /// `results` lists the finished tasks in order, and `also` is appended to the result log.
   static func logs(total: Int, results: [Int], also: [JournalRecord] = []) -> (tasks: [[UInt8]], results: [[UInt8]]) {
     var tasks: [JournalRecord] = [
       .lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil)),
@@ -91,7 +92,7 @@ import Testing
       #expect(recovery.nodeCounts == ["n1": 1, "n2": 1] && recovery.nextNode == 2)
       #expect(recovery.nodeNames == [0: "n1", 1: "n2"] && !recovery.damage.isEmpty)
     }
-    // Nothing tells the name any more: the number stays taken all the same.
+    // No record contains the node's name, but its number is still not reused.
     let nameless = [
       logs.results[1],
       Self.bytes(
@@ -110,7 +111,8 @@ import Testing
     #expect(Self.recover(tasks, []).manifest != nil)
   }
 
-  /// An open batch's log: calls of these sizes, and tasks that were never accepted.
+  /// Builds an open batch's task log: one accepted request for each task count in `calls`, followed by `unaccepted`
+  /// tasks that were never accepted.
   private static func openTasks(_ calls: [Int], unaccepted: Int, isClosed: Bool = false) -> [[UInt8]] {
     var records: [JournalRecord] = [
       .lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil))

@@ -13,7 +13,7 @@ import Testing
     return [all[..<6] + accepted[0], all[6..<10] + accepted[1], all[10..<12]].map { Array($0.joined()) }
   }()
 
-  /// The first part is about the first 4 tasks.
+  /// The result log in two parts. The first part covers only the first 4 tasks.
   private static let results: [[UInt8]] = {
     let all = BatchRecoveryTests.logs(
       total: 8, results: [2, 0, 6], also: [.sent(shard: shard, node: "n", indexes: [5])])

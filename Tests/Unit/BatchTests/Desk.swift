@@ -3,15 +3,19 @@ import Messages
 
 @testable import Batch
 
-/// Feeds a dispatch machine by hand in virtual time. What it asks for comes as short words.
+/// Drives a `DispatchMachine` in virtual time, and returns its effects as short strings that tests can compare.
 struct Desk {
   var machine = DispatchMachine(seed: 1)
   var now = Instant.zero + .seconds(10)
-  /// Shards that were read last, and the latest number of each kind of question.
+  /// The shards whose tasks the machine asked to read from the journal, oldest first.
   var shards: [Shard] = []
+  /// The ID of the latest cancellation request.
   private(set) var cancellation = 0
+  /// The ID of the latest request that asks a node which shards it holds.
   private(set) var inquiry = 0
+  /// The final state of each finished task, by index.
   private(set) var ends: [Int: TaskState] = [:]
+  /// The time until the first task deadline of the latest posted shard.
   private(set) var beginWithin: Duration?
   private(set) var wakeAt: Instant?
   private var generator = SplitMix64(seed: 7)
@@ -70,19 +74,21 @@ struct Desk {
     return take(.batchAdded(id(), table))
   }
 
-  /// The latest shard's tasks have been read.
+  /// Reports that the latest shard's tasks have been read from the journal.
   mutating func read(_ count: Int? = nil, lost: [Int] = []) -> [String] {
     guard let shard = shards.last else { return [] }
     return take(.read(shard.id, ShardReading(wireID: id(), lost: lost, count: count ?? shard.entries.count)))
   }
 
+  /// Delivers an event from the latest shard's request.
   mutating func hear(_ news: ShardNews) -> [String] { shards.last.map { take(.heard($0.id, news)) } ?? [] }
 
+  /// Delivers successful results for these tasks of the latest shard.
   mutating func tell(_ indexes: Range<Int>) -> [String] {
     hear(.results(indexes.map { AttemptResult(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
   }
 
-  /// Lets time pass, with all that it brings.
+  /// Advances virtual time, and returns the effects of the timers that fire.
   mutating func pass(_ duration: Duration) -> [String] {
     let end = now + duration
     var words: [String] = []

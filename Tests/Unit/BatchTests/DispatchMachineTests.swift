@@ -69,7 +69,7 @@ import Testing
       code: .rejected, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, hasBegun: false)
     let end = AttemptResult(index: 1, outcome: .error(error))
     #expect(desk.hear(.results([end])) == ["take back 1"])
-    // Its second word speaks of an earlier journey.
+    // A repeated result refers to the earlier dispatch, and is ignored.
     #expect(desk.hear(.results([end])) == [])
     #expect(desk.pass(.seconds(1)) == ["read 1 for a"])
   }
@@ -84,12 +84,12 @@ import Testing
     #expect(desk.hear(Self.cut) == [])
     #expect(desk.batch(of: 1) == [])
     #expect(desk.pass(.milliseconds(100)) == ["attach after 2"])
-    // The node has let go of what it told before.
+    // The node has discarded results that it already sent, so it skips three instead of two.
     #expect(desk.hear(.taken(after: 3)) == ["read 0 for a"])
     let other = desk.shards.removeLast()
     #expect(desk.tell(3..<4) == ["ended 3"] && desk.hear(Self.cut) == [])
     #expect(desk.pass(.milliseconds(100)) == ["attach after 4"])
-    // More than there can be, or less than was told.
+    // The node claims to skip more results than the shard has tasks.
     #expect(desk.hear(.taken(after: 7)).first == "break off")
     #expect(desk.machine.awaitsTasks(of: other.id))
   }
@@ -161,11 +161,13 @@ import Testing
     }
   }
 
-  // MARK: After an earlier coordinator
+  // MARK: Takeover from an earlier coordinator
 
   private typealias Logs = BatchRecoveryTests
 
-  /// A batch of three tasks, of which the second must not repeat and went to `b`.
+  /// Restores a batch of three tasks. The second is non-repeatable and was sent to node `b`.
+  ///
+  /// - Returns: the ID of the shard that was sent to `b`.
   private static func restored(_ desk: inout Desk) -> UUIDv7 {
     let shard = UUIDv7("0197a000-0000-7000-8000-000000000011")!
     let logs = Logs.logs(total: 3, results: [], also: [.sent(shard: shard, node: "b", indexes: [1])])
@@ -198,7 +200,7 @@ import Testing
     #expect(desk.node("a") == ["ask a"])
     #expect(desk.take(.kept(by: "a", inquiry: desk.inquiry, [])) == [])
     #expect(desk.node("b") == ["ask b"])
-    // Under a later epoch than this process could know of.
+    // The shard has a later epoch than this process could know about.
     let words = desk.take(.kept(by: "b", inquiry: desk.inquiry, [Self.kept(shard, epoch: 9, [1])]))
     #expect(words.first == "attach after 0")
     #expect(Set(desk.shards.flatMap(\.entries).map(\.index)) == [0, 2])

@@ -3,13 +3,15 @@ import Clockwork
 import Messages
 import Testing
 
-/// Feeds a scheduler by hand in virtual time and keeps what it asked for.
+/// Drives a `Scheduler` in virtual time and records its effects.
 struct Driver {
   var scheduler: Scheduler
   var now = Instant.zero
   /// Shards that were sent and have not ended.
   var open: [Shard] = []
+  /// The results of tasks, by batch and task index.
   var ends: [UUIDv7: [Int: [TaskEnd]]] = [:]
+  /// The final progress of each finished batch.
   var ended: [UUIDv7: BatchProgress] = [:]
   var failed: [FailedAttempt] = []
   var losses: [NodeLossReport] = []
@@ -17,24 +19,25 @@ struct Driver {
   var ejections: [String] = []
   var impairments: [String] = []
   var pauses: [KeyPause] = []
+  /// Batches that the scheduler paused by itself.
   var stopped: [UUIDv7] = []
   var stopReasons: [String] = []
   var ignored: [Scheduler.Ignored] = []
   var cancelled: [ShardID] = []
-  /// Tasks that were to be cancelled by themselves.
+  /// Indexes of the tasks that the scheduler asked nodes to cancel individually.
   var withdrawn: [ShardID: [Int]] = [:]
-  /// Tasks that their nodes were to hand back.
+  /// Indexes of the tasks that the scheduler asked nodes to return unstarted.
   var fetched: [ShardID: [Int]] = [:]
-  /// By the name that they have on their nodes, shards that were taken up again.
+  /// Shards of an earlier coordinator that the scheduler reattached to, by the ID that their nodes know them by.
   var attached: [UUIDv7: Shard] = [:]
   var wakeAt: Instant?
-  /// Whether everything is recounted after each input; too slow for many tasks.
+  /// Whether to check the scheduler's counters against a full recount after each input. Too slow for large batches.
   var recounts = true
   private var generator = SplitMix64(seed: 7)
 
   init(seed: UInt64 = 1) { scheduler = Scheduler(seed: seed) }
 
-  /// Takes one input and returns the shards that it sent.
+  /// Handles one input and returns the shards that the scheduler sent.
   @discardableResult
   mutating func take(_ input: Scheduler.Input) -> [Shard] {
     if let wakeAt, wakeAt <= now { self.wakeAt = nil }
@@ -76,14 +79,14 @@ struct Driver {
     take(.node(NodeReport(name: name, availability: availability, capacity: capacity, load: load, taskTypes: types)))
   }
 
-  /// A node that enforces limits and acknowledges shards.
+  /// Reports a node that enforces limits itself (it has a gate) and acknowledges shards.
   mutating func gatedNode(
     _ name: String, capacity: Int = 10_000, connections: Int = 256, workers: [String: Int] = [:]
   ) {
     take(.node(gatedReport(name, capacity: capacity, connections: connections, workers: workers)))
   }
 
-  /// The node has the stores `files` and `other`.
+  /// The report that `gatedNode` sends. The node has the download stores `files` and `other`.
   func gatedReport(
     _ name: String, capacity: Int = 10_000, connections: Int = 256, workers: [String: Int] = [:]
   ) -> NodeReport {
@@ -94,17 +97,17 @@ struct Driver {
     return report
   }
 
-  /// Reports all tasks of a shard as held, except the first ones.
+  /// Reports all tasks of a shard as held (waiting on the node), except the first `started` tasks.
   mutating func hold(_ shard: Shard, _ reason: HoldReason, started: Int = 0) {
     take(.held(shard.id, shard.entries.dropFirst(started).map { HeldTask(index: Int($0.index), reason: reason) }))
   }
 
-  /// Tasks in open shards.
+  /// The number of tasks in open shards.
   func sent(to node: String? = nil, of batch: UUIDv7? = nil) -> Int {
     open.filter { $0.node == node ?? $0.node && $0.batch == batch ?? $0.batch }.reduce(0) { $0 + $1.entries.count }
   }
 
-  /// Requests of one host, keyed by it if they have a limit.
+  /// Adds a batch of HTTP requests to one host. If they have a limit, the host is their key.
   mutating func fetch(
     _ count: Int, from host: String, port: UInt16 = 80, limit: TaskLimit? = nil, attempts: Int = 1,
     repeatable: Bool = true
@@ -124,7 +127,7 @@ struct Driver {
     return id
   }
 
-  /// A batch of like tasks.
+  /// Adds a batch of identical tasks.
   mutating func batch(
     of count: Int, type: String = "echo", key: String? = nil, limit: TaskLimit? = nil, attempts: Int = 1,
     repeatable: Bool = true, priority: Int = 0
@@ -138,7 +141,7 @@ struct Driver {
     }
   }
 
-  /// Ends all tasks of a shard well, and its exchange.
+  /// Reports success for all tasks of a shard, and ends the shard's request.
   @discardableResult
   mutating func complete(_ shard: Shard) -> [Shard] {
     let sent = take(
@@ -163,7 +166,7 @@ struct Driver {
     return take(.attempts(shard.id, [AttemptResult(index: index, outcome: .error(error), durationMilliseconds: 1)]))
   }
 
-  /// Lets time pass to the next wake; false when none is asked for.
+  /// Advances time to the next timer and fires it. Returns false if no timer is set.
   @discardableResult
   mutating func wake() -> Bool {
     guard let wakeAt else { return false }
@@ -178,7 +181,7 @@ struct Driver {
     now = end
   }
 
-  /// Completes whatever is open until nothing is.
+  /// Completes open shards until none is left.
   mutating func drain() {
     while let shard = open.first { complete(shard) }
   }

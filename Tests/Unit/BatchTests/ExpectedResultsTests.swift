@@ -3,7 +3,7 @@ import Testing
 
 @testable import Batch
 
-/// How much the unfinished tasks of a batch and the pending items of a pool will still write.
+/// Tests the estimate of how many bytes a batch's unfinished tasks and a pool's pending items will still write.
 @Suite struct ExpectedResultsTests {
   @Test("a task of any size is estimated to within 3%")
   func sizes() {

@@ -10,7 +10,12 @@ private func term(_ token: UInt64, after previous: JournalTerm? = nil, at millis
   JournalTerm(identity: "c", after: previous, now: Timestamp(milliseconds: milliseconds), token: token)
 }
 
-/// Feeds a fence by hand in virtual time. Its journal has 100 bytes of one batch's results.
+/// Drives a `Fence` in virtual time, and returns its effects as short strings. The journal has 100 bytes of one batch's
+/// results.
+///
+/// The fence inspects each node for evidence that the journal is stale, and then claims the node, which makes the node
+/// reject earlier coordinators. A term is one run of a coordinator on a journal. Batches are in doubt (paused) when
+/// their data may be stale.
 private struct Bench {
   var fence: Fence
   var now = Instant.zero
@@ -70,7 +75,7 @@ private struct Bench {
     take(.claimed(node, request: requests[node] ?? 0, isGranted: isGranted))
   }
 
-  /// The second term of a journal, which has claimed node `a`.
+  /// A fence in the journal's second term that has claimed node `a`.
   static func active() -> Bench {
     var bench = Bench(term(2, after: term(1)))
     _ = bench.see("a") + bench.respond("a", token: 1) + bench.grant("a")
@@ -106,7 +111,7 @@ private struct Bench {
     #expect(bench.take(.wake, after: .seconds(3)) == ["claim a at 1001"])
   }
 
-  /// Has claimed `a`, and not heard from `b`.
+  /// A fence that has claimed node `a` and has received nothing from node `b`.
   private func halfClaimed(_ term: JournalTerm) -> Bench {
     var bench = Bench(term, nodes: ["a", "b"])
     _ = bench.see("a") + bench.respond("a", token: 1) + bench.take(.wake, after: .seconds(3))
@@ -222,7 +227,7 @@ private struct Bench {
     #expect(!bench.fence.sendsWebhooks && bench.take(.takeOver(reusesItems: false)).count == 1)
     #expect(bench.respond("a", epoch: 5_000, token: evidence.token, bytes: evidence.bytes) == ["store 5001"])
     #expect(bench.take(.stored(isDurable: true)) == [] && bench.take(.doubted) == ["claim a at 5001"])
-    // The operator has decided, so a node that was away does not raise the question again.
+    // The operator has decided, so a node that was absent does not mark the data as stale again.
     var next = Bench(term(3, after: bench.stored))
     #expect(next.see("a") + next.respond("a", epoch: 5_000, token: 9) == ["probe a", "claim a at 5002"])
   }

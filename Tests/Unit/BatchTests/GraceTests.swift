@@ -9,7 +9,7 @@ import Testing
   private static let refusal = ShardNews.over(.unsent(why: "refused", isRefused: true))
   private static let unknownShard = ShardNews.over(.refused(status: 404, why: "", retryAfter: nil, knowledge: nil))
 
-  /// Node `a` runs one shard of such tasks.
+  /// Returns a driver whose node `a` runs one shard, with one task for each element of `repeatable`.
   private func running(repeatable: [Bool], grace: Duration = .seconds(60)) -> Desk {
     var (desk, table) = (Desk(), TaskTable())
     desk.machine.grace = grace
@@ -206,7 +206,7 @@ extension Desk {
     take(.node(NodeReport(node, process: process)))
   }
 
-  /// The latest shard reaches its node, unless it has before.
+  /// Delivers the latest shard to its node, unless the shard was already delivered.
   fileprivate mutating func deliver() {
     guard let shard = shards.last, machine.awaitsTasks(of: shard.id) else { return }
     _ = read() + take(.intended(shard.id)) + hear(.taken(after: nil))

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Batch
 
-/// Records of the journal: their bytes, and what a scan makes of damaged ones.
+/// Tests the encoding of journal records, and how a scan handles corrupt records.
 @Suite struct JournalRecordTests {
   static let samples: [JournalRecord] = [
     .lane(
@@ -126,7 +126,7 @@ import Testing
       record.write(into: &writer)
       let payload = writer.bytes[RecordFrame.headBytes...]
       for count in 0..<payload.count {
-        // Some shorter payloads are records of shorter content; none may trap.
+        // Some truncated payloads are valid records with shorter content. Decoding must never trap.
         _ = JournalRecord(payload.prefix(count))
       }
     }
@@ -158,7 +158,7 @@ import Testing
   }
 
   private static func text(of record: JournalRecord) -> String {
-    // Slices differ in where they begin; what they hold must not.
+    // Compares encoded bytes, because equal slices may have different start indexes.
     var writer = RecordWriter()
     record.write(into: &writer)
     return "\(Array(writer.bytes[RecordFrame.headBytes...]))"

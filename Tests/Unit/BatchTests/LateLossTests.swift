@@ -3,7 +3,8 @@ import Clockwork
 import Messages
 import Testing
 
-/// Nodes that go down long after their tasks began.
+/// Tests nodes that go down long after their tasks began (late losses). The scheduler suspects a task of crashing the
+/// nodes that are lost while it runs, and tests a suspect in a trial, apart from other suspects.
 @Suite struct LateLossTests {
   /// Nodes that report every second, and get a new name when they are replaced.
   private struct Fleet {

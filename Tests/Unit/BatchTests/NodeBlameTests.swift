@@ -4,7 +4,7 @@ import JSON
 import Testing
 
 @Suite struct NodeBlameTests {
-  /// Eight failures, in turns on these nodes.
+  /// Returns the nodes that are blamed for eight failures, which are spread round-robin over `nodes`.
   private func suspects(
     hosts: Int = 8, on nodes: [String] = ["c"], status: Int? = nil, ok: [String: Int] = ["a": 1],
     ejected: [String] = [],

@@ -49,7 +49,8 @@ import Testing
   }
 }
 
-/// A queue's store, producer and consumer, which know nothing of how the chain works.
+/// Simulates a queue's storage, producer and consumer, independently of how the chain works. A queue is a chain of
+/// segments (batches). With hold, a segment is kept until the consumer acknowledges its results.
 private struct QueueWorld {
   struct Segment {
     var tasks = 0
@@ -59,7 +60,7 @@ private struct QueueWorld {
     var isDeleted = false
     let kind: SegmentKind
     let createdAt: Int64
-    /// One task is delayed until then.
+    /// One task of the segment is delayed until this time.
     let delayedUntil: Int64
   }
 
@@ -67,7 +68,7 @@ private struct QueueWorld {
   typealias Result = SIMD2<Int>
 
   private(set) var chain: QueueChain
-  /// By number, from 1.
+  /// Segment number `n` is at index `n - 1`.
   private(set) var segments: [Segment] = []
   private(set) var (produced, read, lost) = (Set<Result>(), Set<Result>(), Set<Result>())
   private(set) var expirations = 0
@@ -75,8 +76,9 @@ private struct QueueWorld {
   private var random: SplitMix64
   private var now: Int64 = 0
   private var cursor: QueueCursor
-  /// Without hold, those that retention may delete.
+  /// The numbers of the released segments, which retention may delete.
   private var released: [Int] = []
+  /// The number of results that were deleted unread since the consumer last got an `expired` error.
   private var unreported = 0
 
   static func id(_ number: Int) -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: 1), random: 0, UInt64(number) << 2) }
@@ -101,7 +103,7 @@ private struct QueueWorld {
       switch roll(40) {
       case 0..<8: add()
       case 8..<28: complete()
-      // Without hold it lags, so that retention overtakes it.
+      // Without hold, the consumer lags, so that retention deletes results before they are read.
       case 28..<39: if chain.holds || now % 200 < 120 { try consume(upTo: 1 + roll(8)) }
       default: restart()
       }
@@ -125,7 +127,7 @@ private struct QueueWorld {
     chain.insert(Self.id(segments.count), number: segments.count, kind: kind, at: now)
   }
 
-  /// A task is one byte.
+  /// Adds tasks to the queue. Each task counts as one byte.
   private mutating func add() {
     let heads = PerKind { kind in
       head(kind).map { segments[$0] }.map {

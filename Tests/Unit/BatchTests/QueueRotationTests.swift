@@ -36,7 +36,7 @@ import Testing
     #expect(rotation(head(isPaused: true), nil).step(for: .delayed) == .add(to: .ordinary))
     #expect(rotation(head(), nil, unfinished: 100).step(for: .delayed) == .add(to: .ordinary))
     #expect(rotation(head(isPaused: true), head(tasks: 100_000)).step(for: .delayed) == .add(to: .delayed))
-    // A released coordinator has closed the ordinary one.
+    // A coordinator of an earlier release has closed the ordinary segment.
     #expect(rotation(nil, head()).due(isPinned: false) == .ordinary)
     #expect(rotation(nil, head(isPaused: true)).due(isPinned: false) == nil)
     #expect(rotation(nil, head(isPaused: true)).step(for: .ordinary) == .add(to: .delayed))

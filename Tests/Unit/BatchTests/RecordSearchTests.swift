@@ -25,7 +25,7 @@ import Testing
       bytes = writer.bytes
     }
 
-    /// - Returns: the finished search, and the ranges of each step that were read.
+    /// - Returns: the finished search, and the byte ranges that were read in each step.
     func search(
       _ wanted: [Int], byteLimit: Int = .max, from known: SparsePlaces.Place? = nil
     ) -> (search: RecordSearch, steps: [[Range<Int>]]) {
@@ -44,7 +44,7 @@ import Testing
       return (search, steps)
     }
 
-    /// The numbers of the found items, each of which must be as it was written.
+    /// The numbers of the items found. An item whose bytes differ from those written yields -1.
     func numbers(in search: RecordSearch) -> [Int] {
       search.found.compactMap { record in
         guard case .item(let number, let bytes) = record, bytes.elementsEqual(items[Int(number)]) else { return -1 }

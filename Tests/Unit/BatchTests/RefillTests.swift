@@ -3,7 +3,8 @@ import Clockwork
 import Messages
 import Testing
 
-/// A shard costs as much as many tasks, so a node that has work waits for a large one.
+/// Tests how nodes are refilled with tasks. One shard costs as much overhead as many tasks, so a node that still has
+/// work waits for a large shard. A gate is the part of a node that enforces a host's limit.
 @Suite struct RefillTests {
   @Test("hosts with a rate limit share their shards, and no gate runs out of tasks")
   func manyHosts() {
@@ -20,7 +21,7 @@ import Testing
       }
     }
     var (shards, queues) = (Set<ShardID>(), Array(repeating: [(shard: ShardID, index: Int)](), count: hosts))
-    // Each host ends a task every half second, and no two at the same time.
+    // Each host finishes a task every half second, and no two hosts finish one at the same time.
     for step in 0..<hosts * tasksPerHost {
       for shard in driver.open where shards.insert(shard.id).inserted {
         for entry in shard.entries { queues[Int(entry.index) / tasksPerHost].append((shard.id, Int(entry.index))) }
@@ -53,13 +54,13 @@ import Testing
     driver.gatedNode("a", capacity: 100_000)
     _ = driver.batch(of: 100_000)
     var (sizes, random) = ([Int](), SplitMix64(seed: 1))
-    // It picks up about 8,000 tasks a second, so its window hovers just above the minimum of 256.
+    // The node starts about 8,000 tasks a second, so its send window stays just above the minimum of 256.
     while sizes.count < 200 {
       let shard = try #require(driver.open.first)
       sizes.append(shard.entries.count)
       driver.pass(.microseconds(shard.entries.count * Int.random(in: 80...170, using: &random)))
       driver.hold(shard, .capacity, started: .max)
-      // Long durations keep the results from passing for a slow network path.
+      // Long task durations keep the scheduler from mistaking the delay for a slow network path.
       let ends = shard.entries.map { AttemptResult(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1e6) }
       driver.take(.attempts(shard.id, ends))
       driver.end(shard, .finished)

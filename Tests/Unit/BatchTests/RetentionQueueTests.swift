@@ -9,7 +9,7 @@ import Testing
 
     init(headroom: Int = .max) { queue = RetentionQueue(limit: 100, headroom: headroom) }
 
-    /// Ids descend, so that their order is never that of the ends.
+    /// Adds a finished batch. IDs descend with `time`, so that ID order never matches the order of finishing.
     func end(at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false) -> UUIDv7 {
       let id = UUIDv7(at: Timestamp(milliseconds: 1_000 - time), random: 0, 0)
       var reads = RetentionQueue.Reads()

@@ -3,13 +3,14 @@ import Clockwork
 import Messages
 import Testing
 
-/// Tasks that need a worker process or a connection, of which a node has fewer than its capacity.
+/// Tests tasks that need a worker process or a connection, when a node has fewer of those than its task capacity. A
+/// held task is one that a node has received but not started.
 @Suite struct SchedulerBacklogTests {
   private func report(_ name: String, _ processes: Int) -> Scheduler.Input {
     .node(NodeReport(name: name, capacity: 1000, taskTypes: ["w", "echo"], workerSlots: ["w": processes]))
   }
 
-  /// Ends the first task that is out, after 300 ms.
+  /// Finishes the first task in flight after 300 ms.
   private func endOne(_ driver: inout Driver) throws {
     driver.now += .milliseconds(300)
     let shard = try #require(driver.open.first)
@@ -57,7 +58,9 @@ import Testing
     #expect(driver.sent(of: other) > 400)
   }
 
-  /// Hands back what the scheduler asks for.
+  /// Returns the recalled tasks to the scheduler unstarted, as a node would.
+  ///
+  /// - Returns: the number of tasks.
   private func handBack(_ driver: inout Driver) -> Int {
     var number = 0
     while let (id, indexes) = driver.fetched.popFirst() {
@@ -86,7 +89,7 @@ import Testing
     #expect(driver.fetched[shard.id] == [6, 5, 4])
     #expect(handBack(&driver) == 3)
     #expect(out(driver, on: "large") == 3)
-    // The node was not unwell, and the one that still waits there does so.
+    // The recall does not count as a failure of the node, and the remaining held task stays there.
     driver.pass(.seconds(5))
     #expect(driver.fetched.isEmpty && driver.failed.isEmpty)
     driver.take(
@@ -145,7 +148,7 @@ import Testing
     #expect(driver.open.dropFirst().flatMap(\.entries).map(\.index) == [2, 3])
   }
 
-  /// A node that has ten connections to a host, and a hundred flows that must not run twice.
+  /// Adds a node with ten connections per host, and a batch of 100 non-repeatable flows.
   private func flows(_ driver: inout Driver) -> UUIDv7 {
     var report = NodeReport(name: "a", capacity: 1000, taskTypes: ["flow"])
     report.connectionsPerHost = 10
@@ -232,7 +235,7 @@ import Testing
     #expect(driver.open.filter { $0.batch == quick }.flatMap(\.entries).count == 50)
     for shard in driver.open where shard.batch == quick { driver.complete(shard) }
     #expect(driver.ended[quick] != nil)
-    // A node that comes later gets its part, and what is urgent goes before the rest.
+    // A node that joins later gets its share, and urgent tasks overtake the others.
     driver.take(report(connections: 100, "b"))
     #expect((100...110).contains(out(driver, on: "b")))
     let urgent = http(&driver, host: 7, of: 10, priority: 100)

@@ -4,7 +4,8 @@ import Testing
 
 @testable import Batch
 
-/// Tasks that the coordinator itself cannot send when their turn comes.
+/// Tests batches whose tasks the coordinator does not send for a reason of its own, such as a pause. A shard is
+/// withheld when the coordinator cannot read its tasks from the journal.
 @Suite struct SchedulerBatchRestTests {
   @Test("a batch whose shard is withheld rests, its node does not; then it goes on as if nothing had been")
   func rests() throws {

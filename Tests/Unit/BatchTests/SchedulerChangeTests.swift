@@ -4,7 +4,7 @@ import Messages
 import Seeds
 import Testing
 
-/// New terms for batches that run.
+/// Tests changes to the priority and limits of running batches.
 @Suite struct SchedulerChangeTests {
   @Test("a new priority overtakes at once, and holds for tasks that come later")
   func priority() {
@@ -24,7 +24,7 @@ import Testing
       order.append(shard.batch)
       driver.complete(shard)
     }
-    // Its share is a thousand times as large.
+    // The second batch's share is a thousand times as large as the first batch's.
     #expect(order.prefix(12).count { $0 == second } >= 10)
     #expect(driver.ended[first]?.counts.ok == 5)
   }

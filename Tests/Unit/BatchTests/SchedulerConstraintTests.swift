@@ -4,7 +4,7 @@ import Testing
 
 @testable import Batch
 
-/// Which nodes may run a task: `where`, and what nodes say of their types.
+/// Tests which nodes may run a task, based on the task's `where` tags and the task types that nodes report.
 @Suite struct SchedulerConstraintTests {
   private func report(
     _ name: String, zone: String? = nil, types: [String] = ["echo"], repeatable: [String] = []
@@ -43,7 +43,7 @@ import Testing
     #expect(driver.open.map(\.node) == ["a"])
     driver.drain()
     #expect(driver.ended[id]?.counts.ok == 5 && driver.ended[second]?.counts.ok == 2)
-    // Nothing is left of what only batches name.
+    // Type IDs that only the finished batches needed have been freed.
     #expect(driver.scheduler.ledger.nodes.typeIDs.isEmpty)
   }
 

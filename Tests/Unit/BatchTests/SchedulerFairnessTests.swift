@@ -104,7 +104,7 @@ import Testing
     _ = second.batch(of: 300)
     let share = second.open.reduce(0) { $0 + $1.entries.count }
     #expect((48...50).contains(share), "\(share)")
-    // The first one hears of it, and gives places up as its tasks end.
+    // The first coordinator learns of the second, and gives up slots as its tasks finish.
     for _ in 0..<2 { first.take(report(load: 99 + share, coordinators: 2)) }
     var ended = 0
     while ended < 200, let shard = first.open.first {

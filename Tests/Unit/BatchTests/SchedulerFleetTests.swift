@@ -12,7 +12,7 @@ import Testing
     return driver
   }
 
-  /// One task for each host. The first round of dispatch ends, which may take several inputs.
+  /// Submits one task for each host, and lets the first dispatch round finish, which may take several inputs.
   private static func submit(hosts: [Int], to driver: inout Driver) -> UUIDv7 {
     defer { driver.pass(.microseconds(1)) }
     return driver.batch { table in
@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  /// As every release has chosen it.
+  /// The host's home (its preferred node), chosen by rendezvous hashing as in every release.
   private static func home(of host: Int, among nodes: some Sequence<Int>) -> String? {
     let key = HostAddress(integerLiteral: host).key
     return nodes.map { "n\($0)" }.max {

@@ -5,9 +5,10 @@ import Testing
 
 @testable import Batch
 
-/// The scheduler with nodes that enforce limits and report starts.
+/// Tests the scheduler with nodes that enforce limits themselves and report which tasks have started. The gate is the
+/// part of a node that enforces a limit. A held task has reached its node but has not started.
 @Suite struct SchedulerGateTests {
-  /// Starts the tasks of all shards in order, at that rate, and reports like a node.
+  /// Simulates a node that runs the tasks of all shards in order, at `rate` tasks per second.
   ///
   /// - Returns: the shards that were sent.
   private func run(_ driver: inout Driver, rate: Double, until isDone: (Driver) -> Bool) -> [Shard] {

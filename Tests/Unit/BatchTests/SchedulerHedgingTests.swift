@@ -4,7 +4,8 @@ import Messages
 import Testing
 
 @Suite struct SchedulerHedgingTests {
-  /// Two nodes, and a batch of which all but the last task have ended after 20 ms; that one is at `straggler`.
+  /// The tail of a batch: all tasks but the last have finished after 20 ms. The last task, `index`, is still running in
+  /// the shard `straggler`. Hedging starts a second copy of such a task on another node.
   private struct Tail {
     var driver = Driver()
     let id: UUIDv7
