@@ -2,7 +2,7 @@ import Batch
 import Clockwork
 import Testing
 
-@Suite("When gossip's accusations apply to a node") struct AccusationReviewTests {
+@Suite("When gossip's accusations (suspect or dead messages) apply to a node") struct AccusationReviewTests {
   /// Drives an `AccusationReview` for one node, which responds to a poll every second while `process` is set. The
   /// review delays gossip's accusations while the node responds, and challenges the node to refute them.
   private struct Bench {
@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test("a node that responds is challenged until it refutes, and nothing applies")
+  @Test("a node that responds is challenged until it refutes the accusation, which is never applied")
   func responding() {
     var bench = Bench()
     bench.gossip(.suspect, at: 1_500)
@@ -53,7 +53,7 @@ import Testing
     #expect(bench.challenges == ["udp 1500", "tcp 2500", "tcp 3500"])
   }
 
-  @Test("a killed node is suspect two seconds after its last response, and dies when gossip says so")
+  @Test("a killed node is suspect two seconds after its last response, and dead when gossip declares it dead")
   func killed() {
     var bench = Bench()
     bench.run(until: 1_000)
@@ -67,7 +67,7 @@ import Testing
   }
 
   @Test(
-    "a successor at the same address does not save the process, until it announces itself", arguments: [1_500, 2_500])
+    "a new process at the same address stays accused until gossip reports it alive", arguments: [1_500, 2_500])
   func successor(accusedAt: Int) {
     var bench = Bench()
     bench.run(until: 1_000)
@@ -89,7 +89,7 @@ import Testing
     #expect(bench.applied == ["dead 4500", "alive 5000"])
   }
 
-  @Test("a death that stays unrefuted for ten seconds expels a node that responds")
+  @Test("a node that responds is expelled if it does not refute a dead message within ten seconds")
   func expelled() {
     var bench = Bench()
     bench.gossip(.suspect, at: 1_500)
@@ -112,7 +112,7 @@ import Testing
   }
 
   @Test(
-    "three false accusations are a symptom, for two quiet minutes at most", arguments: ["quiet", "restart", "kill"])
+    "three false accusations are a symptom, until two quiet minutes pass", arguments: ["quiet", "restart", "kill"])
   func symptom(end: String) {
     var bench = Bench()
     for time in [10_000, 100_000, 200_000] {
@@ -130,7 +130,7 @@ import Testing
     #expect(bench.symptom == nil)
   }
 
-  @Test("accusations of a node that was silent are no symptom")
+  @Test("accusations of a node that really was unresponsive are not reported as a symptom")
   func stalls() {
     var bench = Bench()
     for time in [10_000, 20_000, 30_000] {

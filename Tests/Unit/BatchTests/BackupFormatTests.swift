@@ -26,14 +26,14 @@ import Testing
     return files
   }
 
-  @Test("members of any size are read back from pieces of any size", arguments: [1, 511, 512, 4_096])
+  @Test("archive members of any size are read back from chunks of any size", arguments: [1, 511, 512, 4_096])
   func roundTrip(step: Int) throws {
     let names = ["restored", "format", "batches/\(Self.id)/tasks.log", "pools/\(Self.id)/uses.log"]
     let members = zip(names, [0, 1, 512, 513]).map { ($0, (0..<$1).map { UInt8(truncatingIfNeeded: $0) }) }
     #expect(try Self.extract(Self.archive(members), step: step) == Dictionary(uniqueKeysWithValues: members))
   }
 
-  @Test("every truncation, every changed byte and an appended one are refused")
+  @Test("an archive is rejected if it is truncated, has a changed byte or has an extra byte")
   func corruption() {
     let bytes = Self.archive([("format", [1, 2, 3])])
     for offset in bytes.indices {
@@ -46,7 +46,7 @@ import Testing
   }
 
   @Test(
-    "a name outside the journal is refused, even with a valid checksum",
+    "a member whose path is not a journal file is rejected, even with a valid checksum",
     arguments: [
       "../format", "/format", "secrets/\(id)", "peers", "lock", "batches/../tasks.log", "batches/\(id)/../../x",
       "batches/\(id)/..", "pools/\(id)/tasks.log", "",

@@ -53,7 +53,7 @@ import Testing
     BatchRecovery(tasks: tasks, results: results, noteLimit: 10)
   }
 
-  @Test("a whole batch comes back as it was")
+  @Test("a batch with intact logs is recovered exactly")
   func whole() {
     let logs = Self.logs(
       total: 6, results: [4, 0],
@@ -74,7 +74,7 @@ import Testing
     #expect(recovery.isCancelled && recovery.damage.isEmpty && recovery.lostTasks.isEmpty)
   }
 
-  @Test("where a node's name is damaged its results are still its own, and the next node gets another number")
+  @Test("results stay attributed to a node whose name record is corrupt, and its number is not reused")
   func damagedNode() {
     let line = { (node: String) in Array(#"{"node":"\#(node)"}"#.utf8 + [0x0a])[...] }
     var logs = Self.logs(total: 4, results: [])
@@ -104,7 +104,7 @@ import Testing
     #expect(recovery.nextNode == 8 && recovery.nodeNames == [1: "n2"] && recovery.nodeCounts == ["?": 1])
   }
 
-  @Test("tasks that were never accepted are no batch, wherever their log ends")
+  @Test("tasks without an accepted record are not recovered as a batch, wherever their log ends")
   func unaccepted() {
     let tasks = Self.logs(total: 4, results: []).tasks.flatMap { $0 }
     for count in 0..<tasks.count { #expect(Self.recover(Array(tasks[..<count]), []).manifest == nil, "\(count) bytes") }
@@ -137,7 +137,7 @@ import Testing
     return records.map(bytes)
   }
 
-  @Test("an open batch is open again with the tasks of whole calls; what was not promised is cut off, wherever it ends")
+  @Test("an open batch is recovered with the tasks of complete requests, and unacknowledged tasks are truncated")
   func openBatch() {
     let logs = Self.openTasks([2, 0, 3], unaccepted: 4)
     let whole = logs.dropLast(4).flatMap { $0 }.count
@@ -156,7 +156,7 @@ import Testing
     #expect(first.table.count == 2, "the last call was torn")
   }
 
-  @Test("a batch that was closed or cancelled is open no more")
+  @Test("a batch that was closed or cancelled is not recovered as open")
   func closedBatch() {
     let closed = Self.openTasks([1], unaccepted: 0, isClosed: true).flatMap { $0 }
     #expect(!Self.recover(closed, []).isOpen && Self.recover(closed, []).promisedEnd == closed.count)
@@ -164,7 +164,7 @@ import Testing
     #expect(Self.recover(open, []).isOpen && !Self.recover(open, Self.bytes(.cancelled)).isOpen)
   }
 
-  @Test("results count as far as their log goes, each once")
+  @Test("a truncated result log yields each of its complete results once")
   func tornResults() {
     let logs = Self.logs(total: 4, results: [3, 1, 0, 2])
     let (tasks, results) = (logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
@@ -178,7 +178,7 @@ import Testing
     #expect(known == 4)
   }
 
-  @Test("a damaged task is lost and told of; the others keep their places")
+  @Test("a corrupt task is lost and reported, and the other tasks keep their indexes")
   func damagedTask() {
     var logs = Self.logs(total: 4, results: [0])
     logs.tasks[4][20] ^= 1
@@ -188,7 +188,7 @@ import Testing
     #expect(recovery.seqs == [1, 0, 0, 0])
   }
 
-  @Test("a damaged result is told of; its number is not used again")
+  @Test("a corrupt result is reported, and its sequence number is not reused")
   func damagedResult() {
     var logs = Self.logs(total: 3, results: [0, 1, 2])
     logs.results[2][15] ^= 0x80
@@ -197,7 +197,7 @@ import Testing
     #expect(recovery.damage.count == 1 && recovery.damage[0].contains("results.log"))
   }
 
-  @Test("a second result for a task, or one for a task that is not there, is none")
+  @Test("a duplicate result and a result for a nonexistent task are ignored")
   func strays() {
     var logs = Self.logs(total: 2, results: [0, 0, 7])
     logs.results.append(Self.bytes(.accepted(total: 9, manifest: [])))
@@ -205,7 +205,7 @@ import Testing
     #expect(recovery.seqs == [1, 0] && recovery.resultCount == 1 && recovery.damage.count == 1)
   }
 
-  @Test("whatever a disk does to the logs, what comes back was written", arguments: Seeds.of(UInt64(0)..<200))
+  @Test("randomly corrupted logs never yield a result that was not written", arguments: Seeds.of(UInt64(0)..<200))
   func mangled(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let order = (0..<40).map { $0 }.shuffled(using: &random)
@@ -230,7 +230,7 @@ import Testing
     }
   }
 
-  @Test("how a batch ended reads back as it was written")
+  @Test("a batch's outcome survives a JSON round trip")
   func outcome() throws {
     var progress = BatchProgress()
     progress.counts.add(.ok, 5)

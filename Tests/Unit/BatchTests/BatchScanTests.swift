@@ -21,7 +21,7 @@ import Testing
     return [all.results[..<3].joined() + sent, Array(all.results[3...].joined())]
   }()
 
-  @Test("logs that are read while they grow give the same batch, wherever the pieces end", arguments: 0..<50)
+  @Test("logs that are read while they grow yield the same batch, wherever the reads are split", arguments: 0..<50)
   func growing(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     var scan = BatchScan(noteLimit: 10)

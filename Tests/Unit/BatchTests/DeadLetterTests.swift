@@ -11,7 +11,7 @@ import Testing
     DeadLetterLogName(queue: id(queue), segment: id(segment))
   }
 
-  @Test("a task is retried as it was, but at once, and is no duplicate of itself")
+  @Test("a retried task is unchanged, except that it loses its delay and its deduplication key")
   func taskToRetry() throws {
     let task = #"{"task":"http","id":"a","delay_s":60,"once":"k","attempts":2,"args":{"body":"b","url":"http://a/"}}"#
     let line = ResultLine(
@@ -23,7 +23,7 @@ import Testing
     #expect(DeadLetter(DeadLetter.item(task: nil, result: line)).taskToRetry == nil)
   }
 
-  @Test("the stored names and keys keep their spelling, and are never those of a client")
+  @Test("stored log names and keys keep their format, and a client's names and keys are never parsed as such")
   func spelling() {
     let queue = Self.id(1).text
     let segment = Self.id(2).text
@@ -38,7 +38,7 @@ import Testing
     }
   }
 
-  @Test("an item is settled once, and a restart finds the same states, position and age")
+  @Test("an item is retried or dismissed only once, and a restart recovers the same states, position and age")
   func recovery() {
     let name = Self.name(1, 2)
     var index = DeadLetterIndex()
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  @Test("beyond an eighth of --keep, the queue with the most bytes loses its oldest logs")
+  @Test("when dead letters exceed an eighth of --keep, the queue with the most bytes loses its oldest logs")
   func byteLimit() {
     var retention = DeadLetterRetention(keepBytes: 8_000, age: 1_000)
     retention.insert(Self.name(1, 10), bytes: 200, copiedAt: 0)
@@ -76,7 +76,7 @@ import Testing
     #expect(Self.drops(&retention, at: 100) == [Self.name(2, 21), Self.name(2, 22)])
   }
 
-  @Test("at most 10,000 logs outlive their segments, and none its age")
+  @Test("at most 10,000 logs outlive their segments, and none outlives the age limit")
   func countAndAge() {
     var retention = DeadLetterRetention(keepBytes: 1 << 40, age: 20_000)
     for segment in 1...10_001 { retention.insert(Self.name(1, segment), bytes: 1, copiedAt: Int64(segment)) }
@@ -94,7 +94,7 @@ import Testing
     return dropped
   }
 
-  @Test("a segment that waits for its copy is not released, and holds up no other")
+  @Test("a segment whose failures are not copied yet is not released, and does not block other segments")
   func release() {
     var chain = QueueChain(id: Self.id(1), holds: false, limits: .init(keepBytes: 1 << 20), generation: 1)
     for number in 1...4 { chain.insert(Self.id(number), number: number, at: 0) }
@@ -103,7 +103,7 @@ import Testing
     #expect(chain.releasable(at: 0).map(\.number) == [1] && chain.release(upTo: 9, at: 0) == [Self.id(1)])
   }
 
-  @Test("a doubt about dead letters is stored with the term, and only grows")
+  @Test("the range of segments whose dead letters may be stale is stored with the journal's term, and never shrinks")
   func doubt() {
     var doubt = DataDoubt(lastSegment: Self.id(5))
     doubt.widen(to: DataDoubt(lastSegment: Self.id(3)))

@@ -7,7 +7,7 @@ import Testing
 @Suite struct DispatchMachineTests {
   private static let cut = ShardNews.over(.broken(why: "reset", isRefused: false))
 
-  @Test("what must not run twice goes out once it is durable that it does; anything else at once")
+  @Test("non-repeatable tasks are sent once the intent to send them is durable, and other tasks at once")
   func intents() {
     var desk = Desk()
     _ = desk.node("a")
@@ -21,7 +21,7 @@ import Testing
     #expect(desk.hear(.over(.whole)) == ["acknowledge"])
   }
 
-  @Test("what a request has no room for goes with another one, and what the journal lost ends")
+  @Test("tasks that do not fit in a request go in another one, and tasks that the journal lost fail")
   func partly() {
     var desk = Desk()
     _ = desk.node("a")
@@ -32,7 +32,7 @@ import Testing
     #expect(desk.pass(.seconds(1)) == ["read 3 4 for a"])
   }
 
-  @Test("a task whose node is gone before it was sent goes elsewhere, though it must not repeat")
+  @Test("an unsent task moves to another node when its node is gone, even if it is non-repeatable")
   func goneBeforeSent() {
     var desk = Desk()
     _ = desk.node("a")
@@ -43,7 +43,7 @@ import Testing
     #expect(desk.node("b") == ["read 0 for b"])
   }
 
-  @Test("what must not run twice is not sent behind its deadline, and what would have gone with it goes on")
+  @Test("a non-repeatable task is not sent after its deadline, but the other tasks of its shard are")
   func overdueBeforeSent() {
     var desk = Desk()
     _ = desk.node("a")
@@ -58,7 +58,7 @@ import Testing
     #expect(desk.ends[0] == .cancelled)
   }
 
-  @Test("a task that its node hands back goes out again, and the journal knows that it had gone nowhere")
+  @Test("a task that its node returns unstarted is sent again, and the journal records the return")
   func handedBack() {
     var desk = Desk()
     _ = desk.node("a")
@@ -74,7 +74,7 @@ import Testing
     #expect(desk.pass(.seconds(1)) == ["read 1 for a"])
   }
 
-  @Test("an exchange that breaks is taken up behind what was heard, and its node gets nothing new meanwhile")
+  @Test("a broken stream resumes after the last received result, and its node gets no new tasks meanwhile")
   func takenUp() {
     var desk = Desk()
     _ = desk.node("a")
@@ -94,7 +94,7 @@ import Testing
     #expect(desk.machine.awaitsTasks(of: other.id))
   }
 
-  @Test("nodes that leave under a task, one after the other, are not held against it")
+  @Test("a task is not blamed when several nodes in a row leave gracefully while running it")
   func rollingRestart() {
     var desk = Desk()
     _ = desk.batch(of: 1)
@@ -111,7 +111,7 @@ import Testing
     #expect(desk.tell(0..<1) == ["ended 0", "done"] && desk.ends[0] == .ok)
   }
 
-  @Test("a node that does not know a shard never got it, if it knows all that it took since the shard was sent")
+  @Test("a 404 proves that a shard never arrived only if the node's records reach back to when it was sent")
   func neverGot() {
     for (knowledge, isUnsent) in [(Duration.seconds(20), true), (.seconds(3), false), (.seconds(1), false)] {
       var desk = Desk()
@@ -127,7 +127,7 @@ import Testing
     }
   }
 
-  @Test("a node that cannot be told to cancel is asked again, and in the end nobody listens to it")
+  @Test("a cancellation that does not reach the node is retried, and finally the stream is closed")
   func cancelled() {
     var desk = Desk()
     _ = desk.node("a")
@@ -144,7 +144,7 @@ import Testing
     #expect(desk.ends[0] == .cancelled)
   }
 
-  @Test("a node hears of a shard's first deadline with its tasks, and of its end for as long as it cannot be reached")
+  @Test("a shard carries its first deadline, and cancelling an overdue task is retried until the node is reached")
   func deadlineOnTheNode() {
     var (desk, table) = (Desk(), TaskTable())
     _ = desk.node("a", capacity: 3)
@@ -191,7 +191,7 @@ import Testing
     #expect(desk.batch(of: 1) == [] && desk.take(.nodeGone("a")) == [] && desk.pass(.seconds(600)) == [])
   }
 
-  @Test("nothing is sent before the nodes that are there have said what they hold")
+  @Test("after a restart, no task is sent until the expected nodes have reported which shards they hold")
   func takeover() {
     var desk = Desk()
     let shard = Self.restored(&desk)
@@ -206,7 +206,7 @@ import Testing
     #expect(Set(desk.shards.flatMap(\.entries).map(\.index)) == [0, 2])
   }
 
-  @Test("an answer of a node's life before this one says nothing of this one")
+  @Test("a response from a node's earlier process is ignored")
   func earlierLife() {
     var desk = Desk()
     _ = Self.restored(&desk)
@@ -221,7 +221,7 @@ import Testing
     #expect(desk.ends[1] == .unknown)
   }
 
-  @Test("a shard that this process has sent itself is none from before, whatever its epoch")
+  @Test("a shard that this process sent is never treated as a predecessor's, whatever its epoch")
   func ownShard() {
     var desk = Desk()
     _ = Self.restored(&desk)
@@ -237,7 +237,7 @@ import Testing
     #expect(words == ["forget 9"])
   }
 
-  @Test("when no node is seen for a minute, what may have acted is given up, and the rest waits for one")
+  @Test("when no node appears for a minute, non-repeatable tasks that were sent end unknown, and the others wait")
   func nobody() {
     var desk = Desk()
     _ = Self.restored(&desk)
@@ -247,7 +247,7 @@ import Testing
     #expect(desk.node("a") == ["read 0 2 for a"])
   }
 
-  @Test("what a node may hold that has not been seen waits for it; a batch that was cancelled meanwhile ends there")
+  @Test("tasks that an absent node may hold wait for it, and are cancelled there if the batch was cancelled meanwhile")
   func unseen() {
     for comes in [true, false] {
       var desk = Desk()

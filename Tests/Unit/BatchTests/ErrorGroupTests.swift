@@ -4,7 +4,7 @@ import Testing
 
 @testable import Batch
 
-@Suite("Failures, alike ones together") struct ErrorGroupTests {
+@Suite("Grouping of similar failures") struct ErrorGroupTests {
   private func error(_ code: String, _ message: String, _ more: String = "") throws -> JSONValue {
     let text = JSONValue.string(message)
     return try JSONValue.parse(
@@ -20,7 +20,7 @@ import Testing
   }
 
   @Test(
-    "the host of a failure is the one that failed, not the one that the task began with",
+    "a failure is attributed to the host that failed, not to the host that the task started with",
     arguments: [
       ("b.example:80: connect: connection refused", "b.example"), ("[::1]:80: connect: no", "[::1]"),
       ("b.example:443 through the proxy p.example:3128: connect: connection refused", "p.example"),
@@ -31,7 +31,7 @@ import Testing
     #expect(ErrorSource(try error("connect", "\(message) (GET http://a.example/)")).host == host)
   }
 
-  @Test("numbers, identifiers and addresses in a message part nobody; hosts, codes and statuses do")
+  @Test("failures are grouped by host, code and status, ignoring numbers, identifiers and URL paths in the message")
   func kinds() throws {
     let found = groups([
       try error("connect", "no connection after 31 ms (GET http://a.example/item/1?x=y)"),
@@ -50,7 +50,7 @@ import Testing
     #expect(found.count == 9 && found.others == 0)
   }
 
-  @Test("beyond two hundred groups they are counted alone, and what a node says is cut")
+  @Test("failures beyond 200 groups are only counted, and long messages are truncated")
   func bounds() throws {
     let letters = Array("abcdefghijklmnopqrst")
     var errors: [JSONValue] = []
@@ -62,7 +62,7 @@ import Testing
     #expect(found.groups[0].message.utf8.count < 310)
   }
 
-  @Test("a cause at many hosts is one group, which names its most frequent host, also after a restart")
+  @Test("the same failure on many hosts is one group, which names its most frequent host, even after a restart")
   func manyHosts() throws {
     let hosts = (0..<1_200).map { "\(String($0, radix: 36)).example" } + Array(repeating: "late", count: 200)
     var found = groups(try hosts.map { try error("dns", "\($0):80: resolve \($0): no such name (GET http://\($0))") })
@@ -96,7 +96,7 @@ import Testing
     #expect(codes(at: 200, isBackingOff: true) == ["connect"])
   }
 
-  @Test("the journal gives them back as they were")
+  @Test("error groups survive a round trip through the journal's format")
   func journal() throws {
     let found = groups([
       try error("connect", "no \"way\""), try error("x", "y", #","http":{"url":"http://h","status":500}"#),

@@ -43,7 +43,7 @@ import Testing
   }
 
   @Test(
-    "from 100 results on, their mean is the estimate, up to 512 bytes more than the tasks",
+    "from 100 results on, the estimate is their mean size, capped at 512 bytes more than the task size",
     arguments: [(99, 90, 1_024 - 256), (100, 90, 90), (100, 900, 900), (100, 50_000, 1_024)])
   func mean(results: Int, bytesEach: Int, estimate: Int) {
     var expected = ExpectedResults()

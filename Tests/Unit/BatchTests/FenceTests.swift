@@ -86,7 +86,7 @@ private struct Bench {
 @Suite struct FenceTests {
   private let second = term(2, after: term(1))
 
-  @Test("an epoch exceeds the stored one whatever the clock says, and a term survives a round trip")
+  @Test("a new epoch exceeds the stored one regardless of the clock, and a term survives a round trip")
   func terms() {
     #expect(term(2, after: term(1), at: 5).epoch == 1_001 && term(2, after: term(1), at: 9_000).epoch == 9_000)
     var latest = term(1)
@@ -119,7 +119,7 @@ private struct Bench {
     return bench
   }
 
-  @Test("no task is sent while a live node is unclaimed, and its newer data pauses the batches first")
+  @Test("no task is sent while a live node is unclaimed, and newer data on that node first pauses the batches")
   func lateNode() {
     var bench = halfClaimed(second)
     #expect(bench.take(.wake, after: .seconds(15)) == [] && bench.holdsTasks)
@@ -128,7 +128,7 @@ private struct Bench {
     #expect(bench.grant("b") == ["admit b"] && !bench.holdsTasks && bench.unclaimed == [])
   }
 
-  @Test("the wait for claims ends when the node is declared dead, or after 20 s, and a database makes it needless")
+  @Test("the wait for claims ends when the node is declared dead or after 20 s, and is skipped after an election")
   func deadNode() {
     var (dead, silent, elected) = (halfClaimed(second), halfClaimed(second), second)
     dead.fence.expectedNodes = ["a"]
@@ -153,7 +153,7 @@ private struct Bench {
     #expect(next.stored?.doubt == DataDoubt())
   }
 
-  @Test("a node that has worked for a trial copy deposes nobody, and is used once it restarts", arguments: ["a", "b"])
+  @Test("a node claimed by a trial copy is skipped, and is used again once it restarts", arguments: ["a", "b"])
   func trialNode(name: String) {
     var bench = Bench.active()
     bench.take(.nodeGone(name))
@@ -166,13 +166,13 @@ private struct Bench {
       ])
   }
 
-  @Test("a crash loop that outlasts the history does not make the data look stale")
+  @Test("a crash loop with more restarts than the term history holds does not make the data look stale")
   func crashLoop() {
     var bench = Bench((2...100).reduce(term(1)) { term($1, after: $0) })
     #expect(bench.see("a") + bench.respond("a", token: 1) == ["probe a", "claim a at 1099"])
   }
 
-  @Test("imported data looks for its original at every election, until it has been active")
+  @Test("a coordinator with imported data probes for the original at every election, until it has been active once")
   func imported() throws {
     func elected(_ token: UInt64, after previous: JournalTerm) throws -> JournalTerm {
       let stored = try #require(JournalTerm(text: previous.text))
@@ -191,7 +191,7 @@ private struct Bench {
     #expect(standby.see("a") == ["inspect a"])
   }
 
-  @Test("a possible copy of a database looks for the live group at every election, even after lost commits")
+  @Test("a coordinator on a possibly copied database probes for the live group at each election, despite lost commits")
   func copiedDatabase() throws {
     var first = second
     first.mayBeCopy = true
@@ -241,7 +241,7 @@ private struct Bench {
     #expect(bench.fence.standing == .active)
   }
 
-  @Test("a twin is left alone, also on a takeover and while it restarts")
+  @Test("a running coordinator with the same data (a twin) keeps its nodes, even on a takeover and while it restarts")
   func twin() {
     var bench = Bench(second)
     _ = bench.see("a") + bench.take(.takeOver(reusesItems: false))
@@ -266,7 +266,7 @@ private struct Bench {
     #expect(bench.respond("a", token: 1, bytes: 150) == ["doubt stale"] && bench.take(.doubted) == ["claim a at 1001"])
   }
 
-  @Test("a successor deposes for good and is never outbid", arguments: [UInt64?.some(3), nil])
+  @Test("a successor deposes the coordinator permanently", arguments: [UInt64?.some(3), nil])
   func deposed(token: UInt64?) {
     var bench = Bench.active()
     bench.take(.nodeGone("a"))
@@ -275,7 +275,7 @@ private struct Bench {
     #expect(bench.see("b") + bench.take(.takeOver(reusesItems: false)) == [])
   }
 
-  @Test("a node that returns with a successor's claim deposes too")
+  @Test("a node that returns with a successor's claim also deposes the coordinator")
   func returningNode() {
     var bench = Bench.active()
     _ = bench.take(.nodeRestarted("a", process: 2)) + bench.take(.nodeGone("a"))
@@ -286,7 +286,7 @@ private struct Bench {
     #expect(starting.fence.standing == .deposed(node: "b") && starting.holdsTasks)
   }
 
-  @Test("an epoch from before the clock was set back is exceeded, through the store")
+  @Test("if a node has a higher epoch because the clock was set back, the coordinator stores a still higher one")
   func clockSetBack() {
     var bench = Bench(term(1))
     #expect(bench.see("a") + bench.respond("a", epoch: 7_000, token: nil) == ["probe a", "store 7001"])
@@ -297,7 +297,7 @@ private struct Bench {
     #expect(bench.fence.sender.epoch == 7_001 && bench.fence.standing == .active)
   }
 
-  @Test("restored data pauses its batches without any node, and forgets that it is restored only then")
+  @Test("restored data pauses its batches even without nodes, and the restored flag is cleared only afterwards")
   func restored() {
     var own = second
     own.isRestored = true

@@ -13,7 +13,7 @@ import Testing
   }
 
   @Test(
-    "a released node gets no flow with a step that it lacks",
+    "a flow with a newer kind of step is not sent to a node of an earlier release",
     arguments: [
       (#"{"extract":{"t":{"from":"p.body","regex":"a"}}}"#, false), (#"{"set":{"links":{"if":1}}}"#, false),
       (#"{"extract":{"t":{"from":"p.body","regex":"a","all":true}}}"#, true),
@@ -31,7 +31,7 @@ import Testing
     #expect(spec.traits.constraint.tags.contains(Self.scraping))
   }
 
-  @Test("adding tasks can be repeated and hedged, whatever those tasks do")
+  @Test("a flow that adds tasks can be repeated and hedged, whatever those tasks do")
   func additions() throws {
     let post = #"{"add":{"task":"flow","args":{"steps":[{"post":"http://other.example/"}]}},"once":"a"}"#
     let steps = post + #",{"again":{"post":1}},{"get":"http://shop.example/"}"#
@@ -39,7 +39,7 @@ import Testing
     #expect(spec.isRepeatable && !spec.forbidsHedging && spec.destinationName == "shop.example")
   }
 
-  @Test("a request inside a block counts for the host, for repeating and for hedging")
+  @Test("a request nested in a block determines the flow's host and whether it can be repeated or hedged")
   func nested() throws {
     let step = #"{"repeat":[{"if":{},"do":[],"else":[{"post":"http://shop.example/"}]}]}"#
     let spec = try Self.spec(step)

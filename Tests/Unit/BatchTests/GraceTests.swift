@@ -4,7 +4,7 @@ import Testing
 
 @testable import Batch
 
-@Suite("nodes that are unreachable for a while") struct GraceTests {
+@Suite("The grace period for unreachable nodes") struct GraceTests {
   private static let silence = ShardNews.over(.broken(why: "silence", isRefused: false))
   private static let refusal = ShardNews.over(.unsent(why: "refused", isRefused: true))
   private static let unknownShard = ShardNews.over(.refused(status: 404, why: "", retryAfter: nil, knowledge: nil))
@@ -33,7 +33,7 @@ import Testing
     #expect(desk.take(.heard(first.id, .results(results))) == ["ended 1", "done"] && desk.ends[1] == .ok)
   }
 
-  @Test("a try that hangs at the end of the grace period is replaced by a last one", arguments: [2, 60, 600])
+  @Test("a reconnect that hangs at the end of the grace period is replaced by a final one", arguments: [2, 60, 600])
   func lastTry(seconds: Int) {
     for returns in [true, false] {
       var desk = running(repeatable: [false], grace: .seconds(seconds))
@@ -50,7 +50,7 @@ import Testing
     }
   }
 
-  @Test("nobody waits for a process that is known to be gone")
+  @Test("the coordinator does not wait for a node process that is known to be gone")
   func gone() {
     let proofs: [(inout Desk) -> Void] = [
       { desk in
@@ -86,7 +86,7 @@ import Testing
     #expect(desk.respond("a").last == "read 0 for a")
   }
 
-  @Test("a node that returns is asked to cancel the shards that were given up")
+  @Test("a node that returns is asked to cancel the shards that the coordinator abandoned")
   func abandoned() {
     var desk = running(repeatable: [true])
     #expect(desk.take(.nodeUnreachable("a")) == ["a is forgotten", "break off"])
@@ -95,7 +95,7 @@ import Testing
     #expect(desk.respond("a") == [])
   }
 
-  @Test("the cancellation of a batch waits out the outage too")
+  @Test("a batch's cancellation is retried throughout the node's outage")
   func cancelled() {
     var desk = running(repeatable: [false])
     desk.take(.nodeUnreachable("a"))
@@ -108,7 +108,7 @@ import Testing
     #expect(desk.ends[0] == .cancelled)
   }
 
-  @Test("however often the network breaks, tasks run side by side afterwards")
+  @Test("tasks still run concurrently after any number of network partitions")
   func repeatedCuts() {
     var desk = running(repeatable: [true, true, true])
     for _ in 0..<10 {
@@ -119,7 +119,7 @@ import Testing
     #expect(desk.ends.isEmpty && desk.machine.scheduler.recountHolds())
   }
 
-  @Test("a coordinator that loses its nodes one by one rejects nothing, however long it is cut off")
+  @Test("a coordinator that loses its nodes one by one rejects no task, however long it is partitioned")
   func isolatedCoordinator() {
     for outage in [Duration.seconds(30), .seconds(600)] {
       var desk = running(repeatable: [true])
@@ -136,7 +136,7 @@ import Testing
     }
   }
 
-  @Test("a task that takes three machines down is rejected once the last has had its grace period")
+  @Test("a task that takes three machines down is rejected when the last one's grace period ends")
   func machineKiller() {
     var desk = running(repeatable: [true])
     for name in ["b", "c", "d"] { desk.respond(name) }
@@ -150,7 +150,7 @@ import Testing
     #expect(desk.ends[0] == .error && desk.shards.count == 3)
   }
 
-  @Test("a restart clears nobody, even if the new process reports before the old one's shard is found lost")
+  @Test("a node's restart counts against its task, even if the new process reports before the shard is found lost")
   func processKiller() {
     var desk = running(repeatable: [true])
     for process: UInt64 in 2...4 {
@@ -162,7 +162,7 @@ import Testing
     #expect(desk.ends[0] == .error && desk.shards.count == 3)
   }
 
-  @Test("a coordinator that starts applies the journal's retractions, and retracts what its predecessor could not")
+  @Test("a restarted coordinator applies the journal's retractions of node losses, and retracts further false losses")
   func durableRetraction() {
     func fill(_ table: inout TaskTable) { for _ in 0..<3 { table.append(type: "echo", repeatable: true) } }
     var before = Driver()

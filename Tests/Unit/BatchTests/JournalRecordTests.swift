@@ -58,7 +58,7 @@ import Testing
   }
 
   @Test(
-    "a stored rate is read as one that the API accepts",
+    "a stored rate is clamped to the range that the API accepts",
     arguments: [(2.5, 2.5), (1e-5, 1e-5), (1e300, 1e6), (.infinity, 1e6), (1e-300, 1e-5), (-1, 1e-5), (.nan, 1e-5)]
       as [(Double, Double)])
   func rates(stored: Double, read: Double) {
@@ -72,7 +72,7 @@ import Testing
     #expect(found.limit?.ratePerSecond == read)
   }
 
-  @Test("a log is read in pieces of any size")
+  @Test("a log can be read in chunks of any size")
   func pieces() {
     let (bytes, offsets) = Self.log()
     for size in [1, 2, 11, 12, 13, 64, bytes.count] {
@@ -92,7 +92,7 @@ import Testing
     }
   }
 
-  @Test("a log that ends anywhere ends behind its last whole record")
+  @Test("a log that is truncated at any byte ends after its last complete record")
   func torn() {
     let (bytes, offsets) = Self.log()
     for count in 0..<bytes.count {
@@ -103,7 +103,7 @@ import Testing
     }
   }
 
-  @Test("a flipped bit costs its own record and no other, and is told, also in the last one")
+  @Test("a flipped bit loses only its own record and is reported, even in the last record")
   func flipped() {
     let (bytes, offsets) = Self.log()
     let ends = offsets.dropFirst() + [bytes.count]
@@ -119,7 +119,7 @@ import Testing
     }
   }
 
-  @Test("payloads that are cut short are no records")
+  @Test("decoding a truncated or invalid payload never traps")
   func shortPayloads() {
     for record in Self.samples {
       var writer = RecordWriter()

@@ -56,7 +56,7 @@ import Testing
   }
 
   @Test(
-    "long tasks that lose node after node all run again at once",
+    "long tasks that lose several nodes in a row all run again at once",
     arguments: [[8, 8], [8, 8, 8, 8], [1, 9, 40, 5, 90, 20]])
   func harmless(lifetimes: [Int]) {
     var fleet = Fleet(nodes: 1)
@@ -65,7 +65,7 @@ import Testing
     #expect(fleet.driver.sent() == 60)
   }
 
-  @Test("a task that outlives its earlier losses is never rejected")
+  @Test("a task that keeps running longer than it did before earlier node losses is never rejected")
   func outlived() {
     var fleet = Fleet(nodes: 1)
     let id = fleet.driver.batch(of: 1)
@@ -73,7 +73,7 @@ import Testing
     #expect(fleet.driver.status(id, 0) == nil && fleet.driver.sent() == 1)
   }
 
-  @Test("a task that always takes its node down after a while is rejected at the sixth")
+  @Test("a task that always crashes its node after a while is rejected at the sixth loss")
   func guilty() throws {
     var fleet = Fleet(nodes: 3)
     let id = fleet.driver.batch(of: 1)
@@ -82,7 +82,7 @@ import Testing
     #expect(message.hasPrefix("6 nodes") && message.contains("about 12 s into the task"), "\(message)")
   }
 
-  @Test("it is found among long bystanders, and they all succeed", arguments: [1, 3, 10])
+  @Test("a task that crashes its node late is found among harmless ones, which all succeed", arguments: [1, 3, 10])
   func bystanders(nodes: Int) {
     var fleet = Fleet(nodes: nodes)
     let id = fleet.driver.batch(of: 60)
@@ -97,7 +97,7 @@ import Testing
     #expect(fleet.driver.ended[id]?.counts.ok == 59)
   }
 
-  @Test("a trial is over once its suspect has outlived its losses, so long suspects do not run one after the other")
+  @Test("a trial ends once its suspect has run longer than before its losses, so long suspects do not run serially")
   func survivedTrial() {
     var fleet = Fleet(nodes: 1)
     _ = fleet.driver.batch(of: 10)
@@ -109,7 +109,7 @@ import Testing
     #expect(fleet.driver.sent() == 10)
   }
 
-  @Test("neither the time to notice a silent node nor a wait on the node makes a loss late", arguments: [false, true])
+  @Test("time spent detecting a silent node or queued on it does not make a loss late", arguments: [false, true])
   func early(isHeld: Bool) {
     var fleet = Fleet(nodes: 1)
     let id = fleet.driver.fetch(1, from: "host")

@@ -23,27 +23,27 @@ import Testing
     return errors.groups.compactMap(blame.suspect)
   }
 
-  @Test("failures on several hosts and one node name it", arguments: [nil, 403])
+  @Test("a node is blamed when it alone fails on several hosts", arguments: [nil, 403])
   func oneNode(status: Int?) throws {
     #expect(try suspects(status: status) == ["c"])
     #expect(try suspects(status: status, ok: ["a": 1, "c": 50]) == ["c"])
     #expect(try suspects(on: ["b", "c"], status: status).isEmpty)
   }
 
-  @Test("only a success on another node is evidence")
+  @Test("a node is blamed only if another node has a success")
   func noSuccessElsewhere() throws {
     #expect(try suspects(ok: [:]).isEmpty)
     #expect(try suspects(ok: ["c": 50]).isEmpty)
   }
 
-  @Test("the failures of one host name only an ejected node, and never for a status")
+  @Test("failures on a single host are blamed only on an ejected node, and never if they are HTTP statuses")
   func oneHost() throws {
     #expect(try suspects(hosts: 1).isEmpty)
     #expect(try suspects(hosts: 1, ejected: ["c"]) == ["c"])
     #expect(try suspects(hosts: 1, status: 403, ejected: ["c"]).isEmpty)
   }
 
-  @Test("a suspended node is named only for failures with the code of its own")
+  @Test("a suspended node is blamed only for failures with the error code that caused its suspension")
   func suspendedNode() throws {
     #expect(try suspects(hosts: 1, suspended: ["c": ["x"]]) == ["c"])
     #expect(try suspects(hosts: 1, suspended: ["c": ["y"], "b": ["x"]]).isEmpty)

@@ -6,7 +6,7 @@ import Testing
 @Suite struct OutageTests {
   private let begin = Instant(nanoseconds: 1_000_000_000)
 
-  @Test("tries come after twice as long a pause each time, up to a bound, until the node must have given up")
+  @Test("the delay between retries doubles up to a maximum, and retries stop after a minute")
   func pauses() {
     var (outage, now) = (Outage(), begin)
     var pauses: [Duration] = []
@@ -19,7 +19,7 @@ import Testing
     #expect(now - begin >= .seconds(60) && now - begin <= .seconds(62))
   }
 
-  @Test("a node that says something is reached again; refusals in a row, or its leave, end the wait")
+  @Test("a response resets the backoff, and consecutive refusals or the node's departure end the retries")
   func ends() {
     var outage = Outage()
     for _ in 0..<10 {

@@ -4,7 +4,7 @@ import Testing
 @testable import Batch
 
 @Suite("A queue's chain of segments") struct QueueChainTests {
-  @Test("with hold, a consumer reads each result once, in bounded space", arguments: 1...20 as ClosedRange<UInt64>)
+  @Test("with hold, each result is read once, and storage stays bounded", arguments: 1...20 as ClosedRange<UInt64>)
   func held(seed: UInt64) throws {
     var world = QueueWorld(seed: seed, holds: true)
     try world.run()
@@ -19,7 +19,7 @@ import Testing
     #expect(world.read.union(world.lost) == world.produced && world.expirations > 0)
   }
 
-  @Test("a cursor that is ahead of a restored chain, or from another queue, neither reads nor acknowledges")
+  @Test("a cursor that is ahead of a restored chain, or from another queue, can neither read nor acknowledge")
   func foreign() throws {
     func chain(queue: Int = 1, _ segments: [(id: Int, results: Int, isFinished: Bool)]) -> QueueChain {
       var chain = QueueChain(id: QueueWorld.id(queue), holds: true, limits: .init(keepBytes: 1 << 20), generation: 1)

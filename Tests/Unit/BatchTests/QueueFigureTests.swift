@@ -4,7 +4,7 @@ import Testing
 
 @testable import Batch
 
-@Suite("The figures of a queue") struct QueueFigureTests {
+@Suite("The statistics of a queue") struct QueueFigureTests {
   private static func second(_ number: Int) -> Instant { .zero + .seconds(number) }
 
   private static func part(_ type: String, count: Int = 1, delaySeconds: Int = 0) -> TaskTable {
@@ -37,7 +37,7 @@ import Testing
     #expect(driver.scheduler.oldestWaiting(in: id) == nil)
   }
 
-  @Test("a task with a delay never counts, whether the delay ends before or after a search", arguments: [false, true])
+  @Test("a delayed task never counts as the oldest waiting task, even after its delay", arguments: [false, true])
   func delay(searchesEarly: Bool) {
     var driver = Driver()
     let id = driver.batch { $0.isOpen = true }
@@ -50,7 +50,7 @@ import Testing
     #expect(driver.scheduler.oldestWaiting(in: id) == Self.second(30))
   }
 
-  @Test("a refused request is expected again for a minute, or until another is accepted")
+  @Test("a rejected request's size is the expected size for a minute, or until another request is accepted")
   func expectedRequest() {
     let large = Footprint(stored: 50_000, reserved: 50_000)
     var backpressure = QueueBackpressure()

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Batch
 
-@Suite("Which segment of a queue takes an addition") struct QueueRotationTests {
+@Suite("Which segment of a queue receives added tasks") struct QueueRotationTests {
   private typealias Head = QueueRotation.Head
 
   private func head(
@@ -16,7 +16,7 @@ import Testing
     return QueueRotation(heads, unfinishedSegments: unfinished, limits: .init(keepBytes: 20 << 30))
   }
 
-  @Test("each kind rotates by tasks, bytes or age, but not while it is paused", arguments: SegmentKind.allCases)
+  @Test("a segment rotates by task count, bytes or age, but not while it is paused", arguments: SegmentKind.allCases)
   func limits(kind: SegmentKind) {
     func step(_ own: Head, unfinished: Int = 99) -> QueueRotation.Step {
       let (ordinary, delayed) = kind == .ordinary ? (own, head()) : (head(), own)
@@ -29,7 +29,7 @@ import Testing
     #expect(step(head(tasks: 100_000, isPaused: true)) == .add(to: kind))
   }
 
-  @Test("a kind gets its segment on demand, or shares the other one while none may be created")
+  @Test("a segment of each kind is created on demand, and the other kind's segment is used while none may be created")
   func onDemand() {
     #expect(rotation(head(), nil).step(for: .delayed) == .create(.delayed))
     #expect(rotation(head(), nil).due(isPinned: false) == nil)
@@ -43,7 +43,7 @@ import Testing
     #expect(rotation(nil, nil, unfinished: 100).step(for: .delayed) == .refuse)
   }
 
-  @Test("without an addition, a segment rotates if that lets it be freed")
+  @Test("a segment rotates even when no tasks are added, if that allows it to be freed")
   func due() {
     let (empty, idle) = (head(tasks: 0, age: 86_400_000), head(tasks: 9, results: 9, bytes: 8 << 20))
     #expect(rotation(empty, head(age: 86_400_000)).due(isPinned: false) == .delayed)
@@ -52,7 +52,7 @@ import Testing
     #expect(rotation(head(tasks: 9, results: 9, bytes: 1 << 20), head()).due(isPinned: true) == nil)
   }
 
-  @Test("an addition is delayed only if all its tasks wait ten minutes")
+  @Test("added tasks go to the delayed segment only if all of them are delayed by at least ten minutes")
   func kinds() throws {
     func kind(_ delays: Double...) throws -> SegmentKind {
       let tasks = try delays.map { try TaskSpec(parsing: Array(#"{"task":"echo","delay_s":\#($0)}"#.utf8)[...]) }

@@ -63,7 +63,7 @@ import Testing
     #expect(search.byteCount < wanted.count * (RecordLimits.placeBytes + 200))
   }
 
-  @Test("consecutive records take few reads, and the next search begins where this one ended")
+  @Test("consecutive records take few reads, and the next search begins where the previous one ended")
   func consecutive() {
     let log = Log(sizes: Array(repeating: 100, count: 5_000))
     let (first, steps) = log.search(Array(0..<4_000))
@@ -95,7 +95,7 @@ import Testing
     #expect(RecordSearch(.item, [0], in: [0..<100 << 20], byteLimit: 1_500).byteCount < 2 << 20)
   }
 
-  @Test("a range that cannot be read fails the search, and does not lose its records")
+  @Test("an unreadable range fails the search, instead of its records being treated as lost")
   func unreadable() {
     var search = RecordSearch(.item, [0], in: [0..<100])
     let isReadable = search.search(ranges: 1) { _ in nil }

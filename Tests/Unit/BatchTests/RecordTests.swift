@@ -5,7 +5,7 @@ import Messages
 import Testing
 
 @Suite struct RecordTests {
-  @Test("a result is a line of NDJSON in the contract's order")
+  @Test("a result is a line of NDJSON with its fields in the documented order")
   func resultLine() throws {
     var driver = Driver()
     driver.node("n2")
@@ -35,7 +35,7 @@ import Testing
     #expect(lines[2].hasPrefix(#"{"seq":2,"index":1,"status":"unknown","error":{"code":"lost","message":"#))
   }
 
-  @Test("quantiles are within one percent, and histograms of parts add up to that of the whole")
+  @Test("quantiles are accurate to one percent, and merged partial histograms equal the histogram of all values")
   func histogram() throws {
     var generator = SplitMix64(seed: 5)
     var (whole, first, second) = (Histogram(), Histogram(), Histogram())

@@ -6,7 +6,7 @@ import Testing
 @Suite("Redaction of credentials")
 struct RedactionTests {
   @Test(
-    "secrets of requests are left out, and a submitter's own data is not",
+    "a request's secrets are redacted, but the submitter's own data is not",
     arguments: [
       (
         #"{"task":"http","args":{"url":"http://a/","auth":{"bearer":"s3cret"},"ca":"s3cret","json":{"auth":1}}}"#,
@@ -58,7 +58,7 @@ struct RedactionTests {
     #expect(task.redactor.document(result).text == #"{"error":{"message":"… is wrong"},"value":["kept …"]}"#)
   }
 
-  @Test("an echo is masked also if it is percent-encoded or truncated")
+  @Test("an echoed credential is masked even if it is percent-encoded or truncated")
   func alteredEcho() throws {
     let task = RedactedTask(try JSONValue.parse(#"{"task":"mine","args":{"password":"^weird^pass"}}"#))
     #expect(task.redactor.text("a %5Eweird%5Epass b ^weir…") == "a … b ……")

@@ -47,7 +47,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 200)
   }
 
-  @Test("a saturated node's window is not split into ever smaller shards, and a small batch still goes at once")
+  @Test("a saturated node's send window is not split into ever smaller shards, and a small batch is still sent at once")
   func saturatedNode() throws {
     var driver = Driver()
     driver.recounts = false

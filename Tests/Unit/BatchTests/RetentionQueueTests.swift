@@ -32,7 +32,7 @@ import Testing
     }
   }
 
-  @Test("batches are deleted in the order of their ends, those with a pending webhook last")
+  @Test("batches are deleted in the order in which they finished, those with a pending webhook last")
   func order() {
     let store = Store()
     let ids = (1...3).map { store.end(at: $0, bytes: 10, awaitsCallback: $0 == 1) }
@@ -61,7 +61,7 @@ import Testing
     #expect(store.decide(150, at: RetentionQueue.blocksFor + 2) == (headroom == 0 ? .delete(ids[1]) : .fits))
   }
 
-  @Test("neither limit deletes a batch under its reader, unless that stalls")
+  @Test("neither the size limit nor the age limit deletes a batch that is being read, unless the reader stalls")
   func reader() {
     let store = Store()
     let ids = [1, 2, 3, 6].map { store.end(at: $0, bytes: 10, streams: $0 == 1 ? 1 : 0) }

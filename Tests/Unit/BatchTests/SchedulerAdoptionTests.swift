@@ -21,7 +21,7 @@ import Testing
     }
   }
 
-  @Test("what a node holds still is not sent a second time, and its results are the tasks'")
+  @Test("tasks that a node still holds are not sent again, and the adopted shard delivers their results")
   func adopted() throws {
     var driver = Driver()
     driver.node("a")
@@ -37,7 +37,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 6 && driver.ends[id]?.count == 5)
   }
 
-  @Test("a node that is not there yet keeps what it may hold until it is given up")
+  @Test("tasks that an absent node may hold are not reassigned until that node is declared gone")
   func unseen() throws {
     for repeatable in [true, false] {
       var driver = Driver()
@@ -54,7 +54,7 @@ import Testing
     }
   }
 
-  @Test("a delayed task that was sent before is taken up, not sent a second time when its delay would be over")
+  @Test("a delayed task that was already sent is adopted, and is not sent again when its delay ends")
   func delayed() throws {
     var driver = Driver()
     driver.node("a")
@@ -69,7 +69,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 2)
   }
 
-  @Test("a node that appears later takes its place, and new work")
+  @Test("a node that appears later keeps its adopted shard and gets new tasks")
   func seenLater() throws {
     var driver = Driver()
     let id = Self.batch(&driver, of: 3, [AdoptedShard(wireID: Self.first, node: "b", indexes: [0])])
@@ -81,7 +81,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 3)
   }
 
-  @Test("one index in two shards is adopted once, and what runs holds its place at the limit")
+  @Test("a task that is in two shards is adopted once, and adopted tasks count toward the concurrency limit")
   func limits() throws {
     var driver = Driver()
     driver.node("a")
@@ -97,7 +97,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 4)
   }
 
-  @Test("a batch that was cancelled cancels what its nodes hold")
+  @Test("cancelling a batch cancels its adopted shards")
   func cancelled() throws {
     var driver = Driver()
     driver.node("a")

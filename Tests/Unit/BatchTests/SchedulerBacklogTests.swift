@@ -28,7 +28,7 @@ import Testing
     driver.open.filter { $0.node == node }.map(\.entries.count).reduce(0, +)
   }
 
-  @Test("a node is given what its processes begin soon; the rest can be overtaken, or go to another node")
+  @Test("a node gets only tasks that its workers can start soon, so the others can be overtaken or go elsewhere")
   func soon() throws {
     var driver = Driver()
     driver.take(report("small", 1))
@@ -43,7 +43,7 @@ import Testing
     #expect(out(driver, on: "large") > 8 && out(driver, on: "small") == 2)
   }
 
-  @Test("short tasks keep processes busy, and other types have the whole node")
+  @Test("short tasks are sent in bulk to keep workers busy, and other task types can use the node's full capacity")
   func short() throws {
     var driver = Driver()
     driver.take(report("a", 2))
@@ -74,7 +74,7 @@ import Testing
     return number
   }
 
-  @Test("what waits for a process goes to a node that has a free one by now, and only there")
+  @Test("tasks that wait for a worker are moved only when another node has a free worker")
   func elsewhere() throws {
     var driver = Driver()
     driver.take(report("small", 4))
@@ -98,7 +98,7 @@ import Testing
     #expect(out(driver, on: "small") > 8)
   }
 
-  @Test("what has a key waits where all of that key is done")
+  @Test("a held task with a key stays on the node that runs that key's tasks")
   func keyedWait() throws {
     var driver = Driver()
     driver.take(report("small", 1))
@@ -110,7 +110,7 @@ import Testing
     #expect(driver.fetched.isEmpty)
   }
 
-  @Test("slow tasks that follow quick ones come back though no other node wants them, and can be overtaken")
+  @Test("slow tasks that follow quick ones are recalled even if no other node is free, and can be overtaken")
   func slowAfterQuick() throws {
     var driver = Driver()
     driver.take(report("a", 2))
@@ -130,7 +130,7 @@ import Testing
     #expect(driver.open.contains { $0.batch == urgent } && driver.ended[slow] == nil && driver.failed.isEmpty)
   }
 
-  @Test("what waits on a node comes back when its key's target asks for a pause, and stays until that is over")
+  @Test("held tasks are recalled when their key's server sends Retry-After, and are not sent again until it expires")
   func pausedWhileHeld() throws {
     var driver = Driver()
     driver.take(report("a", 2))
@@ -158,7 +158,7 @@ import Testing
     }
   }
 
-  @Test("of flows a node has fewer than it has connections, until it says that they have begun")
+  @Test("a node gets no more flows than it has connections, until it reports that they have started")
   func flowsBegin() throws {
     var driver = Driver()
     let id = flows(&driver)
@@ -179,7 +179,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 100)
   }
 
-  @Test("a node that never says so is taken to have begun its flows after a while")
+  @Test("a node that never reports starts is assumed to have started its flows after a while")
   func silentFlows() {
     var driver = Driver()
     let id = flows(&driver)
@@ -189,7 +189,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 100)
   }
 
-  @Test("what a node has and has not begun is queued for those who look at its batch")
+  @Test("tasks that a node holds but has not started are shown as queued in the batch's progress")
   func held() {
     var driver = Driver()
     driver.node("a")
@@ -225,7 +225,7 @@ import Testing
     return .node(report)
   }
 
-  @Test("a node is given as many tasks of one slow host as it has connections, and a few; other hosts' go ahead")
+  @Test("a node gets slightly more tasks for a slow host than it has connections, and other hosts' tasks go ahead")
   func slowHost() throws {
     var driver = Driver()
     driver.take(report(connections: 100, "a"))
@@ -257,7 +257,7 @@ import Testing
     #expect(out(driver, on: "a") > 500)
   }
 
-  @Test("hosts that are full hide none behind them, however many they are")
+  @Test("saturated hosts do not block the tasks of later hosts, however many are saturated")
   func fullHosts() {
     var driver = Driver()
     driver.take(report(connections: 1, "a"))
@@ -270,7 +270,7 @@ import Testing
     #expect(driver.open.flatMap(\.entries).contains { $0.index == 1_500 })
   }
 
-  @Test("one batch over many hosts: those that are crowded hold up none of the others")
+  @Test("within one batch, a saturated host does not delay the other hosts")
   func manyHosts() {
     var driver = Driver()
     driver.take(report(connections: 10, "a"))

@@ -7,7 +7,7 @@ import Testing
 /// Tests batches whose tasks the coordinator does not send for a reason of its own, such as a pause. A shard is
 /// withheld when the coordinator cannot read its tasks from the journal.
 @Suite struct SchedulerBatchRestTests {
-  @Test("a batch whose shard is withheld rests, its node does not; then it goes on as if nothing had been")
+  @Test("a batch whose shard is withheld backs off and then resumes without retries, while its node stays in use")
   func rests() throws {
     var driver = Driver()
     driver.node("a", capacity: 10)
@@ -24,7 +24,7 @@ import Testing
     #expect(ended.counts.ok == 40 && ended.retried == 0)
   }
 
-  @Test("of a paused batch nothing new is sent until it goes on; what nodes have ends, and others are served")
+  @Test("a paused batch sends nothing until it resumes, while its running tasks finish and other batches are served")
   func paused() throws {
     var driver = Driver()
     driver.node("a", capacity: 10)
@@ -45,7 +45,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 40)
   }
 
-  @Test("keyed and limited tasks rest, too, and find their new home when their node has gone meanwhile")
+  @Test("tasks with keys and limits also back off, and move to another node if theirs is gone meanwhile")
   func keyed() throws {
     var driver = Driver()
     driver.node("a")
@@ -63,7 +63,7 @@ import Testing
     #expect(try #require(driver.ended[id]).counts.ok == 20)
   }
 
-  @Test("a batch is cancelled while it rests, and its end leaves nothing behind")
+  @Test("a batch can be cancelled while it backs off, and leaves no state behind")
   func cancelled() {
     var driver = Driver()
     driver.node("a")
@@ -74,7 +74,7 @@ import Testing
     driver.pass(.seconds(1))
   }
 
-  @Test("a task that the journal has lost ends without an attempt, and on no node; its shard goes on")
+  @Test("a task that the journal has lost fails without an attempt or a node, and the rest of its shard continues")
   func lostTask() {
     var driver = Driver()
     driver.node("a")

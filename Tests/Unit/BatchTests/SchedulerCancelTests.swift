@@ -4,7 +4,7 @@ import Messages
 import Testing
 
 @Suite struct SchedulerCancelTests {
-  @Test("cancelling ends what waits at once, asks the nodes to cancel what runs, and keeps results")
+  @Test("cancelling a batch ends queued tasks at once, asks nodes to cancel running tasks, and keeps existing results")
   func cancel() {
     var driver = Driver()
     driver.node("a", capacity: 3)
@@ -25,7 +25,7 @@ import Testing
     #expect(driver.open.allSatisfy { $0.id == shard.id })
   }
 
-  @Test("a task that must not repeat and was lost while being cancelled ends unknown")
+  @Test("a non-repeatable task whose node is lost during cancellation ends unknown")
   func cancelledAndLost() {
     var driver = Driver()
     driver.node("a")
@@ -35,7 +35,7 @@ import Testing
     #expect(driver.status(id, 0) == .unknown)
   }
 
-  @Test("a large batch is cancelled in slices, and its retries in backoff do not come back")
+  @Test("a large batch is cancelled in slices, and its tasks in backoff are not retried")
   func slices() {
     var driver = Driver()
     driver.recounts = false

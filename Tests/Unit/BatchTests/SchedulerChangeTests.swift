@@ -6,7 +6,7 @@ import Testing
 
 /// Tests changes to the priority and limits of running batches.
 @Suite struct SchedulerChangeTests {
-  @Test("a new priority overtakes at once, and holds for tasks that come later")
+  @Test("a new priority takes effect at once, and also applies to tasks that are added later")
   func priority() {
     var driver = Driver()
     driver.node("a", capacity: 1)
@@ -29,7 +29,7 @@ import Testing
     #expect(driver.ended[first]?.counts.ok == 5)
   }
 
-  @Test("tasks that run without a limit count for the one that they get, and a lifted limit holds up nobody")
+  @Test("tasks that are already running count toward a new limit, and a removed limit delays no task")
   func limits() {
     var driver = Driver()
     driver.node("a", capacity: 4)
@@ -53,7 +53,7 @@ import Testing
   }
 
   @Test(
-    "keyed tasks all end, whatever is paused, reordered and limited while nodes come and go",
+    "all keyed tasks finish despite random pauses, priority changes, limit changes and draining nodes",
     arguments: Seeds.of(0..<40))
   func changesAmongKeys(seed: UInt64) {
     var random = SplitMix64(seed: seed)
@@ -87,7 +87,7 @@ import Testing
     for batch in batches { #expect(driver.ended[batch]?.counts.ok == 60) }
   }
 
-  @Test("every waiting task has one reason")
+  @Test("every waiting task is counted under exactly one reason")
   func waiting() {
     var driver = Driver()
     driver.node("a", capacity: 1)

@@ -19,7 +19,7 @@ import Testing
     TaskTraits(NodeConstraint(type: "echo", tags: tags.map { NodeTag(name: $0.0, value: $0.1) }))
   }
 
-  @Test("tasks go only where all of their tags are, also to a node that comes later or changes its own")
+  @Test("tasks go only to nodes with all their tags, including a node that joins later or changes its tags")
   func tags() {
     var driver = Driver()
     driver.take(report("a", zone: "us"))
@@ -47,7 +47,7 @@ import Testing
     #expect(driver.scheduler.ledger.nodes.typeIDs.isEmpty)
   }
 
-  @Test("a type that no node has is missing, whatever the tags")
+  @Test("a task type that no node supports is reported as missing, whatever the tags")
   func missingType() {
     var driver = Driver()
     driver.take(report("a", zone: "us", types: ["http"]))
@@ -56,7 +56,7 @@ import Testing
     #expect(progress?.waitingFor == .taskType && progress?.missingTaskTypes == ["echo"])
   }
 
-  @Test("a task of a program's own type runs again when its node is lost, if all nodes say that the type may")
+  @Test("a task of a custom type runs again when its node is lost, if all nodes report that the type is repeatable")
   func repeatable() {
     for (first, second) in [(true, true), (false, false), (true, false), (false, true)] {
       let says = first && second
@@ -74,7 +74,7 @@ import Testing
     }
   }
 
-  @Test("what was repeatable by its type is no more when a node comes that does not say so")
+  @Test("a task type stops being repeatable when a node joins that does not report it as repeatable")
   func otherNodes() {
     var driver = Driver()
     driver.take(report("a", types: ["order"], repeatable: ["order"]))

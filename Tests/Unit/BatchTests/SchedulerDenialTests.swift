@@ -26,7 +26,7 @@ import Testing
     return .error(error)
   }
 
-  @Test("consecutive denials pause the batch, and none of their tasks is used up")
+  @Test("consecutive access denials pause the batch without failing the denied tasks")
   mutating func stops() throws {
     for index in 0..<3 {
       #expect(driver.stopped.isEmpty)
@@ -52,7 +52,7 @@ import Testing
     #expect(driver.ended[id]?.counts.error == 2 && driver.stopped.isEmpty)
   }
 
-  @Test("a full store pauses the batch at once")
+  @Test("a full download store pauses the batch at once")
   mutating func fullStore() throws {
     try answer(0, Self.refusal(pausesBatch: true))
     #expect(driver.stopped == [id] && driver.ends.isEmpty)

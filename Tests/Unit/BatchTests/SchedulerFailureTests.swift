@@ -4,7 +4,7 @@ import Messages
 import Testing
 
 @Suite struct SchedulerFailureTests {
-  @Test("a task whose node has no worker that comes up goes to the others, and ends when none has one")
+  @Test("a task whose worker fails to start moves to another node, and fails when no node can start a worker")
   func brokenWorker() throws {
     var driver = Driver()
     func report(_ node: String) -> Scheduler.Input {
@@ -30,7 +30,7 @@ import Testing
     #expect(driver.ended[hopeless]?.counts.error == 1 && driver.open.isEmpty)
   }
 
-  @Test("a failed attempt is made again after a backoff with full jitter, up to the task's attempts")
+  @Test("a failed attempt is retried after a backoff with full jitter, up to the task's maximum attempts")
   func retries() throws {
     var driver = Driver()
     driver.node("a")
@@ -55,7 +55,7 @@ import Testing
     #expect(driver.failed.map(\.attempt) == [1, 2])
   }
 
-  @Test("an error that is not retryable, or of a task that may have acted and must not repeat, is final")
+  @Test("an error is final if it is not retryable, or if its task is non-repeatable and may have had side effects")
   func finalErrors() {
     var driver = Driver()
     driver.node("a")
@@ -73,7 +73,7 @@ import Testing
     #expect(driver.status(once, 1) == .ok)
   }
 
-  @Test("a request whose answer broke off leaves a task that must not repeat unknown, and one that may is tried again")
+  @Test("when a response is cut off, a non-repeatable task ends unknown and a repeatable task is retried")
   func answerBrokeOff() {
     for (repeatable, acted, status) in [(false, true, TaskState.unknown), (false, false, .error), (true, true, .error)]
     {
@@ -97,7 +97,7 @@ import Testing
     }
   }
 
-  @Test("when an exchange breaks, repeatable tasks run again at once and uncounted, the others end unknown")
+  @Test("when a stream breaks, repeatable tasks rerun at once without using an attempt, and the others end unknown")
   func brokenExchange() throws {
     var driver = Driver()
     driver.node("a")
@@ -120,7 +120,7 @@ import Testing
     #expect(driver.ended[id]?.retried == 1)
   }
 
-  @Test("a task whose exchanges are garbled again and again ends with the error internal")
+  @Test("a task whose shards repeatedly get malformed responses fails after three attempts")
   func garbledExchanges() throws {
     var driver = Driver()
     driver.node("a")
@@ -138,7 +138,7 @@ import Testing
   }
 
   @Test(
-    "a node that refuses a shard took nothing: it rests as long as it asked, and even tasks that must not repeat go")
+    "a rejected shard is sent again after the node's Retry-After, even if its tasks are non-repeatable")
   func refused() {
     var driver = Driver()
     driver.node("a")
@@ -153,7 +153,7 @@ import Testing
     #expect(driver.ended[id]?.retried == 0)
   }
 
-  @Test("a node whose exchanges break again and again is tried ever more rarely")
+  @Test("a node to which shards repeatedly cannot be sent is retried with exponential backoff")
   func restsGrow() {
     var driver = Driver()
     driver.node("a")
@@ -168,7 +168,7 @@ import Testing
     #expect(gaps == [100, 200, 400, 800, 1_600, 3_200].map { .milliseconds($0) })
   }
 
-  @Test("what a dead node held goes to the living, and its exchanges are dropped")
+  @Test("a dead node's tasks move to live nodes, and its shards are dropped")
   func deadNode() {
     var driver = Driver()
     driver.node("a")
@@ -183,7 +183,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 20)
   }
 
-  @Test("suspect, slow and draining nodes keep what they have and get nothing new")
+  @Test("suspect, slow and draining nodes keep their tasks and get no new ones")
   func closedNodes() {
     for closed in [NodeReport.Availability.suspect, .slow, .draining] {
       var driver = Driver()
@@ -200,7 +200,7 @@ import Testing
     }
   }
 
-  @Test("an attempt that its node cancelled by itself is made again elsewhere, unless it may have acted and must not")
+  @Test("an attempt that its node cancels reruns elsewhere, unless it is non-repeatable and may have had side effects")
   func nodeCancels() {
     var driver = Driver()
     driver.node("a")

@@ -3,7 +3,7 @@ import Clockwork
 import Testing
 
 @Suite struct SchedulerFairnessTests {
-  @Test("a batch of ten does not wait behind a batch of a million whose tasks are short")
+  @Test("a small batch does not wait for a large batch of short tasks to finish")
   func smallBehindLarge() throws {
     var driver = Driver()
     driver.recounts = false
@@ -20,7 +20,7 @@ import Testing
     #expect(driver.ended[large] == nil)
   }
 
-  @Test("a part of each node stays free for small batches while a large one has more than fits")
+  @Test("part of each node's capacity is reserved for small batches while a large batch exceeds that capacity")
   func reserve() {
     var driver = Driver()
     driver.recounts = false
@@ -31,7 +31,7 @@ import Testing
     #expect(driver.open.last?.batch == small && driver.open.last?.entries.count == 8)
   }
 
-  @Test("a batch that fits on a node whole may fill it")
+  @Test("a batch that fits entirely on a node may fill it")
   func noReserveForWhatFits() {
     var driver = Driver()
     driver.node("a", capacity: 640)
@@ -39,7 +39,7 @@ import Testing
     #expect(driver.open.reduce(0) { $0 + $1.entries.count } == 640)
   }
 
-  @Test("batches share by priority, and the lowest is not starved")
+  @Test("batches share capacity by priority, and the lowest priority is not starved")
   func priorities() {
     var driver = Driver()
     driver.recounts = false
@@ -55,7 +55,7 @@ import Testing
     #expect((150...165).contains(highDone), "\(highDone) of the high, \(lowDone) of the low")
   }
 
-  @Test("inside a batch the higher priority goes first, whatever its type")
+  @Test("within a batch, tasks of higher priority are sent first, whatever their type")
   func prioritiesInside() {
     var driver = Driver()
     driver.node("a", capacity: 1, types: ["echo", "http"])
@@ -75,7 +75,7 @@ import Testing
     #expect(driver.ended[id] != nil)
   }
 
-  @Test("a batch that could not run for long does not push the others aside when it can")
+  @Test("a batch that was blocked for a long time does not starve the others once it can run")
   func noDebt() {
     var driver = Driver()
     driver.recounts = false
@@ -91,7 +91,7 @@ import Testing
     #expect((driver.ends[stuck]?.count ?? 0) > 0)
   }
 
-  @Test("where another coordinator fills a node, this one has its share of the places, and that one no more than its")
+  @Test("two coordinators that use the same node converge on equal shares of its capacity")
   func twoCoordinators() {
     var (first, second) = (Driver(), Driver())
     func report(load: Int, coordinators: Int) -> Scheduler.Input {

@@ -31,7 +31,7 @@ import Testing
     }
   }
 
-  @Test("a host keeps its home in a large fleet, and moves only while that node is away")
+  @Test("a host keeps its home node in a large fleet, and moves only while that node is unavailable")
   func homes() {
     var driver = Self.fleet(of: 70)
     func expectHomes(among nodes: [Int]) {
@@ -75,7 +75,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 3_000)
   }
 
-  @Test("tasks that are added while a round continues are sent with it")
+  @Test("tasks that are added during a dispatch round are sent in that round")
   func addedMeanwhile() {
     var driver = Self.fleet(of: 300)
     let id = driver.batch { table in
@@ -89,7 +89,7 @@ import Testing
     #expect(driver.sent() == 900)
   }
 
-  @Test("a straggler is not hedged with credit that the rest of a round needs")
+  @Test("a straggler is not hedged with capacity that the remainder of a dispatch round needs")
   func hedgingWaits() {
     var driver = Self.fleet(of: 100, capacity: 1)
     let first = driver.batch(of: 20)
@@ -105,7 +105,7 @@ import Testing
     #expect(driver.sent(of: first) == 2)
   }
 
-  @Test("idle nodes relieve a saturated home, including those that have been quiet for long")
+  @Test("idle nodes take tasks from a saturated home node, including nodes that have been idle for a long time")
   func relief() {
     var driver = Self.fleet(of: 70, capacity: 20)
     let hosts = (0..<6_000).filter { Self.home(of: $0, among: 0..<70) == "n69" }
@@ -115,7 +115,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == hosts.count)
   }
 
-  @Test("a saturated fleet stays full until the batch runs out")
+  @Test("a saturated fleet stays full until the batch runs out of tasks")
   func saturated() {
     var driver = Self.fleet(of: 70, capacity: 10)
     let id = Self.submit(hosts: Array(0..<2_000), to: &driver)

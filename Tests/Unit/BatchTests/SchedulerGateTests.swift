@@ -28,7 +28,7 @@ import Testing
   }
 
   @Test(
-    "a limited job costs about one exchange a second, stays on one node, and never leaves its gate idle",
+    "a rate-limited batch needs about one shard a second, stays on one node, and never leaves its gate idle",
     arguments: [TaskLimit(ratePerSecond: 200), TaskLimit(ratePerSecond: 200, concurrency: 2), TaskLimit(isAuto: true)])
   func groups(limit: TaskLimit) {
     var driver = Driver()
@@ -41,7 +41,7 @@ import Testing
     #expect(driver.fetched.isEmpty)
   }
 
-  @Test("few tasks that must not repeat wait at a gate, and none long before a slow rate allows it")
+  @Test("few non-repeatable tasks wait at a gate, and none is sent long before a slow rate allows it to start")
   func unrepeatable() {
     var driver = Driver()
     driver.gatedNode("a")
@@ -56,7 +56,7 @@ import Testing
   }
 
   @Test(
-    "held tasks stay on their node, and they and those behind them show its reason",
+    "held tasks stay on their node, and both they and the tasks queued after them show the node's reason",
     arguments: [HoldReason.dns, .hostDown, .connection, .limit])
   func reasons(reason: HoldReason) {
     var driver = Driver()
@@ -73,7 +73,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 500)
   }
 
-  @Test("names without an answer are not moved to idle nodes, and hold up no other host")
+  @Test("tasks that wait for DNS are not moved to idle nodes, and do not delay other hosts")
   func silentNames() {
     var driver = Driver()
     driver.recounts = false
@@ -92,7 +92,7 @@ import Testing
     #expect(driver.fetched.isEmpty && driver.sent(to: "a") == 3_200)
   }
 
-  @Test("a host's tasks stay on one node until its connections are in use, and each port has its own")
+  @Test("a host's tasks stay on one node until its connections are all in use, and each port has its own connections")
   func affinity() {
     var driver = Driver()
     for name in ["a", "b", "c"] { driver.gatedNode(name, connections: 32) }
@@ -104,7 +104,7 @@ import Testing
     #expect(driver.sent(of: other) == 10)
   }
 
-  @Test("a host whose tasks start beyond the reported connections gets more")
+  @Test("a node gets more tasks for a host if it starts more than its reported connection limit")
   func followsReports() {
     var driver = Driver()
     driver.gatedNode("a", connections: 16)
@@ -113,7 +113,7 @@ import Testing
     #expect(driver.sent() == 37)
   }
 
-  @Test("a fast host's tasks spread when its home has no credit left")
+  @Test("a fast host's tasks spread to other nodes when its home node has no credit left")
   func bottleneck() {
     var driver = Driver()
     driver.recounts = false
@@ -155,7 +155,7 @@ import Testing
     #expect(driver.sent(to: "new") == 5 && driver.sent(to: "old") == 0)
   }
 
-  @Test("on older nodes, two rates of one key stay within the higher together")
+  @Test("on older nodes, two batches with different rates for one key together stay within the higher rate")
   func twoRates() {
     var driver = Driver()
     driver.node("old")
@@ -168,7 +168,7 @@ import Testing
     #expect((95...101).contains(done[0] + done[1]) && done.allSatisfy { $0 > 30 }, "\(done)")
   }
 
-  @Test("a low concurrency is not starved by a higher one on the same key", arguments: [true, false])
+  @Test("a low concurrency limit is not starved by a higher limit on the same key", arguments: [true, false])
   func twoConcurrencies(hasGate: Bool) {
     var driver = Driver()
     if hasGate { driver.gatedNode("a") } else { driver.node("a") }
@@ -195,7 +195,7 @@ import Testing
     #expect((13...15).contains(driver.ends[id]?.count ?? 0))
   }
 
-  @Test("a failure during an outage uses no attempt, but never repeats what may have acted")
+  @Test("a failure in a host's outage uses no attempt, but a non-repeatable task that may have acted is not retried")
   func excused() throws {
     var driver = Driver()
     driver.gatedNode("a")
@@ -216,7 +216,7 @@ import Testing
     #expect(driver.status(post, 0) == .error)
   }
 
-  @Test("a slow rate is journaled, holds after a restart, and does not hold back a faster limit")
+  @Test("a slow rate is journaled, still applies after a restart, and does not delay a batch with a faster rate")
   func slowRate() throws {
     let hourly = TaskLimit(ratePerSecond: 1.0 / 3_600)
     var before = Driver()
@@ -246,7 +246,7 @@ import Testing
     #expect(driver.sent(of: id) == 1)
   }
 
-  @Test("a task that a gate never got does not use up a slow rate")
+  @Test("a task that never reached a gate does not count against a slow rate")
   func refund() {
     var driver = Driver()
     driver.gatedNode("a")
@@ -256,7 +256,7 @@ import Testing
     #expect(driver.sent() == 1)
   }
 
-  @Test("tasks that a gate hands back keep the rate on a node without a gate")
+  @Test("tasks that a gate returns unstarted still obey the rate on a node without a gate")
   func refundWithoutGate() throws {
     var driver = Driver()
     driver.gatedNode("a")
@@ -287,7 +287,7 @@ import Testing
     #expect([0, 1].map { driver.ends[id]?[$0]?.first?.attempts } == [1, 0])
   }
 
-  @Test("pausing a batch recalls what its nodes hold at once, also if they report it later")
+  @Test("pausing a batch recalls its held tasks at once, as well as tasks that are reported as held later")
   func paused() throws {
     var driver = Driver()
     driver.gatedNode("a")

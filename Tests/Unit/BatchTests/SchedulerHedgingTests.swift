@@ -47,7 +47,7 @@ import Testing
     func value() -> AttemptResult { AttemptResult(index: index, outcome: .ok([]), durationMilliseconds: 5) }
   }
 
-  @Test("an attempt is copied once: what hangs everywhere is asked twice, and no more")
+  @Test("an attempt is hedged only once, even if both copies hang")
   func once() throws {
     var tail = try Tail()
     let copy = try tail.copy()
@@ -62,7 +62,7 @@ import Testing
     #expect(tail.driver.scheduler.progress(of: tail.id) == nil)
   }
 
-  @Test("what may only wait there for its connection gets no copy before its node would have said so")
+  @Test("a task that may be waiting for a connection is not hedged until its node has had time to report that")
   func mayWait() throws {
     var driver = Driver()
     var report = NodeReport(name: "a", capacity: 100, taskTypes: ["http"])
@@ -88,7 +88,7 @@ import Testing
     #expect(driver.scheduler.progress(of: id)?.hedged == 1)
   }
 
-  @Test("a task that is out for three times its batch's 99th percentile is started again on another node, not sooner")
+  @Test("a task is hedged on another node once it has run for three times its batch's 99th percentile, and not sooner")
   func straggles() throws {
     var tail = try Tail(milliseconds: 50)
     let sent = tail.straggler
@@ -102,14 +102,14 @@ import Testing
     #expect(tail.driver.scheduler.hedgedTotal == 1)
   }
 
-  @Test("what is shorter than a tenth of a second is no straggler, however short the others were")
+  @Test("a task is never hedged within its first 100 ms, however short the other tasks were")
   func floor() throws {
     var tail = try Tail(milliseconds: 0.1)
     _ = try tail.copy()
     #expect(tail.driver.now >= .zero + .milliseconds(100))
   }
 
-  @Test("the first result wins, whichever copy gives it, and the other is cancelled alone", arguments: [true, false])
+  @Test("the first result from either copy wins, and only the other copy is cancelled", arguments: [true, false])
   func firstWins(isCopy: Bool) throws {
     var tail = try Tail()
     let copy = try tail.copy()
@@ -126,7 +126,7 @@ import Testing
     #expect(tail.driver.wakeAt == nil)
   }
 
-  @Test("a retryable error of one copy leaves the attempt to the other, and both are one attempt")
+  @Test("after a retryable error of one copy the other continues, and both count as one attempt")
   func errorOfOne() throws {
     var tail = try Tail()
     let copy = try tail.copy()
@@ -138,7 +138,7 @@ import Testing
     #expect(tail.driver.status(tail.id, tail.index) == .ok)
   }
 
-  @Test("when both copies fail the attempt has failed once, and the task is retried or ends")
+  @Test("two failed copies count as one failed attempt, after which the task is retried or fails")
   func errorsOfBoth() throws {
     for attempts in 1...2 {
       var tail = try Tail(attempts: attempts)
@@ -155,7 +155,7 @@ import Testing
     }
   }
 
-  @Test("an error that would not be retried is the result, and the other copy is cancelled")
+  @Test("a non-retryable error becomes the result, and the other copy is cancelled")
   func finalError() throws {
     var tail = try Tail(attempts: 5)
     let copy = try tail.copy()
@@ -164,7 +164,7 @@ import Testing
     #expect(tail.driver.withdrawn == [tail.straggler.id: [tail.index]])
   }
 
-  @Test("when the node of one copy goes the other goes on, whichever it was", arguments: [true, false])
+  @Test("when either copy's node is gone, the other copy continues", arguments: [true, false])
   func nodeOfOneGoes(isCopy: Bool) throws {
     var tail = try Tail()
     let copy = try tail.copy()
@@ -176,7 +176,7 @@ import Testing
     #expect(tail.driver.ended[tail.id]?.counts.ok == 40)
   }
 
-  @Test("a node that could not begin its copy leaves the task to the other", arguments: [true, false])
+  @Test("when a node cannot start the second copy, the original continues", arguments: [true, false])
   func copyNotBegun(isRefusal: Bool) throws {
     var tail = try Tail()
     let copy = try tail.copy()
@@ -203,7 +203,7 @@ import Testing
     #expect(tail.driver.ends[tail.id]?[tail.index]?.map(\.status) == [.cancelled])
   }
 
-  @Test("nothing is started twice that must not be, on one node alone, or on a node without its type; nobody wakes")
+  @Test("a task is not hedged, and sets no timer, if it is non-repeatable, its batch is tiny or no other node fits")
   func notHedged() throws {
     for var tail in [try Tail(repeatable: false), try Tail(nodes: ["a"]), try Tail(of: 8)] {
       tail.driver.pass(.seconds(60))
@@ -215,7 +215,7 @@ import Testing
     #expect(tail.driver.open.map(\.id) == [tail.straggler.id] && tail.driver.wakeAt == nil)
   }
 
-  @Test("a batch that found no room for a copy starts it when a node that has some appears")
+  @Test("a straggler that no node had capacity for is hedged when a node with capacity appears")
   func roomComes() throws {
     var tail = try Tail(nodes: ["a"])
     tail.driver.pass(.seconds(1))
@@ -227,7 +227,7 @@ import Testing
     #expect(copy.node == "b")
   }
 
-  @Test("a copy takes its place at its key's limit, and none is sent while none is free")
+  @Test("a second copy takes a slot of its key's concurrency limit, and is not sent while no slot is free")
   func limits() throws {
     var free = try Tail(key: "shop", limit: TaskLimit(concurrency: 2))
     _ = try free.copy()
@@ -240,7 +240,7 @@ import Testing
     #expect(full.driver.open.map(\.id) == [full.straggler.id] && full.driver.wakeAt == nil)
   }
 
-  @Test("a batch has no more second copies at once than a hundredth of its tasks, or ten")
+  @Test("a batch hedges at most one percent of its tasks at once, or ten if that is more")
   func bounded() throws {
     var driver = Driver()
     for name in ["a", "b"] { driver.node(name) }
@@ -256,7 +256,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 100)
   }
 
-  @Test("second copies take no room while first ones wait for it")
+  @Test("second copies use no capacity while other tasks are queued for it")
   func firstComeFirst() throws {
     var driver = Driver()
     for name in ["a", "b"] { driver.node(name, capacity: 10) }
