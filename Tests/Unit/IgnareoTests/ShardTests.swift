@@ -105,7 +105,7 @@ struct ShardTests {
     }
   }
 
-  /// Tasks whose code runs: one that has its place may still wait for its loop's next turn.
+  /// The number of tasks whose code is executing. A task that has a slot may still be waiting for its event loop.
   private static func begun(_ node: NodeBench) -> Int {
     node.pool.table.unended.count { record in
       guard case .running(let attempt) = record.state, case .running = attempt.phase else { return false }
@@ -257,7 +257,7 @@ struct ShardTests {
         await node.service.drain()
         hasDrained = true
       }
-      // A drain that did not wait would be over by now.
+      // If the drain did not wait for the reader, it would complete during this loop.
       for _ in 0..<20 { try await node.loop.sleep(for: .milliseconds(5)) }
       #expect(!hasDrained && !isOver)
       transfer.resume()

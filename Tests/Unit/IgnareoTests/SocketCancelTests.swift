@@ -56,7 +56,7 @@ struct SocketCancelTests {
       }
       #expect(try await owner.result()["status"]?.string == "cancelled")
       #expect(try await node.ask("GET", posted + "?wait=30").json["state"]?.string == "cancelled")
-      // Whatever would come to the wrong one would have come before this answer.
+      // A result that was wrongly sent to this client would have arrived before this response.
       #expect(try await client.ask("[")["error"] != nil && client.texts.count == 3)
     }
   }

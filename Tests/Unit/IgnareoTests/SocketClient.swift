@@ -7,18 +7,22 @@ import Testing
 
 @testable import Ignareo
 
-/// A client of a node's `/socket`. Everything waits on the node's loop unless another one is given.
+/// A WebSocket client for a node's `/socket` endpoint. It runs on the node's event loop unless `open` is given another.
 final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let connection: TCPConnection
+  /// The node's OpenAPI description, against which `next` validates each message.
   private let described: DescribedAPI
   private var machine = WebSocketMachine(role: .client(maskingKeys: SplitMix64(seed: 3)), limits: .generous)
+  /// The head of the HTTP response to the handshake.
   private var head: [UInt8] = []
+  /// Every text message received so far.
   private(set) var texts: [[UInt8]] = []
   private(set) var close: (code: WebSocketCloseCode, reason: String)?
   private(set) var isEnded = false
+  /// The number of `texts` that `next` has returned.
   private var taken = 0
-  /// Called behind each message.
+  /// Called after each text message is received.
   var whenTold: (() -> Void)?
 
   private init(_ connection: TCPConnection, _ described: DescribedAPI) {
@@ -27,7 +31,7 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
     connection.startReading()
   }
 
-  /// - Parameter origin: the page that opens it; nil for a program.
+  /// - Parameter origin: the `Origin` header that a browser would send, or nil for a non-browser client.
   static func open(_ node: NodeBench, on loop: EventLoop? = nil, origin: String? = nil) async throws -> SocketClient {
     let (loop, authority) = (loop ?? node.loop, try #require(Authority(node.url.dropFirst(7))))
     let address = try #require(SocketAddress(ip: authority.host, port: authority.port))
@@ -60,7 +64,7 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
 
   var messages: [JSONValue] { get throws { try texts.map { try JSONValue.parse($0) } } }
 
-  /// The next message that was not taken yet.
+  /// Waits for the next unconsumed message, and validates it against the OpenAPI description.
   func next(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     try await eventually(loop, "a message comes", sourceLocation: sourceLocation) { texts.count > taken || isEnded }
     try #require(
@@ -70,7 +74,7 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
     return try JSONValue.parse(texts[taken - 1])
   }
 
-  /// The next message that is no result: an answer.
+  /// Returns the next response, skipping task results.
   func answer(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     while true {
       let message = try await next(sourceLocation: sourceLocation)
@@ -78,20 +82,20 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
     }
   }
 
-  /// The next message that is a result.
+  /// Returns the next task result, skipping responses.
   func result(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     while true {
       if let result = try await next(sourceLocation: sourceLocation)["result"] { return result }
     }
   }
 
-  /// Says something and gives its answer.
+  /// Sends a text message and returns the response.
   func ask(_ text: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     say(text)
     return try await answer(sourceLocation: sourceLocation)
   }
 
-  /// Registers one task and gives its identifier.
+  /// Registers one task and returns its ID.
   func register(_ task: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> String {
     let answer = try await ask("{\"register\":\(task)}", sourceLocation: sourceLocation)
     return try #require(answer["registered"]?["id"]?.string, "\(answer.text)", sourceLocation: sourceLocation)
@@ -123,7 +127,7 @@ final class SocketClient: TCPConnectionDelegate, @unchecked Sendable {
 }
 
 extension WebSocketLimits {
-  /// For results of any size.
+  /// Limits that are high enough for results of any size.
   fileprivate static var generous: WebSocketLimits {
     var limits = WebSocketLimits()
     (limits.maxFrameBytes, limits.maxMessageBytes) = (1 << 30, 1 << 30)

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Bad input to a socket, and who may open one", .timeLimit(.minutes(2)))
 struct SocketInputTests {
-  /// A message that is not as it must be, and what of it the answer names.
+  /// An invalid message, and the fields that the error response must contain.
   struct Bad: CustomTestStringConvertible {
     let message: String
     let code: String

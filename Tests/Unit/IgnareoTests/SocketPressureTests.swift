@@ -19,7 +19,7 @@ struct SocketPressureTests {
       for _ in 0..<questions { client.say("{\"cancel\":\"\(long)\"}") }
       for _ in 0..<200 { await node.loop.yield() }
       #expect(client.queuedBytes > 0, "the node reads on")
-      // Others' results take the place of those that wait, the oldest first.
+      // The results of these tasks evict the undelivered results from the node's task table, oldest first.
       _ = try await node.ask("POST", "/tasks", blocks(80, of: 4 * mebibyte))
       try await eventually(node.loop, "the others have ended") { node.pool.meter.done == 1 + 24 + 80 }
       #expect(node.pool.table.kept < 80)

@@ -173,7 +173,7 @@ struct SocketTests {
         for _ in 0..<500 { client.say(#"{"cancel":"nobody"}"#) }
         while client.texts.count < 500 { await clients.yield() }
       }.value
-      // The test's own wait, on the node's loop, for that task.
+      // The allowance of 2 covers this test's own wait, on the node's loop, for the client task above.
       #expect(node.loop.enqueueCounts.all - before <= 2)
     }
   }

@@ -94,7 +94,7 @@ struct StartLinesTests {
       func tasks(_ name: String, _ range: Range<Int>) -> [String] {
         range.map { #"{"index":\#($0),"attempt":1,"task":"note","args":"\#(name)"}"# }
       }
-      // Nothing starts before all shards are there.
+      // Occupies every slot, so that no other task starts before all shards have arrived.
       let blocker = Shard(
         node, (0..<4).map { #"{"index":\#($0),"attempt":1,"task":"sleep","args":{"seconds":0.2}}"# })
       try await eventually(node.loop, "all places are taken") { node.pool.table.running == 4 }
@@ -109,7 +109,7 @@ struct StartLinesTests {
   }
 }
 
-/// What tests note from any thread.
+/// A thread-safe list of strings that a test records.
 private final class Notes: Sendable {
   private let lines = Lock<[String]>([])
   var all: [String] { lines.withLock { $0 } }

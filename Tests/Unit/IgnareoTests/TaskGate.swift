@@ -2,7 +2,7 @@ import Loop
 
 @testable import Ignareo
 
-/// Holds tasks until a test lets them go.
+/// Blocks tasks until the test calls `open()`.
 final class TaskGate: Sendable {
   private let isOpen = Lock(false)
 

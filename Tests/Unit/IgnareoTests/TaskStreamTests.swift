@@ -8,7 +8,7 @@ import Testing
 
 @testable import Ignareo
 
-/// An NDJSON body that is still being sent, to a node's `/tasks` or `/shards`.
+/// A POST to a node's `/tasks` or `/shards` whose NDJSON body the test writes incrementally.
 final class OpenStream: @unchecked Sendable {
   // Guarded by: the loop's thread.
   let upload = HTTPUpload()
@@ -18,7 +18,7 @@ final class OpenStream: @unchecked Sendable {
   private(set) var isOver = false
   private(set) var transfer: HTTPTransfer!
 
-  /// - Parameter url: of a server beside the node; nil means the node itself.
+  /// - Parameter url: the base URL of another server to send the request to, or nil for the node itself.
   init(_ node: NodeBench, _ target: String = "/tasks", at url: String? = nil) {
     self.node = node
     var request = HTTPClientRequest((url ?? node.url) + target, method: "POST", body: .upload(upload))
@@ -31,7 +31,8 @@ final class OpenStream: @unchecked Sendable {
 
   func say(_ lines: String...) { upload.write(Array(lines.map { $0 + "\n" }.joined().utf8)) }
 
-  /// The whole answer. A transfer may go on behind one that came before its own body's end.
+  /// Waits for the complete response body. If the response arrives before the request body has ended, the transfer may
+  /// still be running, so this method cancels it.
   func answer(sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     try await eventually(node.loop, "the answer", sourceLocation: sourceLocation) {
       isOver || status != nil && (try? JSONValue.parse(body)) != nil

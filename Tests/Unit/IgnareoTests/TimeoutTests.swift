@@ -39,7 +39,7 @@ struct TimeoutTests {
       }
       #expect(failure == TaskFailure(.timeout, "the limit of 0.02 s expired before the function returned"))
       #expect(await Set(notebook.lines) == ["CancellationError", "grandchild"])
-      // Whoever set the limit goes on.
+      // The task that set the limit is not cancelled.
       try await context.sleep(.milliseconds(1))
     }
   }
@@ -68,7 +68,7 @@ struct TimeoutTests {
         try await context.withTimeout(.milliseconds(10)) { child in
           child.spawn { grandchild in
             try? await grandchild.sleep(.seconds(3600))
-            // What is cancelled can only sleep beside its task.
+            // A cancelled task cannot sleep, so the sleep runs in a separate, unstructured task.
             try? await child.runner.loop.spawn { try await child.runner.loop.sleep(for: .milliseconds(30)) }.value
           }
           throw SoldOut()
@@ -156,7 +156,7 @@ struct TimeoutTests {
       await #expect(throws: CancellationError.self) { try await waiting.value }
       while await notebook.lines.count < 2 { try await context.sleep(.milliseconds(1)) }
       #expect(await notebook.lines == ["inner", "outer"])
-      // A child of the user's own making, which ends with its scope.
+      // The same holds for a child task in the user's own task group.
       let alone = await withTaskGroup(of: Bool.self) { group in
         group.addTask {
           do { try await context.withTimeout(.seconds(3600)) { try await $0.sleep(.seconds(3600)) } } catch {

@@ -6,7 +6,7 @@ import Testing
 @Suite struct TokenScheduleTests {
   private let down = TaskFailure(.connect, "refused")
 
-  /// How long a task waits for an endpoint that keeps failing.
+  /// Returns how long a task waits for an OAuth token endpoint that keeps failing.
   private func wait(_ schedule: inout TokenSchedule, from start: Instant, _ failure: TaskFailure) -> Duration {
     var now = start
     for _ in 0..<100 {

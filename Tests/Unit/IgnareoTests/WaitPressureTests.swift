@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Waits that hold much", .timeLimit(.minutes(2)))
 struct WaitPressureTests {
-  /// So many values of four mebibytes, and a task that outlives the test.
+  /// Returns a JSON array of one task that outlives the test and `count` tasks that each return 4 MiB.
   private static func endless(_ count: Int) -> String {
     #"[{"task":"sleep","args":{"seconds":3600}},"# + blocks(count, of: 4 * mebibyte).dropFirst()
   }
@@ -52,7 +52,7 @@ struct WaitPressureTests {
   }
 }
 
-/// The answer to a `POST /tasks?wait=`, as it comes.
+/// Sends `POST /tasks?wait=` and tracks the response as it arrives.
 private final class WaitingAnswer: @unchecked Sendable {
   // Guarded by: the loop's thread.
   private(set) var status: Int?

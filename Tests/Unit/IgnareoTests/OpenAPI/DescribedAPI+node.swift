@@ -7,7 +7,8 @@ import Loop
 extension DescribedAPI {
   private static let known = Lock<[String: DescribedAPI]>([:])
 
-  /// A node's. Made once for the same types: hundreds of tests ask for it.
+  /// Returns the OpenAPI description of a node with these task types. The result is cached, because hundreds of tests
+  /// need it.
   static func of(_ types: TaskTypes) throws -> DescribedAPI {
     let name = types.inOrder.map { "\($0.name) \($0.schema.text)" }.joined(separator: "\n")
     if let api = known.withLock({ $0[name] }) { return api }

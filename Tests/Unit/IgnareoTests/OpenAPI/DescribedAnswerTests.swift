@@ -8,7 +8,8 @@ import Testing
 
 @testable import Ignareo
 
-/// Real requests whose answers are held against the description; `NodeBench.ask` does so in every other test too.
+/// Sends real requests and validates the responses against the OpenAPI description. `NodeBench.ask` performs the same
+/// validation in every other test.
 @Suite("Answers as they are described", .timeLimit(.minutes(2)))
 struct DescribedAnswerTests {
   private static let nobody = "0197a000-0000-7000-8000-000000000000"
@@ -91,8 +92,8 @@ struct DescribedAnswerTests {
   }
 
   private func expectAllDescribed(areIn seen: Seen) throws {
-    // Told elsewhere: a shard's stream and its cancellation, an opened socket, a page's, the cluster's, its keys',
-    // other members' drains and the metrics.
+    // Other tests cover these responses: streaming and cancelling a shard, WebSocket handshakes, browser login, cluster
+    // membership and keys, draining other members, and metrics.
     let elsewhere: Set = [
       "POST /shards 200", "GET /shards/{id} 200", "GET /shards/{id} 409", "DELETE /shards/{id} 200", "GET /socket 101",
       "GET /socket 403", "GET /nodes/{name} 404",
@@ -116,7 +117,7 @@ struct DescribedAnswerTests {
   }
 
   private final class Seen: @unchecked Sendable {
-    // Guarded by: the loop's thread, and read when that has ended.
+    // Guarded by: the loop's thread. The test reads the set only after the loop has stopped.
     private(set) var answers: Set<String> = []
     func note(_ method: String, _ path: String?, _ status: Int) { answers.insert("\(method) \(path ?? "") \(status)") }
   }
@@ -162,7 +163,7 @@ struct DescribedAnswerTests {
   }
 }
 
-/// What a server said before it closed.
+/// The response that a server sent before it closed the connection.
 private struct Said: Sendable {
   let status: Int
   let headers: HTTPHeaders
@@ -170,7 +171,7 @@ private struct Said: Sendable {
 }
 
 extension NodeBench {
-  /// Sends a text as it is and reads until the connection ends.
+  /// Sends `text` verbatim and reads until the connection closes.
   fileprivate func say(_ text: String) async throws -> Said {
     let authority = try #require(Authority(url.dropFirst(7)))
     let address = try #require(SocketAddress(ip: authority.host, port: authority.port))
@@ -196,7 +197,7 @@ extension NodeBench {
   }
 }
 
-/// Hears what is said until the end.
+/// Writes `text` to a connection, then collects all received bytes until the connection closes.
 private final class Listener: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private var heard: [UInt8] = []

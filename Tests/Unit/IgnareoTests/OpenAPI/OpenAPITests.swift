@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The description of the API", .timeLimit(.minutes(2)))
 struct OpenAPITests {
-  /// The built-in types, a user's own, a worker, and one that says nothing of its arguments.
+  /// The built-in task types, a user-defined type, a worker, and a type without a schema for its arguments.
   private static var types: TaskTypes {
     struct Order: Decodable, Sendable {
       let sku: String

@@ -24,10 +24,10 @@ struct BodyTextTests {
       (Array("<meta charset=koi8-r>".utf8) + russian, "text/html; charset=windows-1251", "<meta charset=koi8-r>При"),
       (Array("<meta charset=windows-1251>".utf8) + russian, "text/html", "<meta charset=windows-1251>При"),
       (Array("<meta charset=windows-1251>".utf8) + russian, nil, "<meta charset=windows-1251>При"),
-      // As servers send it: twice, and with a comma; with a name that is none; not at all.
+      // Malformed values that real servers send: a repeated charset after a comma, an empty name, and unknown names.
       (Array("é".utf8), "text/xml; charset=utf-8,charset=utf-8", "é"), (Array("é".utf8), "text/html; charset=", "é"),
       (Array("é".utf8), "text/html; charset=utf8mb4", "é"), (latin, "text/html; charset=none", "café"),
-      // A page's own name counts where the Content-Type has none that is known.
+      // The charset that the page declares applies if Content-Type names no known charset.
       (Array("<meta charset=cp1251>".utf8) + russian, "text/html; charset=x", "<meta charset=cp1251>При"),
     ] as [([UInt8], String?, String)])
   func order(body: [UInt8], type: String?, expected: String) { #expect(text(body, type) == expected) }
@@ -40,7 +40,7 @@ struct BodyTextTests {
       "<!doctype html><html lang='a>b'><head><title>x</title><meta name=a content=b><meta/charset = \"windows-1251\">",
       "<!-- <meta charset=utf-8> --><meta charset=windows-1251>", "<?xml version='1.0' encoding='windows-1251'?>",
       "<script>if (a < b) {}</script><meta charset='windows-1251'>",
-      // As some write it, which browsers make up for.
+      // Nonstandard forms that browsers tolerate.
       "<meta httpequiv=\"ContentType\" content=\"text/html; charset=windows-1251\">",
       "<!--" + String(repeating: " ", count: 3_000) + "--><meta charset=windows-1251>",
     ])
@@ -91,7 +91,7 @@ struct BodyTextTests {
   @Test(
     "a charset beside a type that is no text's makes no text of other bytes",
     arguments: [
-      // MessagePack, pixels, a PDF's beginning.
+      // MessagePack, pixel data, and the start of a PDF.
       ([0x82, 0xa1, 0x61, 0xcd, 0x20, 0x30, 0xa1, 0x62, 0xa3, 0x61, 0x62, 0x63], "application/msgpack; charset=utf-8"),
       ([0x01, 0xe9, 0xe8, 0x41], "application/octet-stream;charset=ISO-8859-1"),
       (Array("%PDF-1.4 ".utf8) + [0xe2, 0xe3, 0xcf, 0xd3], "application/pdf; charset=utf-8"),

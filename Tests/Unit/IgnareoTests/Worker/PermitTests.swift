@@ -6,14 +6,15 @@ import Testing
 
 @testable import Ignareo
 
-/// A table with a gate of its own, and the replies that it has written.
+/// A `PermitTable` with its own rate limiter, and the replies that the table has written. A worker process asks for a
+/// permit before it sends a request, so that the node can enforce per-host limits.
 ///
 /// Guarded by: the loop's thread.
 private final class PermitBench: @unchecked Sendable {
   let loop: EventLoop
   var context: GateContext
   private(set) var replies: [Int: PermitReply] = [:]
-  /// Permits that wait, as their owners were told.
+  /// The number of pending permits, as reported to the tasks that own them.
   private(set) var waits = 0
   private(set) lazy var table = PermitTable(on: loop, capacity: 4, noticeDelay: .milliseconds(10)) { [unowned self] in
     replies[$0] = $1
@@ -27,7 +28,7 @@ private final class PermitBench: @unchecked Sendable {
     try await loop.spawn { try await body(PermitBench(loop)) }.value
   }
 
-  /// Task 9 has ended.
+  /// Passes a worker's message to the table. Task 9 is treated as a task that has already ended.
   func send(_ line: String) throws {
     let json = try JSONValue.parse(Array(line.utf8))
     let message = try #require(PermitMessage(json, now: WallClock.now))

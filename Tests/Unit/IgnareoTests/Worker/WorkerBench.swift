@@ -6,8 +6,8 @@ import Testing
 
 @testable import Ignareo
 
-/// A pool of tasks with one worker, `w`, and all that its log says; everything is on the first loop but what the test
-/// puts elsewhere.
+/// A test fixture with a task pool, one worker named `w`, and the worker's captured log. The task pool and the test
+/// body run on the first event loop.
 final class WorkerBench: @unchecked Sendable {
   // Guarded by: the first loop's thread.
   let pool: TaskPool
@@ -30,12 +30,12 @@ final class WorkerBench: @unchecked Sendable {
     try await pool.end(of: try add(arguments, fields))
   }
 
-  /// - Parameter fields: further ones of the task, each with its comma: `,"timeout_s":5`.
+  /// - Parameter fields: additional JSON fields of the task, each with a leading comma, such as `,"timeout_s":5`.
   func add(_ arguments: String, _ fields: String = "") throws -> TaskRecord {
     try pool.add(#"{"task":"w","args":\#(arguments)\#(fields)}"#)
   }
 
-  /// Waits until the log has an event, or so many of them, and gives the last one.
+  /// Waits until the log has `count` matching events, and returns the last of those.
   @discardableResult
   func event(
     _ name: String, count: Int = 1, sourceLocation: SourceLocation = #_sourceLocation,
@@ -48,7 +48,7 @@ final class WorkerBench: @unchecked Sendable {
     return found()[count - 1]
   }
 
-  /// Waits until the worker has said that line on its standard error.
+  /// Waits until the worker has written `line` to its standard error.
   func says(_ line: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
     try await event("worker_says", sourceLocation: sourceLocation) { $0["line"]?.string == line }
   }
@@ -63,7 +63,7 @@ final class WorkerBench: @unchecked Sendable {
   fileprivate func start() { workers.start(on: loop) }
 }
 
-/// What a log says, from any thread.
+/// Collects JSON log events from any thread.
 final class LogKeeper: Sendable {
   private let lines = Lock<[JSONValue]>([])
 
@@ -75,11 +75,12 @@ final class LogKeeper: Sendable {
   var text: String { lines.withLock { $0.suffix(20).map(\.text).joined(separator: "\n") } }
 }
 
-/// Runs a test beside a worker whose program is written in Python or, when it begins with `#!`, in what that says.
+/// Runs `body` with a worker that executes `program`. The program is Python, unless it starts with a `#!` line that
+/// names another interpreter.
 ///
-/// Nothing may be left behind: no process, no zombie, no descriptor.
+/// The test fails if it leaks a process, a zombie or a file descriptor.
 ///
-/// - Parameter line: the command for the program's file.
+/// - Parameter line: builds the worker's command line from the path of the program file.
 func withWorker(
   _ program: String, line: (String) -> String = { $0 }, processes: Int = 1, tasks: Int = 1, loops: Int = 1,
   change: (inout WorkerSpecification) -> Void = { _ in }, sourceLocation: SourceLocation = #_sourceLocation,
@@ -128,7 +129,8 @@ func withWorker(
   #expect(processDescriptors() == descriptors, "descriptors are left open", sourceLocation: sourceLocation)
 }
 
-/// The interpreter's own file: what stands in the PATH may be a script that looks longer for it than it runs.
+/// The path of the real Python executable. The `python3` in `PATH` may be a wrapper script that takes longer to find
+/// the interpreter than the test program takes to run.
 private let python: String = {
   guard let pipe = popen("python3 -c 'import sys; print(sys.executable, end=\"\")'", "r") else { return "python3" }
   defer { pclose(pipe) }
@@ -137,7 +139,7 @@ private let python: String = {
   return String(decoding: path[..<count], as: UTF8.self)
 }()
 
-/// What most workers of these tests begin with.
+/// Imports and helper functions that are prepended to the Python programs of these tests.
 private let pythonPrelude = """
   import json, os, signal, sys, time
 
@@ -152,7 +154,7 @@ private let pythonPrelude = """
           yield json.loads(line)
   """
 
-/// How many descriptors are open of the kinds that only processes need.
+/// Counts the open file descriptors of the kinds that only child processes need: pipes and pidfds.
 private func processDescriptors() -> Int {
   let all = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []
   return all.count { number in

@@ -5,7 +5,8 @@ import Testing
 
 @testable import Ignareo
 
-/// Holds each task until a later one releases it. What it does on a cancel message is the task's `on_cancel`.
+/// A worker that supports cancel messages. It holds each task that has an `on_cancel` argument, and that argument
+/// selects how it reacts to a cancel message. A `neighbor` task completes on SIGUSR1.
 private let cancelling = """
   def send(**members): print(json.dumps(members), flush=True)
   send(hello={'cancel': True, 'source': 'v1'})

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Ignareo
 
+/// A worker that logs, exits, kills itself or hangs, as each task's arguments direct.
 private let obedient = """
   for task in tasks():
       args = task['args']
@@ -77,7 +78,7 @@ struct WorkerCrashTests {
       let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
       getrlimit(resource, &limit)
       let before = limit
-      // Lower than the descriptors that are open already.
+      // Set the limit below the number of descriptors that are already open.
       limit.rlim_cur = 3
       setrlimit(resource, &limit)
       defer { _ = withUnsafePointer(to: before) { setrlimit(resource, $0) } }
@@ -133,7 +134,7 @@ struct WorkerCrashTests {
           while True: time.sleep(600)
       time.sleep(0.02)
       """
-    // The first process has another task, so that there is always hope.
+    // The first process stays alive and holds the other task, so the worker as a whole never counts as failing.
     let short: (inout WorkerSpecification) -> Void = { $0.limits.exitPatience = .milliseconds(10) }
     try await withWorker(program, processes: 2, change: short) { bench async throws in
       try await bench.event("worker_started", count: 2)
@@ -174,7 +175,7 @@ struct WorkerCrashTests {
       let said = try await bench.event("worker_says") { $0["line"]?.string?.hasPrefix("started ") == true }
       let child = try #require(said["line"]?.string?.split(separator: " ").last)
       bench.pool.cancel(task)
-      // One that has ended has no command any more, whether somebody has asked for its status or not.
+      // A process that has exited has an empty `cmdline`, even if it has not been reaped yet.
       try await eventually(bench.loop, "the child is gone") {
         FileManager.default.contents(atPath: "/proc/\(child)/cmdline")?.isEmpty ?? true
       }

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Ignareo
 
-/// The package's root is four folders above this file.
+/// The path of the example worker. The package root is four directories above this file's directory.
 private let example = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
   .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().appending(
     path: "Cluster/examples/fetch_worker.py"
@@ -106,7 +106,7 @@ struct WorkerNodeTests {
 
       let busy = try await run(#"{"url":"\#(site.url("/busy"))"}"#)["error"]
       #expect(busy?["code"]?.string == "http_status" && busy?["retryable"]?.bool == true)
-      // Port 1 is nobody's.
+      // Nothing listens on port 1.
       let refused = try await run(#"{"url":"http://127.0.0.1:1/"}"#)["error"]
       #expect(refused?["code"]?.string == "connect" && refused?["message"]?.string?.contains("refused") == true)
       #expect(try await run("{}")["error"]?["code"]?.string == "bad_arguments")

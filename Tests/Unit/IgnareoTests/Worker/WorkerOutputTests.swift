@@ -65,7 +65,7 @@ struct WorkerOutputTests {
       for task in tasks(): answer(task, value='x' * 1000000)
       """
     try await withWorker(program) { bench async throws in
-      // What reads long answers is busy with something else.
+      // Block the background thread that parses large responses.
       let gate = TaskGate()
       BackgroundThread.offloadIfLarge(1 << 20, on: bench.loop, { while !gate.hasOpened { usleep(1_000) } }) {}
       let task = try bench.add("{}")

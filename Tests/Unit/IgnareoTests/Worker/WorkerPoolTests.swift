@@ -5,10 +5,10 @@ import Testing
 
 @testable import Ignareo
 
-/// Answers with what it was given.
+/// A worker that responds with each task's arguments.
 private let echo = "for task in tasks(): answer(task, value=task['args'])"
 
-/// Does what its arguments say.
+/// A worker that logs, prints, exits, kills itself, hangs or responds, as each task's arguments direct.
 private let obedient = """
   for task in tasks():
       args = task['args']
@@ -60,7 +60,8 @@ struct WorkerPoolTests {
     try await withWorker(echo) { bench async throws in
       try await bench.event("worker_started")
       let record = try bench.add("7")
-      // The notice of the start is a job of its own. This check is always queued already, so it runs just before it.
+      // A hand-back asks the node to give up a task that has not started. The task's start is reported in a separate
+      // event loop job. This closure keeps requeuing itself, so it runs just before that job.
       @Sendable func handBackInGap() {
         guard bench.worker.processes[0].heldCount > 0 else { return bench.pool.loop.execute(handBackInGap) }
         switch record.state {
@@ -113,7 +114,7 @@ struct WorkerPoolTests {
       try await bench.event("worker_says", count: 6)
       let owners = bench.log.events("worker_says").compactMap { $0["number"]?.string }
       #expect(Dictionary(grouping: owners) { $0 }.mapValues(\.count) == ["1": 2, "2": 2, "3": 2])
-      // One that is told to stop makes room for two: its process ends, and comes back empty.
+      // Cancelling one task frees two slots, because its process is terminated and replaced by an idle process.
       bench.pool.cancel(records[0])
       #expect(try await bench.pool.end(of: records[0]).isCancelled)
       try await bench.event("worker_says", count: 8)
@@ -137,7 +138,7 @@ struct WorkerPoolTests {
       try await eventually(bench.loop, "the other process has answered all that it could get") {
         records.count(where: \.hasEnded) > 1_800
       }
-      // A pipe holds 64 KiB, its queue a little more than as much again.
+      // The pipe holds 64 KiB, and the write queue in front of the pipe holds slightly more than another 64 KiB.
       let left = records.count { !$0.hasEnded }
       #expect(left > 0 && left < 2 * LoopLimits.pipeHighWatermark / 1_000 + 100)
       for record in records where !record.hasEnded { bench.pool.cancel(record) }
