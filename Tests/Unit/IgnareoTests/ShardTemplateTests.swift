@@ -25,7 +25,7 @@ struct ShardTemplateTests {
     }
   }
 
-  @Test("invalid variants of a long template, which are read over several turns, all get their results")
+  @Test("each invalid variant of a long template gets a result, although parsing spans several event loop turns")
   func pauses() async throws {
     try await withNode { node async throws in
       let meta = String(repeating: "m", count: Limits.expandedBytesPerTurn * 3 / 4)

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Shards", .timeLimit(.minutes(2)))
 struct ShardTests {
-  @Test("requests of its tasks go on with the story of the submission, each as a step of its own")
+  @Test("outgoing requests propagate the trace context of the submission, each with its own span ID")
   func trace() async throws {
     let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
     let steps = Lock<[String]>([])
@@ -28,7 +28,7 @@ struct ShardTests {
     #expect(told.allSatisfy { $0.hasPrefix(parent.prefix(36)) && $0.hasSuffix("-01") }, "\(told)")
   }
 
-  @Test("results leave as they finish, and the last line is the end")
+  @Test("results are streamed as the tasks finish, and the last line marks the end")
   func stream() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -70,7 +70,7 @@ struct ShardTests {
     }
   }
 
-  @Test("a line of load comes every second")
+  @Test("a running shard's response includes a load report every second")
   func load() async throws {
     try await withNode { node async throws in
       let shard = Shard(node, [#"{"index":0,"attempt":1,"task":"sleep","args":{"seconds":60}}"#])
@@ -113,7 +113,7 @@ struct ShardTests {
     }
   }
 
-  @Test("a shard's tasks are cancelled by index, or all")
+  @Test("a shard's tasks can be cancelled by index or all at once")
   func cancel() async throws {
     try await withNode(capacity: 2) { node async throws in
       let sleep = #","attempt":1,"task":"sleep","args":{"seconds":60}}"#
@@ -133,7 +133,7 @@ struct ShardTests {
     }
   }
 
-  @Test("nothing is taken of a shard that does not fit, is malformed, or runs already")
+  @Test("a shard that is too large, malformed or already running is rejected, and none of its tasks is accepted")
   func refused() async throws {
     try await withNode(capacity: 2) { node async throws in
       let task = #","attempt":1,"task":"sleep","args":{"seconds":60}}"#
@@ -158,7 +158,7 @@ struct ShardTests {
     }
   }
 
-  @Test("a coordinator that was replaced is refused")
+  @Test("a shard from a coordinator with a stale epoch is rejected")
   func epoch() async throws {
     try await withNode { node async throws in
       let new = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=2")
@@ -171,7 +171,7 @@ struct ShardTests {
     }
   }
 
-  @Test("a reader that does not keep up holds the queued tasks back, and gets everything in the end")
+  @Test("a slow reader causes queued tasks to be held back, and eventually receives every result")
   func backPressure() async throws {
     var types = TaskTypes()
     let megabyte = AnyJSON(.string(String(repeating: "x", count: 1 << 20)))
@@ -196,7 +196,7 @@ struct ShardTests {
     }
   }
 
-  @Test("what long bodies take of the node's memory is given back once their values are sent")
+  @Test("the memory reserved for large response bodies is released once the results are sent")
   func bodiesInMemory() async throws {
     try await withNode { node async throws in
       let bodies = try #require(node.pool.bodies)
@@ -216,7 +216,7 @@ struct ShardTests {
     }
   }
 
-  @Test("a value that could not be read inside a line fails its own task, and the others' lines are well")
+  @Test("a value that is nested too deeply for a result line fails only its own task")
   func unreadableValue() async throws {
     try await withNode { node async throws in
       func nested(_ depth: Int) -> String {
@@ -235,7 +235,7 @@ struct ShardTests {
     }
   }
 
-  @Test("a drain is over only when the readers of results have them all")
+  @Test("a drain completes only after the readers have received all results")
   func drainWaitsForReaders() async throws {
     var types = TaskTypes()
     let megabyte = AnyJSON(.string(String(repeating: "x", count: 1 << 20)))
@@ -269,7 +269,7 @@ struct ShardTests {
     }
   }
 
-  @Test("a node that closes tells no result of what it cut off")
+  @Test("a node that shuts down reports no results for the tasks that it aborts")
   func nodeCloses() async throws {
     nonisolated(unsafe) var shard: Shard?
     try await withNode { node async throws in

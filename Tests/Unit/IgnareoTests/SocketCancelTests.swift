@@ -4,9 +4,9 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Cancelling through a socket", .timeLimit(.minutes(2)))
+@Suite("Cancelling tasks over a WebSocket", .timeLimit(.minutes(2)))
 struct SocketCancelTests {
-  @Test("a task that runs is told to stop, and its result comes when its clean-up is done")
+  @Test("cancelling a running task is acknowledged first, and the result follows after the task's cleanup")
   func running() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
@@ -22,7 +22,7 @@ struct SocketCancelTests {
     }
   }
 
-  @Test("a task that waits ends at once: the answer says so, and the result comes behind it")
+  @Test("a queued task is cancelled immediately, and its result follows the response to the cancel message")
   func queued() async throws {
     try await withNode(capacity: 1) { node async throws in
       let client = try await SocketClient.open(node)
@@ -34,7 +34,7 @@ struct SocketCancelTests {
     }
   }
 
-  @Test("a task that has ended stays as it was")
+  @Test("cancelling a finished task does not change its state")
   func ended() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
@@ -44,7 +44,7 @@ struct SocketCancelTests {
     }
   }
 
-  @Test("another's task may be cancelled too: the answer comes here, the result to whom it belongs")
+  @Test("a client can cancel another client's task, and only the owner receives the result")
   func foreign() async throws {
     try await withNode { node async throws in
       let (owner, client) = (try await SocketClient.open(node), try await SocketClient.open(node))
@@ -61,7 +61,7 @@ struct SocketCancelTests {
     }
   }
 
-  @Test("a task that is cancelled at DELETE tells its socket")
+  @Test("a task that is cancelled with DELETE sends its result to the WebSocket that registered it")
   func deleted() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)

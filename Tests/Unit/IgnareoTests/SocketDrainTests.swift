@@ -5,9 +5,9 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Sockets of a node that drains", .timeLimit(.minutes(2)))
+@Suite("WebSockets of a draining node", .timeLimit(.minutes(2)))
 struct SocketDrainTests {
-  @Test("nothing more is registered, the results of what there is are pushed, then the socket is closed with 1001")
+  @Test("a draining node rejects new tasks, pushes the remaining results, then closes the socket with 1001")
   func drains() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -29,7 +29,7 @@ struct SocketDrainTests {
     }
   }
 
-  @Test("a drain waits until a slow client has its last results and has answered the Close")
+  @Test("a drain waits until a slow client has received its last results and acknowledged the Close frame")
   func slowClient() async throws {
     try await withNode(types: .withBlocks) { node async throws in
       let client = try await SocketClient.open(node)
@@ -52,7 +52,7 @@ struct SocketDrainTests {
     }
   }
 
-  @Test("a node that closes tells its sockets what became of their tasks, and that it goes away")
+  @Test("a node that shuts down sends the results of the cancelled tasks, then closes the socket with 1001")
   func closes() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)

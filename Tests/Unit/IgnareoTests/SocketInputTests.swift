@@ -6,7 +6,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Bad input to a socket, and who may open one", .timeLimit(.minutes(2)))
+@Suite("WebSocket input validation and origin checks", .timeLimit(.minutes(2)))
 struct SocketInputTests {
   /// An invalid message, and the fields that the error response must contain.
   struct Bad: CustomTestStringConvertible {
@@ -58,7 +58,7 @@ struct SocketInputTests {
     ]
   }
 
-  @Test("what is not as it must be is answered with a problem that names it, and the connection lives on")
+  @Test("an invalid message gets an error response that identifies the problem, and the connection stays open")
   func bad() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
@@ -76,7 +76,7 @@ struct SocketInputTests {
     }
   }
 
-  @Test("where a message is no JSON the place is told; who cancels by a name of its own is told which id is meant")
+  @Test("errors give the position of invalid JSON, the valid message types, and the kind of ID that cancel needs")
   func wayOut() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
@@ -91,7 +91,7 @@ struct SocketInputTests {
     }
   }
 
-  @Test("a binary message is answered, and the next text is heard")
+  @Test("a binary message is rejected with 415, and the next text message is still processed")
   func binary() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
@@ -101,7 +101,7 @@ struct SocketInputTests {
     }
   }
 
-  @Test("a message beyond the limit ends the socket with 1009")
+  @Test("a message over the size limit closes the socket with 1009")
   func tooBig() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
@@ -111,7 +111,7 @@ struct SocketInputTests {
     }
   }
 
-  @Test("a full pool refuses with the submitter's name and the time to wait, and takes tasks again when there is room")
+  @Test("a full node rejects a task with its submitted ID and a retry delay, then accepts tasks as capacity frees up")
   func full() async throws {
     let gate = TaskGate()
     try await withNode(capacity: 2, types: gate.types) { node async throws in
@@ -131,7 +131,7 @@ struct SocketInputTests {
     }
   }
 
-  @Test("a page of another host may open none; a page of the node's own host and port may, and so may a program")
+  @Test("a cross-origin handshake is rejected, and one from the same origin or without an Origin is accepted")
   func origins() async throws {
     try await withNode { node async throws in
       for origin in ["http://evil.example", "null", "http://127.0.0.1"] {
@@ -151,7 +151,7 @@ struct SocketInputTests {
     }
   }
 
-  @Test("another method is 405 with Allow, a plain GET 426 with what to upgrade to, and a node that starts says so")
+  @Test("other methods get 405 with Allow, a plain GET gets 426 with Upgrade, and a starting node returns 503")
   func methods() async throws {
     try await withNode { node async throws in
       for method in ["HEAD", "POST", "PUT", "DELETE"] {

@@ -5,9 +5,9 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Sockets whose clients do not keep up", .timeLimit(.minutes(2)))
+@Suite("WebSocket backpressure", .timeLimit(.minutes(2)))
 struct SocketPressureTests {
-  @Test("a client that stalls is not read from; once it reads on, every result comes, though the pool forgot them")
+  @Test("the node stops reading from a stalled client, and later delivers all its results, even evicted ones")
   func stalls() async throws {
     try await withNode(capacity: 1_000, types: .withBlocks) { node async throws in
       let client = try await SocketClient.open(node)
@@ -32,7 +32,7 @@ struct SocketPressureTests {
     }
   }
 
-  @Test("where more waits than the node may hold, the client furthest behind is closed with 1008, the others are not")
+  @Test("when unsent results exceed the node's limit, only the client with the largest backlog is closed with 1008")
   func tooFarBehind() async throws {
     try await withNode(capacity: 1_000, types: .withBlocks) { node async throws in
       let (slow, slowest) = (try await SocketClient.open(node), try await SocketClient.open(node))

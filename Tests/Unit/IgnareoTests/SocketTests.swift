@@ -8,7 +8,7 @@ import Testing
 
 @Suite("/socket", .timeLimit(.minutes(5)))
 struct SocketTests {
-  @Test("a task is registered with its identifier, path and the submitter's name, and its result comes once, as at GET")
+  @Test("registering a task returns its ID, path and submitted ID, and its result arrives once and matches GET")
   func one() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -28,7 +28,7 @@ struct SocketTests {
     }
   }
 
-  @Test("results come as the tasks end, whatever their order, and say how each ended")
+  @Test("results arrive in completion order and report each task's outcome")
   func results() async throws {
     let gate = TaskGate()
     try await withNode(loops: 2, types: gate.types) { node async throws in
@@ -45,7 +45,7 @@ struct SocketTests {
     }
   }
 
-  @Test("a list is registered as one, answered as one in its order, and each of its results comes once")
+  @Test("a list of tasks gets one response in the same order, and each result arrives once")
   func list() async throws {
     try await withNode(loops: 2) { node async throws in
       let client = try await SocketClient.open(node)
@@ -63,7 +63,7 @@ struct SocketTests {
     }
   }
 
-  @Test("one bad task of a list refuses all of it, with its place and its submitter's name")
+  @Test("one invalid task rejects the whole list, and the error gives that task's index and submitted ID")
   func badList() async throws {
     try await withNode { node async throws in
       let client = try await SocketClient.open(node)
@@ -78,7 +78,7 @@ struct SocketTests {
     }
   }
 
-  @Test("a long list is read in slices; what is said behind it is answered behind it, and others are served meanwhile")
+  @Test("a long list is parsed in slices, so other clients are served while its sender's later messages wait")
   func slices() async throws {
     try await withNode(capacity: 5_000) { node async throws in
       let (client, other) = (try await SocketClient.open(node), try await SocketClient.open(node))
@@ -101,7 +101,7 @@ struct SocketTests {
     }
   }
 
-  @Test("answers come in the order of the messages, whatever they are")
+  @Test("responses arrive in the order of the messages, for valid and invalid messages alike")
   func order() async throws {
     try await withNode(capacity: 1_000) { node async throws in
       let client = try await SocketClient.open(node)
@@ -128,7 +128,7 @@ struct SocketTests {
     }
   }
 
-  @Test("sockets get the results of their own tasks, each of them once")
+  @Test("each socket receives only the results of its own tasks, exactly once")
   func several() async throws {
     try await withNode(loops: 2, capacity: 2_000) { node async throws in
       var clients: [SocketClient] = []
@@ -147,7 +147,7 @@ struct SocketTests {
   }
 
   @Test(
-    "a socket that goes away, orderly or not, leaves its tasks running, and they are found", arguments: [true, false])
+    "tasks keep running and can be queried after their socket closes, cleanly or not", arguments: [true, false])
   func goesAway(_ isOrderly: Bool) async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -162,7 +162,7 @@ struct SocketTests {
     }
   }
 
-  @Test("messages that start no task cost the node no task and no continuation")
+  @Test("messages that start no task enqueue no Swift task or continuation on the node's event loop")
   func thrift() async throws {
     let clients = try EventLoop.start(name: "socket-clients")
     defer { clients.stop() }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("The order of starts", .timeLimit(.minutes(2)))
+@Suite("The order in which queued tasks start", .timeLimit(.minutes(2)))
 struct StartLinesTests {
   private func drained(_ lines: inout StartLines<String>) -> [String] {
     var order: [String] = []
@@ -13,7 +13,7 @@ struct StartLinesTests {
     return order
   }
 
-  @Test("what stands in one line leaves it in its order")
+  @Test("the tasks of one queue start in FIFO order")
   func oneLine() {
     var lines = StartLines<String>()
     let line = StartLine(sender: "c")
@@ -24,7 +24,7 @@ struct StartLinesTests {
     #expect(lines.isEmpty && lines.popFirst() == nil)
   }
 
-  @Test("a small shard goes ahead of large ones that have begun")
+  @Test("a small shard overtakes large shards that have already started")
   func smallShard() throws {
     var lines = StartLines<String>()
     for shard in 0..<10 {
@@ -40,7 +40,7 @@ struct StartLinesTests {
     #expect(order.count == 5_010)
   }
 
-  @Test("new shards without end do not hold an old one up")
+  @Test("an endless stream of new shards does not starve an old shard")
   func oldShard() {
     var lines = StartLines<String>()
     let old = StartLine(sender: "c")
@@ -53,7 +53,7 @@ struct StartLinesTests {
     #expect(started == 1_000)
   }
 
-  @Test("coordinators get as many starts each, however many shards they have sent")
+  @Test("coordinators get equal shares of starts, regardless of how many shards each has sent")
   func senders() {
     var lines = StartLines<String>()
     for _ in 0..<50 {
@@ -71,7 +71,7 @@ struct StartLinesTests {
     }
   }
 
-  @Test("what is taken out leaves the others in their order")
+  @Test("removing tasks preserves the order of the remaining tasks")
   func takenOut() {
     var lines = StartLines<String>()
     let line = StartLine(sender: "c")
@@ -81,7 +81,7 @@ struct StartLinesTests {
     #expect(drained(&lines) == (0..<100).filter { $0 % 2 == 1 }.map { "\($0)" })
   }
 
-  @Test("on a node whose places are all taken, a second coordinator's tasks start before the first one's are through")
+  @Test("a node with no free slot queues the tasks of two coordinators and eventually runs them all")
   func node() async throws {
     let notes = Notes()
     var types = TaskTypes.builtIn

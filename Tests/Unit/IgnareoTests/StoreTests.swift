@@ -31,7 +31,7 @@ private let owner = "0123456789abcdef0123456789abcdef"
     #expect(throws: SavePath.Invalid.self) { try SavePath(path, url: "http://h/", owner: owner) }
   }
 
-  @Test("a date is a validator only if it is older than the response")
+  @Test("Last-Modified is used as a validator only if it is earlier than the response's Date")
   func dateValidator() {
     let (early, late) = ("Mon, 01 Jan 2024 00:00:00 GMT", "Mon, 01 Jan 2024 00:00:01 GMT")
     #expect(RemoteVersion(["Last-Modified": early, "Date": late], isPartial: false).validator == early)

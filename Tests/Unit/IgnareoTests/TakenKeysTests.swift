@@ -6,7 +6,7 @@ import Testing
 @Suite struct TakenKeysTests {
   private let sender = ShardSender(name: "c", epoch: 1, token: 5)
 
-  @Test("a key counts only for its batch and its coordinator process")
+  @Test("a cached deduplication key applies only to its batch and its coordinator process")
   func scopes() {
     let (cache, key) = (TakenKeys(), OnceKey("http://a.example/".utf8))
     #expect(!cache.scope(batch: "a", from: sender).contains(key))
@@ -18,7 +18,7 @@ import Testing
     }
   }
 
-  @Test("a full cache forgets keys, and invents none")
+  @Test("a full cache evicts keys and has no false positives")
   func eviction() {
     let scope = TakenKeys(capacity: 8).scope(batch: "a", from: sender)
     let keys = (0..<1_000).map { OnceKey("\($0)".utf8) }

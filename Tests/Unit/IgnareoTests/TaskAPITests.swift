@@ -9,7 +9,7 @@ import Testing
 
 @Suite("/tasks", .timeLimit(.minutes(2)))
 struct TaskAPITests {
-  @Test("one task, a list and a stream are registered, each task with its identifier and its path")
+  @Test("tasks can be registered singly, as a list or as a stream, and each gets an ID and a path")
   func register() async throws {
     try await withNode { node async throws in
       let one = try await node.ask("POST", "/tasks", #"{"task":"echo","args":7}"#)
@@ -26,7 +26,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("a registration that waits is answered with the results once all are there")
+  @Test("a POST with wait returns the results once all tasks have finished")
   func wait() async throws {
     try await withNode { node async throws in
       let answer = try await node.ask(
@@ -43,7 +43,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("a wait that ends first is answered with the tasks as they stand")
+  @Test("a wait that times out returns the current state of the tasks")
   func waitEnds() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -57,7 +57,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("one task can be looked at, waited for and cancelled")
+  @Test("a single task can be queried, awaited and cancelled")
   func single() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -76,7 +76,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("the list has counts by state and the newest tasks first, filtered and limited as asked")
+  @Test("the task list has counts by state, puts the newest first, and honors the state and limit parameters")
   func list() async throws {
     try await withNode(capacity: 2) { node async throws in
       _ = try await node.ask(
@@ -96,7 +96,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("tasks are taken, run and answered while ten thousand others sleep")
+  @Test("tasks are accepted, run and return results while ten thousand others sleep")
   func crowd() async throws {
     try await withNode(loops: 2, capacity: 20_000) { node async throws in
       let line = #"{"task":"sleep","args":{"seconds":600}}"# + "\n"
@@ -114,7 +114,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("cancelling ends an http transfer in flight: the server sees the connection close")
+  @Test("cancelling an http task aborts its request, and the server sees the connection close")
   func cancelTransfer() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, _ in }
@@ -126,7 +126,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("beyond its capacity and its queue the node answers 503 and takes nothing")
+  @Test("a node whose slots and queue are full responds with 503 and accepts none of the request's tasks")
   func full() async throws {
     try await withNode(capacity: 2) { node async throws in
       let five =
@@ -144,7 +144,7 @@ struct TaskAPITests {
     }
   }
 
-  @Test("a submitter that goes away leaves its tasks running")
+  @Test("tasks keep running after the client that submitted them disconnects")
   func submitterLeaves() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in

@@ -49,7 +49,7 @@ final class OpenStream: @unchecked Sendable {
 struct TaskStreamTests {
   private static let sleep = #"{"task":"sleep","args":{"seconds":600}}"#
 
-  @Test("each task is registered as its line comes, however long the stream rests between them")
+  @Test("each task is registered as its line arrives, even if the stream pauses between lines")
   func asTheyCome() async throws {
     try await withNode { node async throws in
       let stream = OpenStream(node)
@@ -70,7 +70,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("a stream of more tasks than there is room for is slowed down by TCP, and all of them run in the end")
+  @Test("a stream that exceeds the node's capacity is slowed by TCP backpressure, and all its tasks eventually run")
   func longerThanTheRoom() async throws {
     let gate = TaskGate()
     try await withNode(capacity: 2, types: gate.types) { node async throws in
@@ -90,7 +90,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("a last line that waits for room is registered too, and a wait begins behind it")
+  @Test("a last line that must wait for capacity is still registered, and the wait for results starts afterward")
   func lastLine() async throws {
     let gate = TaskGate()
     try await withNode(capacity: 1, types: gate.types) { node async throws in
@@ -106,7 +106,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("a bad line ends the stream at once; those before it stand, and the answer says which")
+  @Test("an invalid line ends the stream at once, and the response lists the earlier tasks, which stay registered")
   func badLine() async throws {
     try await withNode { node async throws in
       let stream = OpenStream(node, "/tasks?wait=60")
@@ -126,7 +126,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("a node that drains ends a stream that rests or waits, and says what stands")
+  @Test("a draining node ends idle and blocked streams, and reports how many tasks each has registered")
   func drain() async throws {
     try await withNode(capacity: 1) { node async throws in
       let (resting, waiting) = (OpenStream(node), OpenStream(node))
@@ -145,7 +145,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("a sender who leaves while there is no room leaves what is registered, and nobody waits for him")
+  @Test("a client that disconnects while waiting for capacity stops waiting, and its registered tasks remain")
   func senderLeaves() async throws {
     try await withNode(capacity: 1) { node async throws in
       for ends in [false, true] {
@@ -162,7 +162,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("of a stream longer than all that is kept, the answer names what is known still, and how many there were")
+  @Test("the response to a very long stream lists only the tasks still retained, and gives the total count")
   func longerThanWhatIsKept() async throws {
     try await withNode(capacity: 5_000) { node async throws in
       let stream = OpenStream(node)
@@ -181,7 +181,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("more streams at once than there may be are refused with 503, until one is over")
+  @Test("a stream over the concurrent stream limit is rejected with 503 until another stream ends")
   func tooMany() async throws {
     try await withNode { node async throws in
       let endpoints = TaskEndpoints(pool: node.pool, values: WaitingValues(), streamLimit: 1)
@@ -203,7 +203,7 @@ struct TaskStreamTests {
     }
   }
 
-  @Test("room goes to the streams that wait for it in the order in which they came")
+  @Test("waiting streams receive free capacity in FIFO order")
   func order() async throws {
     try await withNode(capacity: 1) { node async throws in
       func task(_ name: String) -> String { #"{"task":"sleep","args":{"seconds":600},"id":"\#(name)"}"# }
@@ -227,13 +227,13 @@ struct TaskStreamTests {
   }
 }
 
-@Suite("Room while tasks are read", .timeLimit(.minutes(2)))
+@Suite("Capacity reservations while tasks are being read", .timeLimit(.minutes(2)))
 struct ReservationTests {
   private static func line(_ index: Int) -> String {
     #"{"index":\#(index),"attempt":1,"task":"sleep","args":{"seconds":600}}"#
   }
 
-  @Test("a shard that is being read has its room, which no other gets, until it has left")
+  @Test("a shard reserves capacity while it is being read, and releases the capacity if its sender disconnects")
   func shards() async throws {
     try await withNode(capacity: 2) { node async throws in
       func shard(_ number: Int) -> OpenStream {
@@ -261,7 +261,7 @@ struct ReservationTests {
     }
   }
 
-  @Test("a node that holds nothing takes no more text at once than it may hold")
+  @Test("even an idle node accepts no more task bytes at once than its limit")
   func idleNode() async throws {
     try await withPool(capacity: 10_000) { pool in
       #expect(throws: PoolRefusal.heavy(bytes: 0)) { try pool.checkRoom(tasks: 600, bytes: Limits.heldBytes + 1) }

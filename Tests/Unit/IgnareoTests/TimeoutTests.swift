@@ -8,7 +8,7 @@ private struct SoldOut: Error {}
 
 @Suite("Time limits inside a task", .timeLimit(.minutes(2)))
 struct TimeoutTests {
-  @Test("what is done in time gives its value or its failure")
+  @Test("an operation that finishes in time returns its value or throws its error")
   func inTime() async throws {
     try await TaskContext.run { context in
       let value = try await context.withTimeout(.seconds(3600)) { child in
@@ -22,7 +22,7 @@ struct TimeoutTests {
     }
   }
 
-  @Test("what takes too long is cancelled, cleans up with all that it started, and is told with its limit")
+  @Test("an operation that times out is cancelled with its children, and the error states the limit")
   func tooLong() async throws {
     let notebook = Notebook()
     try await TaskContext.run { context in
@@ -44,7 +44,7 @@ struct TimeoutTests {
     }
   }
 
-  @Test("a value that comes all the same counts, and so does a more exact word on the time-out")
+  @Test("a value or a more specific timeout error that arrives after the limit is passed on to the caller")
   func lateValue() async throws {
     try await TaskContext.run { context in
       let order = try await context.withTimeout(.milliseconds(5)) { child in
@@ -61,7 +61,7 @@ struct TimeoutTests {
     }
   }
 
-  @Test("a failure before the limit stays that failure, though the clean-up behind it outlasts the limit")
+  @Test("an error thrown before the limit is preserved, even if the cleanup outlasts the limit")
   func failureBefore() async throws {
     try await TaskContext.run { context in
       _ = await #expect(throws: SoldOut.self) {
@@ -77,7 +77,7 @@ struct TimeoutTests {
     }
   }
 
-  @Test("of nested limits the earliest counts, and is the one that is told", arguments: [true, false])
+  @Test("the earliest of nested limits applies and is the one reported", arguments: [true, false])
   func nested(isInnerFirst: Bool) async throws {
     let (short, long) = (Duration.milliseconds(20), Duration.seconds(3600))
     try await TaskContext.run { context in
@@ -98,7 +98,7 @@ struct TimeoutTests {
     }
   }
 
-  @Test("the time left is that of the nearest limit, in what is started there, too")
+  @Test("timeLeft reflects the nearest enclosing limit, including in child tasks")
   func timeLeft() async throws {
     try await TaskContext.run { context in
       #expect(context.timeLeft > .seconds(1_000_000))
@@ -112,7 +112,7 @@ struct TimeoutTests {
     }
   }
 
-  @Test("the attempt's own time-out is told as that")
+  @Test("the attempt's own timeout is reported as such inside a longer limit")
   func attempt() async throws {
     let failure = try await outcome(timeout: "0.02") { context in
       try await context.withTimeout(.seconds(3600)) { child in
@@ -124,7 +124,7 @@ struct TimeoutTests {
     #expect(failure == TaskFailure(.timeout, "the attempt took longer than its timeout_s of 0.02"))
   }
 
-  @Test("a limit of nothing starts nothing", arguments: [Duration.zero, .seconds(-1)])
+  @Test("a zero or negative limit fails without starting the operation", arguments: [Duration.zero, .seconds(-1)])
   func nothing(_ limit: Duration) async throws {
     try await TaskContext.run { context in
       let failure = await #expect(throws: TaskFailure.self) {
@@ -134,7 +134,7 @@ struct TimeoutTests {
     }
   }
 
-  @Test("whoever cancels the waiting task cancels what runs within the limit, and its clean-up comes first")
+  @Test("cancelling the caller cancels the operation inside withTimeout, and the operation cleans up first")
   func cancel() async throws {
     let notebook = Notebook()
     try await TaskContext.run { context in

@@ -20,7 +20,7 @@ import Testing
     return now - start
   }
 
-  @Test("each outage is awaited once, for two minutes")
+  @Test("tasks wait only once for each outage of the token endpoint, for two minutes")
   func outage() {
     var schedule = TokenSchedule()
     _ = schedule.received(expiresIn: 1, sentAt: .zero, at: .zero)
@@ -28,7 +28,7 @@ import Testing
     #expect(waits == [.milliseconds(119_750), .zero, .milliseconds(119_750)])
   }
 
-  @Test("a wrong URL is awaited briefly, and a refusal or a long Retry-After not at all")
+  @Test("a task waits briefly for an endpoint that was never reachable, and not after a rejection or long Retry-After")
   func hopeless() {
     var throttled = down
     throttled.retryAfter = .seconds(600)

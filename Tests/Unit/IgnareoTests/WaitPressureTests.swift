@@ -6,14 +6,14 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Waits that hold much", .timeLimit(.minutes(2)))
+@Suite("Waiting requests that hold large results", .timeLimit(.minutes(2)))
 struct WaitPressureTests {
   /// Returns a JSON array of one task that outlives the test and `count` tasks that each return 4 MiB.
   private static func endless(_ count: Int) -> String {
     #"[{"task":"sleep","args":{"seconds":3600}},"# + blocks(count, of: 4 * mebibyte).dropFirst()
   }
 
-  @Test("a wait that holds more results than the node may is answered at once with identifiers; a small one waits on")
+  @Test("a wait whose results exceed the node's limit returns task IDs at once, and a small wait continues")
   func tooMuch() async throws {
     try await withNode(capacity: 1_000, types: .withBlocks) { node async throws in
       let small = Self.answer(node, Self.endless(2))
@@ -32,7 +32,7 @@ struct WaitPressureTests {
     }
   }
 
-  @Test("the reader of an answer that is furthest behind is cut off, and sees that his answer is not whole")
+  @Test("the client with the largest unread response is disconnected, and sees that the response is incomplete")
   func slowReader() async throws {
     try await withNode(capacity: 1_000, types: .withBlocks) { node async throws in
       let slow = Self.answer(node, blocks(55, of: 4 * mebibyte), isSlow: true)

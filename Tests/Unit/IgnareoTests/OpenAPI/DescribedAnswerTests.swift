@@ -10,11 +10,11 @@ import Testing
 
 /// Sends real requests and validates the responses against the OpenAPI description. `NodeBench.ask` performs the same
 /// validation in every other test.
-@Suite("Answers as they are described", .timeLimit(.minutes(2)))
+@Suite("Responses conform to the OpenAPI description", .timeLimit(.minutes(2)))
 struct DescribedAnswerTests {
   private static let nobody = "0197a000-0000-7000-8000-000000000000"
 
-  @Test("the node gives its description as JSON, and it is about the types that are registered here")
+  @Test("the node serves its OpenAPI description as JSON, including the task types registered on it")
   func document() async throws {
     var types = TaskTypes.builtIn
     types.registerWorker("mine", command: "cat")
@@ -27,7 +27,7 @@ struct DescribedAnswerTests {
     }
   }
 
-  @Test("each answer that a path of its own has is really given")
+  @Test("the node actually returns every path-specific response in its OpenAPI description")
   func given() async throws {
     let seen = Seen()
     try await withNode(capacity: 2) { node async throws in
@@ -123,7 +123,7 @@ struct DescribedAnswerTests {
   }
 
   @Test(
-    "what is no request, or none that can be served, is answered as every path describes it",
+    "a malformed or unsupported request gets one of the error responses that all paths declare",
     arguments: [
       (400, "GET /healthz HTTP/1.1\r\n\r\n"), (400, "GET  /healthz HTTP/1.1\r\nHost: a\r\n\r\n"),
       (414, "GET /healthz?\(String(repeating: "x", count: 9_000)) HTTP/1.1\r\nHost: a\r\n\r\n"),
@@ -146,7 +146,7 @@ struct DescribedAnswerTests {
     }
   }
 
-  @Test("a node that starts and one that drains answer 503 as it is described")
+  @Test("a starting or draining node responds with 503, as the OpenAPI description declares")
   func unavailable() async throws {
     try await withNode(serves: false) { node async throws in
       for path in ["/tasks", "/status", "/metrics", "/openapi.json", "/nodes/n"] {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("The description of the API", .timeLimit(.minutes(2)))
+@Suite("The OpenAPI description", .timeLimit(.minutes(2)))
 struct OpenAPITests {
   /// The built-in task types, a user-defined type, a worker, and a type without a schema for its arguments.
   private static var types: TaskTypes {
@@ -22,7 +22,7 @@ struct OpenAPITests {
 
   init() throws { api = try DescribedAPI.of(Self.types) }
 
-  @Test("it has exactly the paths of the node, and of each exactly its methods and parameters")
+  @Test("the description has exactly the node's paths, each with exactly its methods and parameters")
   func routes() {
     #expect(api.routeFlaws(NodeRoute.Template.allCases.map { ($0.path, $0.methods) }) == [])
     for template in NodeRoute.Template.allCases {
@@ -31,19 +31,19 @@ struct OpenAPITests {
     }
   }
 
-  @Test("every operation has a name of its own, a summary, and an answer for when all goes well")
+  @Test("every operation has a unique ID, a summary and a success response")
   func whole() { #expect(api.operationFlaws == []) }
 
-  @Test("every reference leads somewhere")
+  @Test("every reference resolves")
   func references() { #expect(api.referenceFlaws == []) }
 
-  @Test("every example is as its schema says")
+  @Test("every example conforms to its schema")
   func examples() {
     let (seen, flaws) = api.exampleFlaws
     #expect(seen > 12 && flaws == [])
   }
 
-  @Test("every registered type's tasks are described with the type's own schema, its pointers within the document")
+  @Test("every registered task type is described by its own schema, with references relative to the document")
   func types() throws {
     for type in Self.types.inOrder {
       let arguments = try #require(api.schemas["Arguments.\(type.name)"])
@@ -59,7 +59,7 @@ struct OpenAPITests {
   }
 
   @Test(
-    "what the node takes as a task is one by its schema",
+    "a task that the node accepts also conforms to the schema",
     arguments: [
       #"{"task":"echo"}"#, #"{"task":"echo","args":null}"#, #"{"task":"py-1","args":[1,{"a":"b"}]}"#,
       #"{"task":"echo","args":1,"id":"mine","key":"k","limit":{"rate_per_s":0.5},"timeout_s":0.1,"attempts":1000}"#,
@@ -87,7 +87,7 @@ struct OpenAPITests {
   }
 
   @Test(
-    "what its schema refuses the node refuses too",
+    "a task that the schema rejects is also rejected by the node",
     arguments: [
       "7", "{}", #"{"task":"nope"}"#, #"{"task":7}"#, #"{"task":"echo","odd":1}"#, #"{"task":"echo","id":7}"#,
       #"{"task":"echo","timeout_s":0}"#, #"{"task":"echo","timeout_s":2592001}"#, #"{"task":"echo","attempts":0}"#,
@@ -113,7 +113,7 @@ struct OpenAPITests {
     #expect(throws: TaskFailure.self) { try CheckedTask(value, types: Self.types) }
   }
 
-  @Test("the checker that these tests rely on finds what is missing, too much, of another type or of another form")
+  @Test("the schema checker used by these tests detects missing and extra properties, wrong types and wrong formats")
   func checker() throws {
     func faults(_ value: String, _ schema: String, strict: Bool = true) throws -> Int {
       let checker = SchemaChecker(schemas: ["N": try JSONValue.parse(#"{"type":"integer"}"#)], isStrict: strict)

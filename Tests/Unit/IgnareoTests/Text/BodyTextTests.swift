@@ -9,13 +9,13 @@ private func text(_ body: [UInt8], _ type: String?, isJSON: Bool = false) -> Str
   }
 }
 
-@Suite("An answer's body as text")
+@Suite("Decoding a response body as text")
 struct BodyTextTests {
   private static let latin: [UInt8] = Array("caf".utf8) + [0xe9]
   private static let russian: [UInt8] = [0xcf, 0xf0, 0xe8]
 
   @Test(
-    "its charset is what a byte order mark says, else its Content-Type, else the page itself",
+    "the charset comes from the byte order mark, then from Content-Type, then from the page itself",
     arguments: [
       ([0xef, 0xbb, 0xbf] + Array("Ä".utf8), "text/html; charset=windows-1251", "Ä"),
       ([0xff, 0xfe, 0xc4, 0], "text/html; charset=utf-8", "Ä"), ([0xfe, 0xff, 0, 0xc4], nil, "Ä"),
@@ -33,7 +33,7 @@ struct BodyTextTests {
   func order(body: [UInt8], type: String?, expected: String) { #expect(text(body, type) == expected) }
 
   @Test(
-    "a page names its charset as HTML and XML allow it",
+    "a page can declare its charset in any form that HTML or XML allows",
     arguments: [
       "<META HTTP-EQUIV='Content-Type' CONTENT='text/html; charset=windows-1251'>",
       "<meta content=\"text/html;charset=windows-1251\" http-equiv=\"content-type\" />",
@@ -47,7 +47,7 @@ struct BodyTextTests {
   func pages(begin: String) { #expect(text(Array(begin.utf8) + Self.russian, "text/html") == begin + "При") }
 
   @Test(
-    "what looks like a page's charset and is none changes nothing",
+    "markup that only resembles a charset declaration is ignored",
     arguments: [
       "<!-- <meta charset=windows-1251> -->é", "<meta name=charset content=windows-1251>é",
       "<a title='<meta charset=windows-1251>'>é", "<meta charset=utf-16>é", "<meta charset=é", "<meta", "<", "<!--é",
@@ -56,7 +56,7 @@ struct BodyTextTests {
     ])
   func noCharset(page: String) { #expect(text(Array(page.utf8), "text/html") == page) }
 
-  @Test("only a page names its own charset")
+  @Test("a meta charset tag is ignored in plain text and JSON")
   func noPage() {
     let quoted = Array("<meta charset=windows-1251>é".utf8)
     #expect(text(quoted, "text/plain") == "<meta charset=windows-1251>é")
@@ -64,7 +64,7 @@ struct BodyTextTests {
   }
 
   @Test(
-    "without a charset it is UTF-8 where most of it is, else a text's bytes are windows-1252",
+    "text without a charset is decoded as UTF-8 if it is mostly valid UTF-8, and otherwise as windows-1252",
     arguments: [
       (Array("naïve ".utf8) + [0xc3], "text/plain", "naïve \u{fffd}"), (latin, "text/html", "café"),
       (latin, nil, "café"), ([0x47, 0x72, 0xfc, 0xdf, 0x65], nil, "Grüße"), (latin, "text/csv", "café"),
@@ -74,14 +74,14 @@ struct BodyTextTests {
     ] as [([UInt8], String?, String?)])
   func unnamed(body: [UInt8], type: String?, expected: String?) { #expect(text(body, type) == expected) }
 
-  @Test("a byte that is wrong is U+FFFD, and the letters around it stay")
+  @Test("an invalid byte becomes U+FFFD, and the surrounding characters are preserved")
   func flaw() {
     #expect(text(Array("a long text ".utf8) + [0xff], "text/html; charset=utf-8") == "a long text \u{fffd}")
     #expect(text(Self.latin, "text/html; charset=utf-8") == "caf\u{fffd}")
   }
 
   @Test(
-    "what is no text is none, whatever it is called",
+    "binary data is not decoded as text, regardless of its Content-Type",
     arguments: [
       [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0, 0, 0, 0x0d], [0xff, 0xd8, 0xff, 0xe0, 0, 0x10],
       [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3, 0xcb, 0x48],
@@ -89,7 +89,7 @@ struct BodyTextTests {
   func binary(body: [UInt8], type: String?) { #expect(text(body, type) == nil) }
 
   @Test(
-    "a charset beside a type that is no text's makes no text of other bytes",
+    "a charset parameter on a binary media type does not turn binary data into text",
     arguments: [
       // MessagePack, pixel data, and the start of a PDF.
       ([0x82, 0xa1, 0x61, 0xcd, 0x20, 0x30, 0xa1, 0x62, 0xa3, 0x61, 0x62, 0x63], "application/msgpack; charset=utf-8"),
@@ -98,22 +98,22 @@ struct BodyTextTests {
     ] as [([UInt8], String)])
   func forcedCharset(body: [UInt8], type: String) { #expect(text(body, type) == nil) }
 
-  @Test("a type that says nothing leaves a text one, in the charset that stands beside it")
+  @Test("text with an unrecognized media type is decoded with the charset parameter")
   func unusualType() {
     #expect(text(Self.latin, "application/csv; charset=iso-8859-1") == "café")
     #expect(text([0x41, 0, 0xe9, 0], "application/csv; charset=utf-16") == "Aé")
   }
 
-  @Test("bytes of which most are wrong are no text")
+  @Test("a body of mostly invalid bytes is not decoded as text")
   func mostlyWrong() {
     for type in ["text/html; charset=utf-8", nil] { #expect(text(Array(0x80...0xff), type) == nil) }
   }
 
-  @Test("what is wrong in its charset and right in UTF-8 is UTF-8")
+  @Test("a body that is invalid in its declared charset but valid UTF-8 is decoded as UTF-8")
   func wrongName() { #expect(text(Array("日本語の文".utf8), "text/html; charset=euc-jp") == "日本語の文") }
 
   @Test(
-    "JSON is read in each of its forms, and is UTF-8 before its Content-Type is believed",
+    "JSON is detected as UTF-8, UTF-16 or UTF-32, and valid UTF-8 overrides the charset in Content-Type",
     arguments: [
       ([0xef, 0xbb, 0xbf, 0x5b, 0x5d], nil, "[]"), ([0x5b, 0, 0x5d, 0], nil, "[]"), ([0, 0x5b, 0, 0x5d], nil, "[]"),
       ([0xff, 0xfe, 0x5b, 0, 0x5d, 0], nil, "[]"), ([0xff, 0xfe, 0, 0, 0x5b, 0, 0, 0, 0x5d, 0, 0, 0], nil, "[]"),
@@ -123,7 +123,7 @@ struct BodyTextTests {
     ] as [([UInt8], String?, String)])
   func json(body: [UInt8], type: String?, expected: String) { #expect(text(body, type, isJSON: true) == expected) }
 
-  @Test("a header's value is UTF-8, or else has a letter for each of its bytes")
+  @Test("a header value is decoded as UTF-8 if it is valid, and otherwise as one character per byte")
   func headers() {
     let bytes: [UInt8] = [0x61, 0xe9, 0x80, 0xc3, 0xa9, 0xef, 0xbf, 0xbd]
     let fields = [0..<3, 3..<5, 5..<8].map { HTTPHeaders.Field(name: 0..<1, value: $0) }

@@ -48,8 +48,8 @@ private final class PermitBench: @unchecked Sendable {
   }
 }
 
-@Suite("Permits of a worker's requests", .timeLimit(.minutes(2))) struct PermitTests {
-  @Test("a slot passes on with an outcome, in the order of the requests, and other hosts do not wait")
+@Suite("Rate limit permits for a worker's requests", .timeLimit(.minutes(2))) struct PermitTests {
+  @Test("reporting an outcome passes the slot to the next request in FIFO order, and other hosts do not wait")
   func order() async throws {
     try await PermitBench.run { bench in
       try bench.ask(1)
@@ -79,7 +79,7 @@ private final class PermitBench: @unchecked Sendable {
     }
   }
 
-  @Test("a permit under a rate limit expires, and asking again uses the rate again")
+  @Test("a permit under a rate limit expires, and requesting it again counts against the rate again")
   func expiry() async throws {
     try await PermitBench.run { bench in
       try bench.ask(1, limit: #"{"rate_per_s":0.001}"#)
@@ -102,7 +102,7 @@ private final class PermitBench: @unchecked Sendable {
   }
 
   @Test(
-    "a request that asks for a notice gets one if its host holds it, and none if its own limit does",
+    "a request that asks for a notice gets one if the host throttles it, but not if its own limit delays it",
     arguments: [
       (#"{"status":429,"headers":{"Retry-After":"600"}}"#, "retry_after"),
       (#"{"status":200,"headers":{"RateLimit-Remaining":"0","RateLimit-Reset":"600"}}"#, "quota"),
@@ -140,7 +140,7 @@ private final class PermitBench: @unchecked Sendable {
     }
   }
 
-  @Test("a request is within its own limit and the host limit of its task")
+  @Test("a request is subject to both its own limit and the host limit of its task")
   func limits() async throws {
     try await PermitBench.run { bench in
       let (host, own) = (TaskKey(host: "a.example"), TaskLimit(ratePerSecond: 9, concurrency: 2, isAuto: true))
@@ -153,7 +153,7 @@ private final class PermitBench: @unchecked Sendable {
     }
   }
 
-  @Test("a process that asks and never reads is ended")
+  @Test("a process that requests permits but never reads the replies is terminated")
   func unreadReplies() async throws {
     let program = """
       next(tasks())

@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test("idle processes end, except those of a local cluster's latest code", arguments: [false, true])
+  @Test("idle processes are stopped, except those that run a local cluster's latest code", arguments: [false, true])
   func idleProcesses(isLocal: Bool) async throws {
     try await withNode(types: try types(isLocal: isLocal, idleLifetime: .zero)) { node async throws in
       func process(of version: Int) async throws -> pid_t {
@@ -64,7 +64,7 @@ import Testing
     }
   }
 
-  @Test("it needs a secured node")
+  @Test("--python requires a secured node")
   func unsecured() {
     let error = #expect(throws: UsageError.self) { try NodeConfiguration.parse(["--python"]) }
     #expect(error?.text.contains("add --secure") == true)

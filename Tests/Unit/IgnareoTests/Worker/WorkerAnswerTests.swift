@@ -5,7 +5,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("A worker's answer") struct WorkerAnswerTests {
+@Suite("Parsing a worker's response") struct WorkerAnswerTests {
   private func read(_ line: String) -> WorkerAnswer {
     WorkerAnswer(Array(line.utf8)[...], now: Timestamp(milliseconds: 0))
   }
@@ -19,7 +19,7 @@ import Testing
   }
 
   @Test(
-    "the response in an error says when to retry, unless the worker has decided against it",
+    "the HTTP response in an error determines when to retry, unless the worker sets retryable to false",
     arguments: [
       (#""response":{"status":429,"headers":{"Retry-After":"15"}}"#, true, 15),
       (#""response":{"status":503,"headers":{"retry-after":"Thu, 01 Jan 1970 00:00:09 GMT"}}"#, true, 9),
@@ -33,7 +33,7 @@ import Testing
   }
 
   @Test(
-    "a value is taken as it stands; null counts as no error",
+    "a value is passed through verbatim, and a null error counts as no error",
     arguments: [
       (#"{"id":"7","value":[1, "ä"]}"#, #"[1, "ä"]"#), (#" {"value":null,"id":"7"} "#, "null"),
       (#"{"id":"7","value":1,"error":null}"#, "1"), (#"{"id":"7","value":false,"more":{}}"#, "false"),
@@ -48,7 +48,7 @@ import Testing
     #expect(found.value.text == value)
   }
 
-  @Test("add lists tasks, which may have once")
+  @Test("the add field lists child tasks, each with an optional once key")
   func additions() {
     let line = #"{"id":"7","value":1,"add":[{"task":"a","once":"x"},{"once":null,"args":2}]}"#
     guard case .answer(7, .success(let found)) = read(line) else {
@@ -59,7 +59,7 @@ import Testing
     #expect(found.children.map(\.once) == [OnceKey("x".utf8), nil])
   }
 
-  @Test("an invalid add fails its task", arguments: ["{}", "[1]", #"[{"once":1}]"#])
+  @Test("an invalid add field fails the task", arguments: ["{}", "[1]", #"[{"once":1}]"#])
   func invalidAdditions(_ add: String) {
     guard case .answer(7, .failure(let failure)) = read(#"{"id":"7","value":1,"add":\#(add)}"#) else {
       Issue.record("\(add) was accepted")
@@ -69,7 +69,7 @@ import Testing
   }
 
   @Test(
-    "what is no answer to a task is noise, and says why",
+    "a line that is not a response to a task is classified as noise, with a reason",
     arguments: [
       ("", "JSON"), ("hello", "JSON"), ("[1]", "id"), ("null", "id"), (#"{"value":1}"#, "id"),
       (#"{"id":7,"value":1}"#, "id"), (#"{"id":"x","value":1}"#, "id"), (#"{"id":"x","value":NaN}"#, "JSON"),
@@ -83,7 +83,7 @@ import Testing
   }
 
   @Test(
-    "an answer that is not quite JSON fails its task, which nobody else will answer; half a line is none yet",
+    "a response with invalid JSON fails its task, but a truncated line is only noise",
     arguments: [
       #"{"id":"7","value":NaN}"#, #"{"id":"7","value":"#, #"{"id":"7","value":1} {}"#,
       "{\"id\":\"7\",\"value\":\"\u{1}\"}",
@@ -97,7 +97,7 @@ import Testing
     }
   }
 
-  @Test("an error has its message, a code of the closed list, and says whether trying again makes sense")
+  @Test("an error has a message, a code from the fixed list, and a retryable flag")
   func errors() throws {
     let plain = try failure(#"{"id":"7","error":{"message":"no ink"}}"#)
     #expect(plain == TaskFailure(.internal, "no ink"))
@@ -111,7 +111,7 @@ import Testing
     }
   }
 
-  @Test("an error without a message is told as its whole text, one that is a string as that")
+  @Test("an error without a message is reported as its JSON text, and a string error as that string")
   func errorTexts() throws {
     #expect(try failure(#"{"id":"7","error":{"reason":1}}"#).message == #"{"reason":1}"#)
     #expect(try failure(#"{"id":"7","error":{"message":5}}"#).message == #"{"message":5}"#)
@@ -119,7 +119,7 @@ import Testing
     #expect(try failure(#"{"id":"7","error":[1]}"#).message == "[1]")
   }
 
-  @Test("what of an error means nothing is said behind its message")
+  @Test("invalid fields of an error are described after its message")
   func unknownParts() throws {
     let code = try failure(#"{"id":"7","error":{"message":"m","code":"quota"}}"#)
     #expect(code.code == .internal && code.message.hasPrefix("m (") && code.message.contains("\"quota\""))
@@ -129,7 +129,7 @@ import Testing
   }
 
   @Test(
-    "an answer with both a value and an error, or with neither, fails its task",
+    "a response with both a value and an error, or with neither, fails its task",
     arguments: [#"{"id":"7","value":1,"error":{"message":"m"}}"#, #"{"id":"7"}"#, #"{"id":"7","vlaue":1}"#])
   func ambiguous(_ line: String) throws {
     let failure = try failure(line)
@@ -137,7 +137,7 @@ import Testing
   }
 
   @Test(
-    "an answer that nests too deep still fails its own task, wherever its id stands",
+    "a response that is nested too deeply fails its own task, wherever the id field appears",
     arguments: [
       (#"{"id":"7","value":"#, "}"), (#"{"value":"#, #","id":"7"}"#), (#"{"\"id\":":"{id","value":"#, #","id":"7"}"#),
     ])

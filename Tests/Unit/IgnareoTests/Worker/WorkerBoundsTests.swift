@@ -3,9 +3,9 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("What a worker's process may use", .timeLimit(.minutes(2))) struct WorkerBoundsTests {
+@Suite("Resource limits of a worker process", .timeLimit(.minutes(2))) struct WorkerBoundsTests {
   @Test(
-    "one whose child takes too much memory, and one that computes for too long, are ended with the figure",
+    "a process that exceeds its memory limit (children included) or CPU limit is killed, and the error names the flag",
     arguments: [("memory", "--worker-memory"), ("time", "--worker-cpu")])
   func excess(kind: String, flag: String) async throws {
     let greedy = """
@@ -28,7 +28,7 @@ import Testing
     }
   }
 
-  @Test("it gets the variables and the open files that it may have, and never the node's own token")
+  @Test("a process gets only the allowed environment variables and the configured open file limit")
   func surroundings() async throws {
     let frank = """
       import resource

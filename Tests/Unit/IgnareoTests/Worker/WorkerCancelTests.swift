@@ -25,8 +25,8 @@ private let cancelling = """
       else: answer(line, value=os.getpid())
   """
 
-@Suite("Workers that take cancel messages", .timeLimit(.minutes(2))) struct WorkerCancelTests {
-  @Test("a timeout stops one task in a process that stays, and the result has its traceback and output")
+@Suite("Workers that support cancel messages", .timeLimit(.minutes(2))) struct WorkerCancelTests {
+  @Test("a timeout stops one task without ending its process, and the result has the traceback and output")
   func stopped() async throws {
     try await withWorker(cancelling, tasks: 3) { bench async throws in
       let pid = try await bench.run("{}").value
@@ -40,7 +40,7 @@ private let cancelling = """
   }
 
   @Test(
-    "a process that cannot stop a task is replaced, and ends after its other tasks", arguments: ["block", "ignore"])
+    "a process that cannot stop a task is replaced, and exits after its other tasks", arguments: ["block", "ignore"])
   func retired(how: String) async throws {
     try await withWorker(cancelling, tasks: 3, change: { $0.limits.cancelPatience = .milliseconds(20) }) {
       bench async throws in
@@ -57,7 +57,7 @@ private let cancelling = """
     }
   }
 
-  @Test("long diagnostics and output keep their ends")
+  @Test("long diagnostics and output are truncated to their last part")
   func bounds() throws {
     let lines = (0..<9_000).map { "line \($0)" }
     let error = JSONValue.object {

@@ -19,9 +19,9 @@ private let obedient = """
       answer(task, value=os.getpid())
   """
 
-@Suite("A worker's crash", .timeLimit(.minutes(2)))
+@Suite("Worker crashes", .timeLimit(.minutes(2)))
 struct WorkerCrashTests {
-  @Test("a crash fails only what the process held, and says how it ended and what it said last")
+  @Test("a crash fails only that process's tasks, and the error has the exit status and the last stderr output")
   func crash() async throws {
     try await withWorker(obedient, processes: 2) { bench async throws in
       let other = try bench.add(#"{"hang":true}"#)
@@ -39,7 +39,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("the time until the next start doubles, with jitter, until there is an answer")
+  @Test("consecutive crashes are counted for the restart backoff, and a response resets the count")
   func backoff() async throws {
     try await withWorker(obedient, change: { $0.limits.longestBackoff = .milliseconds(2) }) { bench async throws in
       for _ in 0..<2 { _ = try await bench.run(#"{"exit":1}"#) }
@@ -53,7 +53,7 @@ struct WorkerCrashTests {
   }
 
   @Test(
-    "tasks of a worker that never stays up fail at once with its last words and the way out",
+    "tasks of a crash-looping worker fail fast, with its last stderr output and a hint about the flag",
     arguments: [("exec no-such-program", "not found"), ("echo broken >&2; exit 3", "broken")])
   func hopeless(_ command: String, _ word: String) async throws {
     let slow: (inout WorkerSpecification) -> Void = { worker in
@@ -70,7 +70,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("with no descriptor left a process cannot be started; it is, when there are some again")
+  @Test("a process cannot start while file descriptors are exhausted, and starts once they are available again")
   func descriptorsUsedUp() async throws {
     try await withWorker(obedient) { bench async throws in
       #expect(try await bench.run("{}").value != nil)
@@ -92,7 +92,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("a process that answers its tasks is up again though it had never stayed up before")
+  @Test("a worker that crashed repeatedly at startup recovers once a process responds to tasks")
   func recovers() async throws {
     let program = """
       mark = sys.argv[0] + '.mark'
@@ -107,7 +107,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("a task that its process never read goes to the next one; what it had read fails")
+  @Test("after a crash, tasks that the process had read fail, and unread tasks go to the next process")
   func unread() async throws {
     let program = """
       sys.stdin = open(0, 'rb', buffering=0)
@@ -127,7 +127,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("a task that no process reads before it ends goes round a few times, not for ever")
+  @Test("a task that every process exits without reading is requeued a limited number of times")
   func neverRead() async throws {
     let program = """
       if os.environ['IGNAREO_WORKER_NUMBER'] == '1':
@@ -147,7 +147,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("one time-out costs the other tasks of its process, as retryable crashes")
+  @Test("stopping one task fails the other tasks of its process with a retryable crash error")
   func neighbours() async throws {
     let program = "for task in tasks(): say(f\"has {task['args']}\")"
     try await withWorker(program, tasks: 2) { bench async throws in
@@ -161,7 +161,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("what a process has started in a session of its own ends with it when its task is told to stop")
+  @Test("cancelling a task also kills a child process that runs in its own session")
   func strays() async throws {
     let program = """
       import subprocess
@@ -182,7 +182,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("a retry that the task allows is made by the next process")
+  @Test("a task that allows retries is retried by the next process after a crash")
   func retried() async throws {
     let program = """
       mark = sys.argv[0] + '.mark'
@@ -197,7 +197,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("a worker that closes its standard output, or its input, and lives on is ended", arguments: ["out", "in"])
+  @Test("a process that closes stdout or stdin but keeps running is terminated", arguments: ["out", "in"])
   func closesStream(_ stream: String) async throws {
     let program = "for task in tasks():\n    os.close(\(stream == "out" ? 1 : 0))\n    time.sleep(600)"
     try await withWorker(program, change: { $0.limits.exitPatience = .milliseconds(20) }) { bench async throws in
@@ -207,7 +207,7 @@ struct WorkerCrashTests {
     }
   }
 
-  @Test("an answer without a line break at a process' end is an answer")
+  @Test("a last response without a trailing newline is accepted when the process exits")
   func unfinishedLine() async throws {
     let program =
       "task = next(tasks())\nsys.stdout.write(json.dumps({'id': task['id'], 'value': 7}))\nsys.stdout.flush()"
@@ -217,7 +217,7 @@ struct WorkerCrashTests {
   }
 
   @Test(
-    "processes end by themselves at the end of their input, and what does not is ended",
+    "a process exits on its own when stdin closes, or else is terminated",
     arguments: [(0, Duration.seconds(60), "ended with status 0"), (600, .milliseconds(10), "was killed by signal 15")])
   func closing(_ lingering: Int, _ patience: Duration, _ how: String) async throws {
     let program = "for task in tasks(): answer(task, value=1)\ntime.sleep(\(lingering))"

@@ -5,7 +5,7 @@ import Testing
 @testable import Ignareo
 
 @Suite("--worker") struct WorkerFlagTests {
-  @Test("workers are read with their sizes, and whatever else is in a command stays in it")
+  @Test("workers are parsed with their process and task counts, and their commands are preserved verbatim")
   func sizes() throws {
     let workers = try NodeConfiguration.parse([
       "--worker", "a.b=python3 x.py --flag=1 'q q' | cat", "--worker=c=FOO=1 ./c", "--worker-processes", "c=3",
@@ -19,7 +19,7 @@ import Testing
     #expect(plain.timeout == .seconds(3600) && !plain.isRepeatable)
   }
 
-  @Test("the environment gives one a line")
+  @Test("the environment variables define one worker per line")
   func environment() throws {
     let variables = [
       "IGNAREO_WORKER": "a=one, two\nb=three", "IGNAREO_WORKER_PROCESSES": "a=5\nb=6", "IGNAREO_WORKER_TASKS": "b=7",
@@ -34,7 +34,7 @@ import Testing
   }
 
   @Test(
-    "what cannot be meant is one line that names flag and cause",
+    "an invalid value produces a one-line error that names the flag and the cause",
     arguments: [
       (["--worker", "a"], "--worker", "NAME=COMMAND"), (["--worker", "=x"], "--worker", "NAME=COMMAND"),
       (["--worker", "a="], "--worker", "command"), (["--worker", "a=  "], "--worker", "command"),
@@ -62,7 +62,7 @@ import Testing
     #expect(error?.text.contains("at most \(Limits.mostWorkers)") == true)
   }
 
-  @Test("a name that the program's own types have is refused")
+  @Test("a worker name that collides with one of the program's task types is rejected")
   func ownType() {
     var types = TaskTypes.builtIn
     types.register("order", repeatable: false, summary: "orders") { (_: Int, _) in 1 }

@@ -22,7 +22,7 @@ struct WorkerNodeTests {
     return types
   }
 
-  @Test("a worker is a task type like every other, and the node's status counts its processes")
+  @Test("a worker is listed like any other task type, and the node's status counts its processes")
   func listed() async throws {
     try await withNode(loops: 2, types: types("cat", processes: 3)) { node async throws in
       let listed = try await node.ask("GET", "/task-types").json["task_types"]?.elements ?? []
@@ -42,7 +42,7 @@ struct WorkerNodeTests {
     }
   }
 
-  @Test("a draining node lets its worker's tasks end, and its processes after them")
+  @Test("a draining node lets its worker's tasks finish before it stops the processes")
   func drain() async throws {
     let program = """
       import json, os, sys, time
@@ -71,7 +71,7 @@ struct WorkerNodeTests {
     }
   }
 
-  @Test("a node that closes ends what its worker still has, and tells who waits")
+  @Test("a node that shuts down cancels its worker's remaining tasks and responds to waiting clients")
   func close() async throws {
     try await withNode(types: types("sleep 600 | sleep 600", processes: 1)) { node async throws in
       let waiting = node.loop.spawn { try await node.ask("POST", "/tasks?wait=60", #"[{"task":"w"},{"task":"w"}]"#) }
@@ -84,7 +84,7 @@ struct WorkerNodeTests {
     }
   }
 
-  @Test("the example in Python fetches with blocking code, and tells its errors as a task does")
+  @Test("the Python example worker fetches with blocking code and reports standard task errors")
   func fetch() async throws {
     try await withNode(types: types("python3 '\(example)'")) { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -115,7 +115,7 @@ struct WorkerNodeTests {
     }
   }
 
-  @Test("a worker's type without a node says so")
+  @Test("a worker's task is rejected in a task pool that does not belong to a node")
   func withoutNode() async throws {
     try await withPool(types: types("cat")) { pool async throws in
       let failure = try await pool.run(#"{"task":"w"}"#).failure

@@ -5,9 +5,9 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("What a worker writes", .timeLimit(.minutes(2)))
+@Suite("Worker output", .timeLimit(.minutes(2)))
 struct WorkerOutputTests {
-  @Test("each line of standard error is an event with the worker's name, number and pid; a long one is cut")
+  @Test("each stderr line is logged with the worker's name, number and pid, and a long line is truncated")
   func errors() async throws {
     let program = """
       say('zwölf')
@@ -27,7 +27,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("of a flood of lines some are logged, and of the others how many there were")
+  @Test("a flood of stderr lines is rate limited, and the number of dropped lines is logged")
   func flood() async throws {
     let program = """
       for number in range(5000): say(f'line {number}')
@@ -44,7 +44,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("an answer of megabytes counts, though its process ends behind it, and takes nothing from the next task")
+  @Test("a large response is accepted even if the process then exits, and the next task is unaffected")
   func longAnswer() async throws {
     let program = """
       for task in tasks():
@@ -59,7 +59,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("an answer that has come counts, though its task is told to stop while it is read")
+  @Test("a response that has arrived is accepted even if its task is cancelled while it is being parsed")
   func stoppedWhileRead() async throws {
     let program = """
       for task in tasks(): answer(task, value='x' * 1000000)
@@ -78,7 +78,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("a process that is to end once its long answer is read gets no further call")
+  @Test("a process that will be terminated once its large response is parsed receives no further tasks")
   func noCallBeforeEnd() async throws {
     let program = """
       for task in tasks():
@@ -103,7 +103,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("output that is no answer is logged with the way out, and harms nobody")
+  @Test("stdout lines that are not valid responses are logged with a hint and fail no task")
   func noise() async throws {
     let program = """
       print('starting')
@@ -125,7 +125,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("a process that writes far too much that is no answer is ended", arguments: ["exec yes", "yes >&2 & exec yes"])
+  @Test("a process that floods stdout with invalid lines is terminated", arguments: ["exec yes", "yes >&2 & exec yes"])
   func noiseFlood(_ command: String) async throws {
     try await withWorker(command: command) { bench async throws in
       let failure = try #require(try await bench.run("{}").failure)
@@ -134,7 +134,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("a line beyond the limit ends its process; one within it is taken in whatever pieces it comes")
+  @Test("a line over the size limit terminates its process, and a long line within the limit is accepted")
   func longLines() async throws {
     let program = """
       for task in tasks(): answer(task, value='x' * task['args'])
@@ -147,7 +147,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("a value that is too deep fails its task alone", arguments: [Limits.valueDepth + 1, 5_000])
+  @Test("a value that is nested too deeply fails only its own task", arguments: [Limits.valueDepth + 1, 5_000])
   func deepValue(_ depth: Int) async throws {
     let program = """
       for task in tasks():
@@ -162,7 +162,7 @@ struct WorkerOutputTests {
     }
   }
 
-  @Test("a value that is too large for a task is not yet a line that is too long for its process")
+  @Test("the line limit of a worker process is larger than a response with a value of the maximum size")
   func largeValue() {
     let envelope = JSONValue.object {
       $0.member("id", "\(Int.max)")

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("The parts of a worker's pool") struct WorkerPartTests {
+@Suite("Components of a worker pool") struct WorkerPartTests {
   private func cut(_ text: String, limit: Int, pieces size: Int) -> [String] {
     let bytes = Array(text.utf8)
     var lines = CutLines(limit: limit)
@@ -16,14 +16,14 @@ import Testing
     return found
   }
 
-  @Test("lines are cut alike in whatever pieces they come", arguments: [1, 2, 3, 100])
+  @Test("lines are split and truncated the same way for any chunk size", arguments: [1, 2, 3, 100])
   func cutLines(_ size: Int) {
     #expect(cut("a\n\nbc\r\ndef", limit: 100, pieces: size) == ["a", "bc", "def"])
     #expect(cut("12345\n123456\n1234567890", limit: 5, pieces: size) == ["12345", "12345…", "12345…"])
     #expect(cut("", limit: 5, pieces: size) == [])
   }
 
-  @Test("so many lines a second are allowed, the others are counted, and the sum is due when the second is over")
+  @Test("lines over the per-second limit are dropped and counted, and the count is due when the second ends")
   func allowance() {
     var allowance = LineAllowance(linesASecond: 2)
     let start = Instant.zero + .seconds(10)
@@ -35,7 +35,7 @@ import Testing
     #expect(allowance.take(at: start + .seconds(1)) == .line)
   }
 
-  @Test("the pause doubles up to its bound, at random below that, and an answer makes it short again")
+  @Test("the restart backoff doubles up to its maximum, with jitter, and a response resets it")
   func backoff() {
     var limits = WorkerLimits()
     (limits.firstBackoff, limits.longestBackoff) = (.milliseconds(100), .seconds(30))
@@ -56,7 +56,7 @@ import Testing
     }
   }
 
-  @Test("a queue gives its calls in order, those that came back first, and forgets those that left")
+  @Test("the queue returns requeued calls first, then the others in order, and skips removed calls")
   func queue() {
     var queue = WorkerQueue()
     let calls = (0..<5).map { _ in WorkerCall(.null) }
@@ -71,7 +71,7 @@ import Testing
     #expect(queue.popFirst() === calls[1])
   }
 
-  @Test("what a process held is told apart by whether it had read its line to the end")
+  @Test("the calls of a process are split into read and unread by whether it read their entire line")
   func held() {
     var held = HeldCalls()
     let calls = (0..<4).map { _ in WorkerCall(.null) }

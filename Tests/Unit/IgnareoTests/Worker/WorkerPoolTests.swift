@@ -23,9 +23,9 @@ private let obedient = """
       else: answer(task, value=os.getpid())
   """
 
-@Suite("A worker's pool", .timeLimit(.minutes(2)))
+@Suite("A worker's process pool", .timeLimit(.minutes(2)))
 struct WorkerPoolTests {
-  @Test("a value goes there and back as it is, and so does every member of an answer's error")
+  @Test("values round-trip unchanged, and every field of a worker's error is preserved")
   func values() async throws {
     try await withWorker(echo) { bench async throws in
       for text in [#"{"a":[1,2.5,"ä😀\u0000"],"b":null}"#, "null", "[]", "\"\"", "0"] {
@@ -40,7 +40,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("ten thousand small tasks go through two processes, each to its own answer", arguments: [1, 50])
+  @Test("ten thousand small tasks on two processes each get their own response", arguments: [1, 50])
   func many(_ tasks: Int) async throws {
     try await withWorker(echo, processes: 2, tasks: tasks, loops: 2) { bench async throws in
       let records = try (0..<10_000).map { try bench.add("\($0)") }
@@ -55,7 +55,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a hand-back that arrives after a process got the task, but before the task's loop knows, stops nothing")
+  @Test("a hand-back is ignored if a process already has the task but the task's event loop does not know yet")
   func lateHandBack() async throws {
     try await withWorker(echo) { bench async throws in
       try await bench.event("worker_started")
@@ -89,7 +89,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a process with several tasks may answer in any order")
+  @Test("a process with several tasks may respond in any order")
   func anyOrder() async throws {
     let reversing = """
       held = []
@@ -105,7 +105,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("never more tasks are out than all processes may hold, and they go to the process that has the fewest")
+  @Test("tasks go to the least loaded process, and no process gets more than its task limit")
   func size() async throws {
     let hanging = "for task in tasks(): say(f\"{os.environ['IGNAREO_WORKER_NUMBER']} has {task['args']}\")"
     try await withWorker(hanging, processes: 3, tasks: 2) { bench async throws in
@@ -122,7 +122,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a process that does not read its input gets no more than a bounded queue of it, and the others get the rest")
+  @Test("a process that does not read stdin gets a bounded backlog, and other processes get the remaining tasks")
   func backPressure() async throws {
     let program = """
       if os.environ['IGNAREO_WORKER_NUMBER'] == '1':
@@ -146,7 +146,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a time-out ends the process that has the task, and that one only, and another takes its place at once")
+  @Test("a timeout terminates only the process that has the task, and a replacement starts immediately")
   func timeout() async throws {
     try await withWorker(obedient, processes: 2) { bench async throws in
       let before = try await bench.run("{}").value?.int
@@ -165,7 +165,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("what a worker did before its last step could not connect only the worker knows")
+  @Test("a worker's connect error may have had an effect, unless the worker sets effect to false")
   func effect() async throws {
     try await withWorker(obedient) { bench async throws in
       for (said, mayHaveTakenEffect) in [("", true), (#","effect":true"#, true), (#","effect":false"#, false)] {
@@ -175,7 +175,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a task that its process never read surely had no effect when its time is over")
+  @Test("a task that times out before its process reads it is reported as having had no effect")
   func timeoutUnread() async throws {
     try await withWorker("time.sleep(600)") { bench async throws in
       let failure = try #require(try await bench.run("{}", #","timeout_s":0.05"#).failure)
@@ -184,7 +184,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a task that its process has read may have had an effect when its time is over")
+  @Test("a task that times out after its process has read it may have had an effect")
   func timeoutRead() async throws {
     try await withWorker(obedient) { bench async throws in
       #expect(try await bench.run("{}").value != nil)
@@ -195,7 +195,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a process that ignores SIGTERM is killed, its children with it")
+  @Test("a process that ignores SIGTERM is killed together with its children")
   func stubborn() async throws {
     let program = """
       signal.signal(signal.SIGTERM, signal.SIG_IGN)
@@ -217,7 +217,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("what a process answers while it is being ended counts")
+  @Test("a response that a process sends while it is being terminated is accepted")
   func lastAnswer() async throws {
     let program = """
       def ending(*_):
@@ -236,7 +236,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a task that waits for a process has not begun: its time does not count, and its end ends no process")
+  @Test("a task that waits for a process does not time out, and cancelling it terminates no process")
   func waitInQueue() async throws {
     try await withWorker(obedient) { bench async throws in
       let first = try bench.add(#"{"hang":true}"#)
@@ -254,7 +254,7 @@ struct WorkerPoolTests {
   }
 
   @Test(
-    "a pipeline, a list and an assignment are the shell's, a plain command is a process without one",
+    "pipelines, lists and assignments run under a shell, and a plain command runs without one",
     arguments: [
       ("cat | %", true), ("cd / && %", true), ("NOISE=1 %", true), ("%;", true), ("%", false), ("exec % 2>&1", false),
       ("% 'a|b' $HOME", true), ("% 'a b' $HOME", false),
@@ -271,7 +271,7 @@ struct WorkerPoolTests {
     }
   }
 
-  @Test("a worker's processes know whose they are")
+  @Test("each process gets its worker's name and its own number in environment variables")
   func environment() async throws {
     let program = "for task in tasks(): answer(task, value=[os.environ['IGNAREO_WORKER' + s] for s in ['', '_NUMBER']])"
     try await withWorker(program, processes: 2) { bench async throws in
