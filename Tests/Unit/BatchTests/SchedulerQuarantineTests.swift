@@ -3,8 +3,10 @@ import Clockwork
 import Messages
 import Testing
 
+/// Tests how the scheduler isolates tasks that crash their nodes. A task becomes a suspect when nodes are lost while
+/// running it. A trial runs a suspect in a shard of its own.
 @Suite struct SchedulerQuarantineTests {
-  /// Nodes that die as soon as they hold one of these tasks, and come back.
+  /// A cluster whose nodes crash and restart whenever they run one of the tasks in `killers`.
   private struct Killing {
     var driver = Driver()
     let killers: Set<Int>
@@ -17,7 +19,8 @@ import Testing
       for name in nodes { driver.node(name, capacity: capacity) }
     }
 
-    /// Runs all to the end: a shard with a killer takes its node down, the others are done, before or after that.
+    /// Runs until all tasks have ended. A shard that contains one of `killers` crashes its node, and other shards
+    /// complete. `killsFirst` selects which of the two happens first.
     mutating func run(killsFirst: Bool = true) {
       var steps = 0
       while steps < 20_000 {
@@ -52,7 +55,7 @@ import Testing
     for name in ["a", "b"] {
       before.node(name)
       let shard = try #require(before.open.first)
-      // The last one ended: it is not to be suspected again.
+      // One task finishes before the second crash, so that crash does not count against it.
       if name == "b" {
         before.take(
           .attempts(shard.id, [AttemptResult(index: Int(shard.entries[0].index), outcome: .ok([]))]))
@@ -157,7 +160,7 @@ import Testing
     #expect(driver.scheduler.progress(of: id)?.waitingFor == .capacity)
     let other = driver.batch(of: 20)
     #expect(driver.scheduler.progress(of: other)?.counts.running == 20)
-    // A trial that its node refuses, and one that fails and is made again, are still trials.
+    // The suspects must still finish after a node refuses one of their trials.
     let trial = driver.open[0]
     driver.end(trial, .refused(retryAfter: .milliseconds(10)))
     driver.drain()
@@ -212,7 +215,7 @@ import Testing
       for shard in shards { driver.end(shard, .died) }
       while driver.open.count < 2, driver.wake() {}
     }
-    // Two losses each: nobody is rejected, and both are tried.
+    // Each task has seen only two crashes, so neither is rejected and the trials begin.
     #expect(driver.status(first, 0) == nil && driver.status(second, 0) == nil && !driver.open.isEmpty)
   }
 
@@ -273,7 +276,7 @@ import Testing
 }
 
 extension Driver {
-  /// All of them stop answering, are given up, and come back.
+  /// Makes all of `nodes` become suspect, leave the cluster, and rejoin.
   fileprivate mutating func fail(nodes: [String], capacity: Int) {
     for name in nodes { node(name, .suspect, capacity: capacity) }
     for name in nodes { take(.nodeGone(name: name)) }

@@ -3,7 +3,7 @@ import Clockwork
 import Testing
 
 @Suite struct SchedulerShareTests {
-  /// How many tasks of a batch each node ends, if all are equally fast.
+  /// Runs a batch on equally fast nodes, and returns the number of tasks that each node finished.
   private func ended(by capacities: [Int], tasks: Int) -> [String: Int] {
     var driver = Driver()
     driver.recounts = false

@@ -65,7 +65,8 @@ import Testing
     driver.recounts = false
     driver.node("a", capacity: 10_000)
     _ = driver.batch(of: 100_000)
-    // 2,000 tasks a second: ends of 20 tasks each 10 ms, which have run since they were sent.
+    // Simulates 2,000 tasks per second by finishing 20 tasks every 10 ms. The long duration means that each task has
+    // been running since it was sent.
     for _ in 0..<200 {
       driver.now += .milliseconds(10)
       guard let shard = driver.open.first(where: { !$0.entries.isEmpty }) else { break }
@@ -190,6 +191,6 @@ import Testing
 }
 
 extension Shard {
-  /// The shard as a node holds it after some of it has ended.
+  /// Returns a copy of the shard that has only `entries`, as if its other tasks had finished.
   func keeping(_ entries: [Entry]) -> Shard { Shard(id: id, node: node, batch: batch, entries: entries) }
 }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Batch
 
-/// `delay_s`, `deadline_s`, and what asks to be left alone for a while.
+/// Tests `delay_s`, `deadline_s`, and pauses that a server requests with `Retry-After`.
 @Suite struct SchedulerTimesTests {
   private static let echo = NodeConstraint(type: "echo")
 
@@ -47,7 +47,7 @@ import Testing
       #expect(driver.withdrawn.values.flatMap(\.self).sorted() == [1, 2])
       #expect((driver.ended[id] != nil) == repeatable)
       for (shard, indexes) in driver.withdrawn where !repeatable {
-        // What its node says counts: one of them had begun.
+        // The node's response decides the status. Only task 1 had started.
         driver.take(
           .attempts(shard, indexes.map { AttemptResult(index: $0, outcome: .cancelled(mayHaveActed: $0 == 1)) }))
       }

@@ -3,14 +3,13 @@ import Clockwork
 import Messages
 import Testing
 
-/// A node in virtual time that begins its tasks in their order, so many at once, each after some of its one processor's
-/// time.
+/// A simulated node with one CPU. It starts tasks in order, and each task first uses the CPU and then waits for I/O.
 private struct VirtualNode {
-  /// Between a task's send and its arrival, and between its end and the coordinator's hearing of it.
+  /// The one-way network latency between the coordinator and the node.
   var way: Duration = .microseconds(500)
-  /// Processor time that each takes.
+  /// The CPU time of each task.
   var work: Duration
-  /// Time that it only waits for others.
+  /// The time that each task waits for I/O without using the CPU.
   var pause: Duration = .zero
   private var freeAt = Instant.zero
 
@@ -18,7 +17,7 @@ private struct VirtualNode {
     (self.work, self.pause, self.way) = (work, pause, way)
   }
 
-  /// When what is sent now is heard to have ended, and what the node says of it.
+  /// Runs a task that was sent at `sentAt`. Returns its result and the time at which the coordinator receives it.
   mutating func run(_ index: Int, sentAt: Instant) -> (heardAt: Instant, AttemptResult) {
     let arrives = sentAt + way
     let begins = max(freeAt, arrives)
@@ -30,7 +29,7 @@ private struct VirtualNode {
   }
 }
 
-/// Runs batches against such nodes.
+/// Runs batches on `VirtualNode`s in virtual time.
 private struct Bench {
   private struct Coming {
     let at: Instant
@@ -40,9 +39,9 @@ private struct Bench {
 
   var driver = Driver()
   var nodes: [String: VirtualNode] = [:]
-  /// By node, what will be heard, in its order.
+  /// The results that the coordinator has not received yet, by node and in order of arrival.
   private var coming: [String: ArraySlice<Coming>] = [:]
-  /// Of the shards that were sent, the tasks without an end.
+  /// The number of unfinished tasks in each shard that was sent.
   private var left: [ShardID: Int] = [:]
   /// When each shard's start report arrives: once its last task has begun.
   private var reports: [(at: Instant, shard: ShardID)] = []
@@ -57,7 +56,7 @@ private struct Bench {
     }
   }
 
-  /// Tasks that a node has, and whose end has not been heard.
+  /// Returns the number of tasks sent to `node` whose results have not arrived yet.
   func out(_ node: String) -> Int { coming[node]!.count }
 
   mutating func batch(of count: Int) -> UUIDv7 {
@@ -79,7 +78,7 @@ private struct Bench {
     }
   }
 
-  /// Goes on to that moment. What comes within a millisecond is heard together.
+  /// Advances virtual time to `end`. Results that arrive within one millisecond are delivered together.
   mutating func run(until end: Instant) {
     while driver.now < end {
       let first = (coming.values.compactMap { $0.first?.at } + reports.map(\.at)).min().map { $0 + .milliseconds(1) }
@@ -109,6 +108,7 @@ private struct Bench {
   }
 }
 
+/// Tests the window, which is the adaptive limit on the number of tasks in flight to one node.
 @Suite struct SchedulerWindowTests {
   @Test("tasks that a node holds do not shrink its window; a late acknowledgement does", arguments: [true, false])
   func held(isHeld: Bool) throws {
@@ -176,7 +176,7 @@ private struct Bench {
 
   @Test("a node behind a long way gets what fills the way")
   func longWay() {
-    // 20,000 a second, 100 ms there and 100 ms back: 4,000 must be under way.
+    // At 20,000 tasks per second and a 200 ms round trip, 4,000 tasks must be in flight.
     var bench = Bench(["a": VirtualNode(work: .microseconds(50), way: .milliseconds(100))])
     _ = bench.batch(of: 400_000)
     bench.run(until: .zero + .seconds(6))

@@ -3,13 +3,14 @@ import Testing
 
 @testable import Batch
 
-/// What a coordinator that is started again makes of what nodes hold.
+/// Tests how a restarted coordinator adopts the shards that nodes still hold.
 @Suite struct TakeoverTests {
   private typealias Logs = BatchRecoveryTests
-  /// Later ones have greater names.
+  /// Shard IDs in the order of their creation, which is also their sort order.
   private static let shards = (1...3).map { UUIDv7("0197a000-0000-7000-8000-00000000001\($0)")! }
 
-  /// Six tasks, of which the odd ones may not run twice; those were sent with the second shard.
+  /// Recovers a batch of six tasks, of which the odd ones are non-repeatable. The journal records that `indexes` were
+  /// sent in the second shard.
   private static func recovery(sent indexes: [UInt32]) -> BatchRecovery {
     let logs = Logs.logs(total: 6, results: [], also: [.sent(shard: shards[1], node: "b", indexes: indexes)])
     return Logs.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })

@@ -7,7 +7,7 @@ import Testing
 @Suite("Cancelling single tasks") struct TaskCancellationTests {
   private var driver = Driver()
 
-  /// Three tasks of a worker, which its node has got.
+  /// Sends a batch of three worker tasks to a node in one shard.
   private mutating func sendThree(attempts: Int = 1) throws -> (UUIDv7, Shard) {
     driver.gatedNode("n", workers: ["w": 10])
     let batch = driver.batch(of: 3, type: "w", attempts: attempts)

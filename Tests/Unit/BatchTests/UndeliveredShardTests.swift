@@ -5,7 +5,9 @@ import Testing
 
 @testable import Batch
 
-/// A non-repeatable task that an earlier coordinator journaled as sent runs only if its node proves that it never came.
+/// A non-repeatable task that an earlier coordinator journaled as sent runs only if its node proves that the shard
+/// never arrived. The intent (the `sent` record) names the node process's shard history, and the proof is a 404 that
+/// names the same history. A doubt records that another coordinator may have run the batch's tasks.
 @Suite struct UndeliveredShardTests {
   private typealias Logs = BatchRecoveryTests
   private static let history: UInt64 = 7
@@ -26,7 +28,7 @@ import Testing
     return change
   }
 
-  /// Only task 1 has no result. Node `b` has listed its shards.
+  /// Restarts a coordinator with a batch in which only task 1 has no result, and has node `b` list its shards.
   private static func restart(
     _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [RetainedShard] = [],
     history: UInt64 = history

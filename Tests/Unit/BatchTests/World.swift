@@ -3,8 +3,9 @@ import Clockwork
 import Messages
 import Testing
 
-/// A cluster in virtual time that goes wrong in every way it may: nodes crash, slow down, drain and come back, refuse
-/// shards, break exchanges, lose, double and delay results. It checks the scheduler after every event.
+/// A simulated cluster in virtual time that injects random failures. Nodes crash, slow down, drain, rejoin and refuse
+/// shards. Connections break, and results are lost, duplicated or delayed. The scheduler's invariants are checked after
+/// every event.
 struct World {
   enum Event {
     case input(Scheduler.Input)
@@ -16,7 +17,7 @@ struct World {
   struct Node {
     var report: NodeReport
     var lives = true
-    /// Slower nodes take so many times as long.
+    /// The factor by which this node's tasks take longer.
     var slowness = 1
   }
 
@@ -24,12 +25,13 @@ struct World {
   var random: SplitMix64
   var now = Instant.zero
   var faults = true
-  /// Whether some tasks take a hundred times as long as the others, in one world of six: it takes many more events.
+  /// Whether some tasks take a hundred times as long as the others. Only one seed in six does this, because it needs
+  /// many more events.
   private let hasStragglers: Bool
-  /// Whether every third batch is submitted open, in one world of ten: open ones live long, and all is recounted after
-  /// each event.
+  /// Whether every third batch is submitted as open. Only one seed in ten does this, because open batches live long and
+  /// all tasks are recounted after each event.
   private let opensBatches: Bool
-  /// Those that more tasks may come to.
+  /// The batches that still accept tasks.
   private var open: Set<UUIDv7> = []
   private var events: [(at: Instant, event: Event)] = []
   private var nodes: [String: Node] = [:]
@@ -38,10 +40,11 @@ struct World {
   private(set) var sizes: [UUIDv7: Int] = [:]
   private(set) var ended: Set<UUIDv7> = []
   private var repeatable: [UUIDv7: [Bool]] = [:]
-  /// Tasks that must not repeat and have begun on a node.
+  /// The non-repeatable tasks that have started on a node.
   private var acted: Set<String> = []
+  /// The invariant violations found so far.
   private(set) var complaints: [String] = []
-  /// Copies of stragglers that were sent.
+  /// The number of duplicate attempts that were sent for stragglers.
   private(set) var hedged = 0
 
   init(seed: UInt64) {
@@ -76,7 +79,7 @@ struct World {
     take(.batchAdded(id, table))
   }
 
-  /// More tasks for a batch that is open.
+  /// Adds tasks to a random open batch.
   mutating func addTasks() {
     guard let id = open.sorted().randomElement(using: &random) else { return }
     let size = Int.random(in: 0...10, using: &random)
@@ -157,7 +160,7 @@ struct World {
     }
   }
 
-  /// Ends all faults: every node is open and has every type.
+  /// Stops injecting failures, closes all open batches, and adds two healthy nodes that have every task type.
   mutating func heal() {
     faults = false
     while !open.isEmpty { closeOne() }
@@ -167,14 +170,14 @@ struct World {
   private mutating func crash(_ name: String) {
     guard nodes[name]?.lives == true else { return }
     nodes[name]!.lives = false
-    // Some exchanges break at once, the others when gossip has noticed.
+    // Some connections break at once. The others end when gossip detects the crash.
     for shard in shards.values.filter({ $0.node == name }).sorted(by: { $0.id.slot < $1.id.slot }) {
       if Bool.random(using: &random) { later(soon(2_000), .input(.shardEnded(shard.id, .broken))) }
     }
     later(.milliseconds(5), .input(.nodeGone(name: name)))
     let again = Int.random(in: 1...20_000, using: &random)
     later(.milliseconds(6) + .microseconds(again), .input(.node(nodes[name]!.report)))
-    // What comes back is a new process: it holds nothing.
+    // The node returns as a new process, which holds no shards.
     nodes[name]!.lives = true
   }
 }

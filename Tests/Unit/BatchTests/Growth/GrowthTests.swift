@@ -5,7 +5,7 @@ import Testing
 
 @testable import Batch
 
-/// Tasks that results add, in the journal machine.
+/// Tests how the journal machine stores child tasks, which are tasks that a result adds to its batch.
 @Suite struct GrowthTests {
   private let bench = JournalBench()
   private let batch = JournalBench.id(1)
@@ -22,7 +22,7 @@ import Testing
     ChildTask(.parentPatch(.object { $0.member("args", name) }), once: once ? OnceKey(name.utf8) : nil, quota: quota)
   }
 
-  /// The first character of the name is the site.
+  /// Returns a child task that is subject to a per-site quota. The first character of `name` is the site.
   private static func page(_ name: String, limit: Int, replacing other: String? = nil) -> ChildTask {
     let quota = SiteQuota(site: OnceKey(name.utf8.prefix(1)), limit: limit, replaced: other.map { OnceKey($0.utf8) })
     return ChildTask(child(name).source, once: OnceKey(name.utf8), siteQuota: quota)
@@ -48,7 +48,7 @@ import Testing
 
   private func names(_ bench: JournalBench) -> [String] { JournalBench.names(in: bench.durable(batch, .tasks)) }
 
-  /// A coordinator that starts on what is durable now.
+  /// Simulates a coordinator restart from the bytes that are durable at this point.
   private func restart() -> JournalBench {
     restart(tasks: bench.durable(batch, .tasks), results: bench.durable(batch, .results))
   }
@@ -119,7 +119,7 @@ import Testing
     settle(third)
     #expect(names(third) == ["a", "b", "c"])
 
-    // The numbers have no gap, and no result is expanded a second time.
+    // The sequence numbers have no gap, and no result's children are added a second time.
     let recovery = third.recover(batch)
     #expect(recovery.seqs == [2, 1, 0] && recovery.growth.pending.isEmpty && recovery.growth.outdated == nil)
   }
@@ -270,7 +270,7 @@ import Testing
       if case .task(_, _, _, _, .failure(.tooLarge, _)?) = $0 { true } else { false }
     }
     #expect(offer.cursor?.seq == 1 && offer.count == 140 && refused == 5)
-    // A record that cannot be read becomes an error, not silence.
+    // A record that cannot be read produces an error instead of being skipped.
     #expect(expansion.offer(of: [], resolver: { _ in resolve }).count == 2)
   }
 }

@@ -5,7 +5,8 @@ import Testing
 
 @testable import Batch
 
-/// A `JournalMachine` over a store in memory whose commits, truncations and other responses complete when a test says.
+/// Runs a `JournalMachine` on in-memory storage. The test decides when each commit, truncation and other asynchronous
+/// operation completes.
 final class JournalBench {
   struct Log {
     var bytes: [UInt8] = []
@@ -16,16 +17,16 @@ final class JournalBench {
 
   private(set) var machine: JournalMachine
   private(set) var logs: [LogID: Log] = [:]
-  /// What the machine has asked for and waits for, oldest first.
+  /// The commits that the machine has requested and that have not completed, oldest first.
   var commits: [(commit: JournalMachine.Commit, end: Int)] = []
   var responses: [JournalMachine.Input] = []
-  /// Truncations and drops. Until they are done, a later coordinator may find what they remove.
+  /// Pending truncations and drops. Until they complete, a later coordinator may still find the removed bytes.
   private var erasures: [(erasure: JournalMachine.Erasure, stale: [LogID: Log])] = []
-  /// The visible effects, for comparison.
+  /// Descriptions of the externally visible effects, which tests compare.
   private var events: [String] = []
   private var lastRequest = 0
   private(set) var acknowledged: [JournalMachine.Request: JournalMachine.Refusal?] = [:]
-  /// Sees each effect after the store has.
+  /// Called with each effect after it has been applied to the in-memory storage.
   var observer: (JournalMachine.Effect) -> Void = { _ in }
 
   init(_ limits: JournalMachine.Limits = JournalMachine.Limits(), logs: [LogID: [UInt8]] = [:]) {
@@ -82,14 +83,14 @@ final class JournalBench {
     }
   }
 
-  /// Completes one commit. That says nothing of other logs.
+  /// Completes one commit, which makes only its own log durable.
   func complete(at position: Int) {
     let (commit, end) = commits.remove(at: position)
     if let log = logs[commit.log] { logs[commit.log]?.durable = max(log.durable, min(end, log.bytes.count)) }
     feed(.committed(commit))
   }
 
-  /// Completes the commits so far of logs of this kind.
+  /// Completes all pending commits of logs of this kind.
   func commit(_ kind: LogID.Kind) {
     for _ in 0..<commits.count(where: { $0.commit.log.kind == kind }) {
       if let position = commits.firstIndex(where: { $0.commit.log.kind == kind }) { complete(at: position) }
@@ -100,7 +101,7 @@ final class JournalBench {
     for (erasure, _) in exchange(&erasures, with: []) { feed(.erased(erasure)) }
   }
 
-  /// Does the work that the machine has asked for, and what follows from it.
+  /// Feeds the pending responses to the machine, including any that they cause in turn.
   func respond() {
     while !responses.isEmpty { feed(responses.removeFirst()) }
   }
@@ -118,7 +119,7 @@ final class JournalBench {
       erasures.append((erasure, logs.filter { $0.key == id }))
       logs[id]?.bytes.removeLast(bytes)
       if let log = logs[id] { logs[id]?.durable = min(log.durable, log.bytes.count) }
-      // As with files, the commits of what is removed complete without making anything durable.
+      // As with files, pending commits of removed bytes complete without making anything durable.
       for position in commits.indices where commits[position].commit.log == id { commits[position].end = 0 }
     case .drop(let id, let erasure):
       erasures.append((erasure, logs.filter { $0.key.owner == id }))
@@ -200,7 +201,7 @@ final class JournalBench {
     return recovery
   }
 
-  /// What a coordinator finds if the power goes now.
+  /// Returns the state that a coordinator would recover after a power failure at this point.
   func recover(_ batch: UUIDv7) -> BatchRecovery {
     Self.recover(tasks: durable(batch, .tasks), results: durable(batch, .results))
   }

@@ -4,6 +4,8 @@ import Testing
 
 @testable import Batch
 
+/// An offer is a request to add tasks to a batch or items to a pool (a named collection of input values). An intent
+/// records that a shard is about to be sent. A barrier is acknowledged once all earlier results are durable.
 @Suite("the journal machine") struct JournalMachineTests {
   private let bench: JournalBench
   private let batch = JournalBench.id(1)
@@ -82,7 +84,7 @@ import Testing
     #expect(bench.takeEvents().isEmpty && bench.machine.intakeState(of: batch) == .open)
     bench.erase()
     #expect(bench.takeEvents() == Array(repeating: "refuse storeFailed", count: 4))
-    // Its lane was in the part that is gone.
+    // The lane (scheduler queue) for this task type was created by an offer that has been rolled back.
     offer(["a2"])
     bench.respond()
     bench.commit(.tasks)

@@ -3,8 +3,8 @@ import Testing
 
 @testable import Batch
 
-/// Random requests against a store that completes commits in any order, fails and loses power. Each promise is checked
-/// when it is made, against what recovery finds in the durable bytes.
+/// Sends random requests to a journal whose storage completes commits in any order, fails and loses power. Each
+/// guarantee is checked at the moment that the machine gives it, by recovering from the durable bytes.
 @Suite("the journal machine keeps its promises, whatever the store does") struct JournalPropertyTests {
   @Test(arguments: 0..<4) func seeds(_ share: UInt64) {
     var seen: Set<String> = []
@@ -13,13 +13,15 @@ import Testing
   }
 }
 
-/// One open batch whose results go to a pool, which also gets items from clients.
+/// One random run with an open batch whose results go to a pool (a named collection of items). Clients also add items
+/// to that pool.
 private final class JournalRun {
+  /// The guarantee that must hold when a request is acknowledged.
   private enum Promise {
     case tasks([String])
     case items([String])
     case closing, cancellation, submission
-    /// Of so many results.
+    /// At least this many results are durable.
     case barrier(Int)
     case delivery(through: Int)
   }
@@ -31,16 +33,17 @@ private final class JournalRun {
   private var limits = JournalMachine.Limits()
   private var bench = JournalBench()
   private var promises: [JournalMachine.Request: Promise] = [:]
-  /// Inputs that effects have caused.
+  /// Inputs caused by effects that have not been fed to the machine yet.
   private var due: [JournalMachine.Input] = []
   private var seen: Set<String> = []
   private var lastName = 0
-  /// What clients were told.
+  /// The names of the tasks and items that were acknowledged to clients.
   private var kept: Set<String> = []
   private var refused: Set<String> = []
   private var lines: [[UInt8]] = []
-  /// What this coordinator's scheduler knows.
+  // The following properties model the current coordinator's scheduler.
   private var isSubmitted = false
+  /// The number of scheduled tasks, or -1 while the submission is pending.
   private var total = 0
   private var unended: [Int] = []
   private var intents: [Int] = []
@@ -53,7 +56,7 @@ private final class JournalRun {
     (limits.tasksPerTurn, limits.itemBytesPerTurn, limits.coalescedResults, limits.groupResults) = (2, 300, 3, 4)
   }
 
-  /// - Returns: what has happened.
+  /// - Returns: the kinds of events that occurred.
   func run() -> Set<String> {
     start([:])
     for _ in 0..<120 where !hasEnded { step() }
@@ -153,7 +156,7 @@ private final class JournalRun {
     if !bench.responses.isEmpty { bench.feed(bench.responses.remove(at: number(below: bench.responses.count))) }
   }
 
-  /// Each log keeps what is durable, and any part of the rest.
+  /// Simulates a power failure. Each log keeps its durable bytes and a random prefix of its other bytes.
   private func crash() {
     guard bench.logs[LogID(batch, .ended)] == nil else { return }
     seen.insert("crash")

@@ -4,6 +4,8 @@ import Messages
 import Seeds
 import Testing
 
+/// Tests the ejection of nodes that cannot reach hosts which their peers can reach. An ejected node gets only probes
+/// (single trial tasks). An excused failure is one that the node attributes to an outage of the host.
 @Suite struct EjectionTests {
   @Test("five failures and a peer's success on that host eject, excused or not", arguments: [4, 5], [false, true])
   func witness(failures: Int, isExcused: Bool) {

@@ -2,10 +2,10 @@ import Batch
 import Clockwork
 import Messages
 
-/// Nodes that end each attempt after one step of virtual time, as `outcome` says.
+/// Simulated nodes that finish each attempt after one step of virtual time, with the result that `outcome` returns.
 struct Fleet {
   var driver = Driver()
-  /// Nil for success.
+  /// Returns the error of an attempt, or nil for success.
   var outcome: (_ node: String, _ host: HostAddress?) -> AttemptError? = { _, _ in nil }
   private(set) var attempts: [(node: String, batch: UUIDv7, index: Int, at: Instant)] = []
   private var hosts: [UUIDv7: [HostAddress?]] = [:]
@@ -24,7 +24,7 @@ struct Fleet {
 
   static func hosts(_ numbers: Range<Int>) -> [HostAddress?] { numbers.map { HostAddress(integerLiteral: $0) } }
 
-  /// Hosts whose home among `a`, `b` and `c` is the node.
+  /// Returns `count` hosts that the scheduler assigns to `node` in a cluster of `a`, `b` and `c`.
   static func hosts(at node: String, count: Int) -> [HostAddress?] {
     var fleet = Fleet()
     let candidates = hosts(1_000..<1_040)
@@ -32,7 +32,7 @@ struct Fleet {
     return fleet.attempts.filter { $0.node == node }.prefix(count).map { candidates[$0.index] }
   }
 
-  /// So many tasks for one such host.
+  /// Returns one host that the scheduler assigns to `node`, repeated `tasks` times.
   static func host(at node: String, tasks: Int) -> [HostAddress?] {
     Array(repeating: hosts(at: node, count: 1)[0], count: tasks)
   }
@@ -54,7 +54,7 @@ struct Fleet {
     outcome = { node, _ in names.contains(node) ? error : nil }
   }
 
-  /// One task for each element.
+  /// Submits a batch with one task for each element of `hosts`.
   mutating func submit(
     _ hosts: [HostAddress?], type: String = "http", attempts: Int = 3, limit: TaskLimit? = nil, repeatable: Bool = true,
     store: String? = nil

@@ -3,6 +3,8 @@ import Clockwork
 import Messages
 import Testing
 
+/// Tests requests that hang, which means that they were sent but got no response. A node's gate (its admission control)
+/// may excuse a failure as an outage of the host, so that it does not count as an attempt.
 @Suite struct HangTests {
   private static func hang(_ code: ErrorCode = .timeout, excused: Bool = false) -> AttemptError {
     Fleet.failure(code, acted: true, excused: excused)
@@ -77,7 +79,7 @@ import Testing
         fleet.step()
       }
       while fleet.driver.open.isEmpty { fleet.driver.wake() }
-      // A gate excuses nothing on a host that it has not seen working.
+      // A gate excuses failures only for hosts that it has seen working.
       let node = fleet.driver.open[0].node
       fleet.breakNodes(node, with: Self.hang(excused: seen.insert(node).inserted && (node == "c" || hasTraffic)))
       fleet.step()
@@ -121,7 +123,7 @@ import Testing
     fleet.run(Array(posts.prefix(hangs)), repeatable: false)
     fleet.run(posts, repeatable: false)
     #expect(fleet.driver.impairments.isEmpty)
-    // The host's move has ended.
+    // Waits until the host is assigned to its original node again.
     fleet.driver.pass(.seconds(90))
     let batch = fleet.run(posts, repeatable: false)
     #expect(fleet.ok(batch) == (hangs == 5 ? 19 : 0) && fleet.nodes(of: batch).count == 20)

@@ -3,6 +3,7 @@ import Clockwork
 import Messages
 import Testing
 
+/// Tests how the scheduler moves a host's tasks to another node when they fail on the host's usual node.
 @Suite struct HostMoveTests {
   @Test(
     "a failure uses an attempt, and the retry runs elsewhere", arguments: [ErrorCode.dns, .connect, .tls, .timeout])

@@ -3,6 +3,7 @@ import Clockwork
 import Messages
 import Testing
 
+/// Tests how downloads are rerouted when a store (their destination) fails on one node.
 @Suite struct StoreDetourTests {
   private var fleet = Fleet()
 
@@ -16,7 +17,7 @@ import Testing
 
   private var impaired: [String] { fleet.driver.scheduler.impairedNodes.map(\.name) }
 
-  /// - Returns: the nodes that get some of 30 downloads.
+  /// Runs 30 downloads and returns the nodes that got any of them.
   private mutating func nodes(savingTo store: String = "files") -> Set<String> {
     let batch = fleet.submit(Fleet.hosts(100..<130), attempts: 1, store: store)
     fleet.finish(batch)

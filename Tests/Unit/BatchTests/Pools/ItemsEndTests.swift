@@ -3,9 +3,10 @@ import Clockwork
 import Messages
 import Testing
 
-/// What the scheduler knows of a task's effects, and what becomes of its items.
+/// Tests whether a finished task's items (its input values from pools) are returned or count as used, depending on
+/// whether the task may have had side effects.
 @Suite struct ItemsEndTests {
-  /// The one result of a batch's first task.
+  /// Returns what happens to the items of the batch's first task, or nil if that task has no result.
   private static func end(_ driver: Driver, _ id: UUIDv7) -> ItemsEnd? {
     driver.ends[id]?[0]?.first.map { ItemsEnd($0) }
   }

@@ -2,11 +2,11 @@ import Batch
 import Clockwork
 import Testing
 
-/// Items joined into tasks, in no time and without a disk.
+/// Tests how `PoolMachine` builds tasks from the items of pools (named collections of input values).
 @Suite struct PoolMachineTests {
   static let ids = (0..<9).map { UUIDv7("0197a000-0000-7000-8000-00000000000\($0)")! }
 
-  /// A machine, and what it asked for.
+  /// A `PoolMachine` and the effects that it has produced.
   private struct Bench {
     var machine = PoolMachine()
     var made: [UUIDv7: [[ItemUse]]] = [:]
@@ -150,11 +150,11 @@ import Testing
     world.finish()
   }
 
-  /// Two pools and three batches that do things at random, and the checks beside them.
+  /// Drives two pools and three batches with random inputs, and checks the invariants after each step.
   private struct World {
     var random: SplitMix64
     var bench = Bench()
-    /// By batch, tasks that run: index and items.
+    /// The index and items of each running task, by batch.
     var running: [UUIDv7: [(index: Int, items: [ItemUse])]] = [:]
     var next: [UUIDv7: Int] = [:]
     var used: Set<UInt32> = []

@@ -3,12 +3,13 @@ import Clockwork
 import JSON
 import Testing
 
-/// A pool read back from its logs and from those of running batches.
+/// Tests the recovery of a pool (a named collection of input items) from its own logs and those of running batches. A
+/// take is a batch's record that one of its tasks took an item.
 @Suite struct PoolRecoveryTests {
   private static let manifest = PoolManifest(
     id: PoolMachineTests.ids[0], name: "p", createdAt: Timestamp(milliseconds: 7), use: .once)
 
-  /// Reads records as the logs of items and of uses.
+  /// Recovers a pool from an item log that contains `items` and a use log that contains `uses`.
   private static func read(_ items: [JournalRecord], uses: [ItemSettlement] = []) -> PoolRecovery {
     var recovery = PoolRecovery()
     var writer = RecordWriter()

@@ -3,7 +3,7 @@ import JSON
 import Messages
 import Testing
 
-/// Tasks made of items.
+/// Tests how a template's placeholders are filled with items from pools to build a task.
 @Suite struct TaskTemplateTests {
   private static func fill(_ template: String, _ names: [String], _ items: String...) throws -> String {
     let template = try TaskTemplate(JSONValue.parse(template), taking: names)

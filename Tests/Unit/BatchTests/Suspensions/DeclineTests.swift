@@ -3,6 +3,7 @@ import Clockwork
 import Messages
 import Testing
 
+/// A node declines a task when it cannot load the task's program, for example because a package is missing.
 @Suite struct DeclineTests {
   @Test("declined tasks run elsewhere without using an attempt, and the node has a warning while their batch runs")
   func requeued() {

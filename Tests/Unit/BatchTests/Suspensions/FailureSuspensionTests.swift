@@ -3,8 +3,10 @@ import Clockwork
 import Messages
 import Testing
 
+/// Tests the suspension of a node whose tasks fail there but succeed on its peers. A suspended node gets only probes
+/// (single trial tasks) of that task type.
 @Suite struct FailureSuspensionTests {
-  /// Three nodes, of which `c` is suspended and named.
+  /// Returns three nodes, of which `c` is suspended and reported as impaired.
   private func farmWithBrokenNode() -> Farm {
     var farm = Farm()
     farm.breakNodes("c")
@@ -113,7 +115,7 @@ import Testing
     "tasks that fail everywhere name nobody, and take at most 5% longer", arguments: [50, 90, 100],
     [(2, 1), (2, 300), (16, 1), (16, 300)])
   func badList(percent: Int, _ shape: (slots: Int, failureMilliseconds: Int)) {
-    // The sum over seeds, because the order of its tasks alone changes the time of one job by more.
+    // Sums over several seeds, because task order alone changes the duration of one job by more than 5%.
     let times = [true, false].map { suspendsNodes in
       (UInt64(0)..<5).reduce(0.0) { seconds, seed in
         var generator = SplitMix64(seed: seed)

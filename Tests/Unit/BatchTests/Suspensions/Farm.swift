@@ -2,7 +2,8 @@ import Batch
 import Clockwork
 import Messages
 
-/// Nodes whose workers `w` and `v` share a fixed number of processes, in virtual time. Each task ends as `run` says.
+/// Simulated nodes in virtual time, on each of which the workers `w` and `v` share a fixed number of processes. The
+/// `run` closure decides the outcome and duration of each task.
 struct Farm {
   struct Attempt {
     let node: String
@@ -67,7 +68,7 @@ struct Farm {
     attempts.filter { $0.node == node && $0.batch == batch }
   }
 
-  /// The node `c` is in the pool `y`, and all others in `x`.
+  /// Reports a node process to the scheduler. Node `c` gets the tag `pool=y`, and all other nodes get `pool=x`.
   mutating func start(_ name: String, process: UInt64) {
     var report = driver.gatedReport(name, workers: ["w": slots, "v": slots])
     (report.process, report.tags["pool"]) = (process, name == "c" ? "y" : "x")
@@ -104,7 +105,7 @@ struct Farm {
     while driver.now < end { step(until: end) }
   }
 
-  /// Every message takes a step, which is at least a millisecond.
+  /// Advances to the next event, by at least one millisecond. Delivering a message takes one step.
   private mutating func step(until limit: Instant = .distantFuture) {
     let hasMessages = !driver.fetched.isEmpty || driver.open.contains { !known.contains($0.id) }
     let next = min(work.values.joined().map(\.endsAt).min() ?? limit, driver.wakeAt ?? limit, nextReport, limit)
