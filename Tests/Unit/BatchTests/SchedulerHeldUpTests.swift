@@ -4,8 +4,8 @@ import Testing
 
 @testable import Batch
 
-@Suite("What holds tasks up, over all batches") struct SchedulerHeldUpTests {
-  @Test("a type that no node has is told with all tasks that wait for it, and so are tags")
+@Suite("reports of what blocks tasks, across all batches") struct SchedulerHeldUpTests {
+  @Test("a task type or tag that no node has is reported with the number of tasks that wait for it")
   func wishes() throws {
     var driver = Driver()
     _ = driver.batch(of: 3, type: "render")
@@ -24,7 +24,7 @@ import Testing
     #expect(driver.scheduler.unmetConstraints.map(\.tasks) == [1])
   }
 
-  @Test("a key at its limit is told with the tasks that wait for it, however few keys a look takes in")
+  @Test("a key at its limit is reported with its waiting tasks, however few keys each scan examines")
   func limits() throws {
     var driver = Driver()
     driver.node("a")
@@ -50,7 +50,7 @@ import Testing
     #expect(driver.scheduler.throttledKeys(from: 0, examining: 100).keys.isEmpty)
   }
 
-  @Test("what runs longest is told first, without what its node has not begun")
+  @Test("the list of longest-running tasks omits tasks that their node has not started")
   func oldest() throws {
     var driver = Driver()
     driver.node("a", capacity: 2)
@@ -67,7 +67,7 @@ import Testing
     #expect(driver.scheduler.oldestRunning(of: id, upTo: 5).isEmpty)
   }
 
-  @Test("what a task's key is allowed and has is told for as long as its batch runs")
+  @Test("the limit and usage of a task's key are reported while its batch runs")
   func use() throws {
     var driver = Driver()
     driver.node("a")
@@ -87,7 +87,7 @@ import Testing
     #expect(driver.scheduler.status(ofTask: 0, in: id) == nil && driver.scheduler.keyActivity.allSatisfy(\.isIdle))
   }
 
-  @Test("a node in doubt is told while it has tasks")
+  @Test("a slow or suspect node is reported while it has tasks")
   func nodes() {
     var driver = Driver()
     driver.node("a")

@@ -21,7 +21,7 @@ import Testing
     #expect(Set(homes.values.compactMap(\.first)).count == 4)
   }
 
-  @Test("when a node goes only its keys move, and they come back with it")
+  @Test("when a node leaves, only its keys move, and they move back when it returns")
   func onlyItsKeysMove() {
     var driver = Driver()
     for name in ["a", "b", "c"] { driver.node(name, capacity: 1_000) }
@@ -43,7 +43,7 @@ import Testing
     #expect(homes(&driver) == before)
   }
 
-  @Test("keyed tasks that wait for a closed node move to the others and wait for any when there is none")
+  @Test("keyed tasks wait while no node is available, and move from a draining node to another one")
   func rehomed() {
     var driver = Driver()
     let early = driver.batch(of: 2, key: "k")
@@ -59,7 +59,7 @@ import Testing
     #expect(driver.ended[early]?.counts.ok == 2)
   }
 
-  @Test("a node that is full hands its keyed tasks on while others are idle")
+  @Test("keyed tasks spill over to idle nodes when their own node is full")
   func boundedLoad() {
     var driver = Driver()
     for name in ["a", "b", "c"] { driver.node(name, capacity: 10) }

@@ -4,7 +4,7 @@ import Messages
 import Testing
 
 @Suite struct SchedulerLimitTests {
-  @Test("a key's rate holds over all batches and nodes")
+  @Test("a key's rate limit applies across all batches and nodes")
   func rate() {
     var driver = Driver()
     driver.node("a")
@@ -29,7 +29,7 @@ import Testing
     #expect(driver.now <= .zero + .milliseconds(3_900))
   }
 
-  @Test("a slow rate in one batch holds up no other batch of its key")
+  @Test("a low rate limit in one batch does not delay other batches with the same key")
   func slowRate() {
     var driver = Driver()
     driver.node("a")
@@ -48,7 +48,7 @@ import Testing
     #expect(driver.scheduler.progress(of: slow)?.waitingFor == .limit)
   }
 
-  @Test("a key's concurrency holds over all batches, and other keys go on")
+  @Test("a key's concurrency limit applies across all batches, and does not block other keys")
   func concurrency() {
     var driver = Driver()
     driver.node("a")
@@ -66,7 +66,7 @@ import Testing
     #expect(driver.ended[free]?.counts.ok == 5)
   }
 
-  @Test("a cancelled batch gives its place at a limit to others")
+  @Test("a cancelled batch releases its concurrency slot to other batches")
   func cancelAtLimit() {
     var driver = Driver()
     driver.node("a")
@@ -81,7 +81,7 @@ import Testing
     #expect(driver.ended[second]?.counts.ok == 2)
   }
 
-  @Test("tasks at a limit whose type no node has do not hold up the others of their key")
+  @Test("limited tasks whose type no node has do not block other tasks with the same key")
   func stuckAtLimit() {
     var driver = Driver()
     driver.node("a")

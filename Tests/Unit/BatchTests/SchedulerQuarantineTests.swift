@@ -47,7 +47,7 @@ import Testing
     return message
   }
 
-  @Test("nodes that a task took down before a restart count: it is tried by itself and rejected after the third")
+  @Test("node crashes from before a coordinator restart count, so a suspect runs alone and is rejected after the third")
   func beforeRestart() throws {
     func fill(_ table: inout TaskTable) { for _ in 0..<3 { table.append(type: "echo", repeatable: true) } }
     var before = Driver()
@@ -83,7 +83,7 @@ import Testing
     #expect(after.ended[id]?.counts.ok == 2 && after.ended[id]?.counts.error == 1)
   }
 
-  @Test("a task that takes three nodes down with it is rejected with the evidence, and gets no fourth")
+  @Test("a task that crashes three nodes is rejected with a list of them, and is not sent to a fourth")
   func threeNodes() throws {
     var driver = Driver()
     for name in ["a", "b", "c", "d"] { driver.node(name) }
@@ -103,7 +103,7 @@ import Testing
   }
 
   @Test(
-    "among few tasks the guilty one costs three nodes, four where others are under suspicion, and bystanders go free",
+    "in a small batch, a crashing task costs three nodes, or four if other tasks are suspects, and the others succeed",
     arguments: [["a"], ["a", "b"], ["a", "b", "c", "d", "e"]])
   func bystanders(nodes: [String]) {
     for killsFirst in [true, false] {
@@ -116,7 +116,7 @@ import Testing
     }
   }
 
-  @Test("among thousands of bystanders the guilty one is found within five nodes")
+  @Test("a crashing task among thousands is found within five node crashes")
   func manyBystanders() {
     var world = Killing([4_321], nodes: ["a", "b"], capacity: 5_000)
     let id = world.driver.batch(of: 8_000)
@@ -125,7 +125,7 @@ import Testing
     #expect(world.driver.status(id, 4_321) == .error && world.deaths <= 5, "\(world.deaths)")
   }
 
-  @Test("several guilty ones are all found")
+  @Test("several crashing tasks in one batch are all found")
   func severalGuilty() {
     var world = Killing([3, 30, 31], nodes: ["a", "b", "c"])
     let id = world.driver.batch(of: 50)
@@ -134,7 +134,7 @@ import Testing
     #expect(world.deaths <= 9, "\(world.deaths)")
   }
 
-  @Test("a thousand tasks whose nodes all fail by themselves three times get their results")
+  @Test("a thousand tasks succeed although all their nodes fail three times for unrelated reasons")
   func powerFailures() {
     var driver = Driver()
     driver.recounts = false
@@ -148,7 +148,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 1_000)
   }
 
-  @Test("suspects are on trial alone, one at a time on a node, while other tasks go on")
+  @Test("each node runs one suspect at a time in a shard of its own, while other tasks keep running")
   func trials() {
     var driver = Driver()
     for name in ["a", "b"] { driver.node(name) }
@@ -169,7 +169,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 10 && driver.ended[other]?.counts.ok == 20)
   }
 
-  @Test("one life of a node counts once, and a node where nobody listened in between has another")
+  @Test("repeated broken connections to a node count as one crash, unless the node was unreachable in between")
   func lives() {
     var driver = Driver()
     driver.node("a")
@@ -190,7 +190,7 @@ import Testing
     #expect(message(driver.ends[id]?[0]?.first)?.hasPrefix("3 nodes") == true)
   }
 
-  @Test("a node whose process is started again at once has as many lives as processes were found dead")
+  @Test("each dead process counts as a crash, even if the node restarts immediately")
   func quickRestarts() {
     var driver = Driver()
     driver.node("a")
@@ -204,7 +204,7 @@ import Testing
     #expect(deaths == 3 && message(driver.ends[id]?[0]?.first) != nil)
   }
 
-  @Test("all shards of a process that was found dead are one loss")
+  @Test("all shards of one dead process count as a single crash")
   func oneDeath() {
     var driver = Driver()
     driver.node("a", capacity: 200)
@@ -219,7 +219,7 @@ import Testing
     #expect(driver.status(first, 0) == nil && driver.status(second, 0) == nil && !driver.open.isEmpty)
   }
 
-  @Test("suspects keep their key's limit, wait for their type, and are cancelled with their batch")
+  @Test("suspects obey their key's limit, wait for a node with their type, and are cancelled with their batch")
   func limitsAndCancel() {
     var driver = Driver()
     for name in ["a", "b", "c"] { driver.node(name) }
@@ -251,7 +251,7 @@ import Testing
     #expect(driver.ended[rare]?.counts.ok == 1)
   }
 
-  @Test("a task that must not repeat ends unknown at its first loss, and no suspect is started a second time beside")
+  @Test("a non-repeatable task ends as unknown when its node is lost, and a suspect is never hedged")
   func noCopies() {
     var driver = Driver()
     for name in ["a", "b", "c"] { driver.node(name) }

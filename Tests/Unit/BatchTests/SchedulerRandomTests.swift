@@ -5,13 +5,13 @@ import Testing
 
 @Suite struct SchedulerRandomTests {
   @Test(
-    "whatever fails, each task has one result, none that must not repeat starts twice, and every batch ends",
+    "under random failures, each task has one result, no non-repeatable task starts twice, and every batch ends",
     arguments: Seeds.of(UInt64(1)...30))
   func world(seed: UInt64) {
     _ = Self.run(seed)
   }
 
-  @Test("the random worlds do start stragglers a second time")
+  @Test("the random simulation exercises hedging of stragglers")
   func hedges() {
     #expect([102].map(Self.run).reduce(0) { $0 + $1.hedged } > 0)
   }

@@ -23,7 +23,7 @@ import Testing
     return done
   }
 
-  @Test("equal nodes end about the same number of tasks, also where the last ones fill no node")
+  @Test("equal nodes finish about the same number of tasks, even if the last tasks do not fill a node")
   func even() {
     for tasks in [10, 300, 1_426, 4_426, 20_000] {
       let done = ended(by: [1_000, 1_000, 1_000], tasks: tasks).values.sorted()
@@ -31,7 +31,7 @@ import Testing
     }
   }
 
-  @Test("a large node is filled at once beside small ones")
+  @Test("a large node gets all tasks at once that the small nodes have no capacity for")
   func uneven() {
     var driver = Driver()
     driver.recounts = false
@@ -42,7 +42,7 @@ import Testing
     #expect(driver.open.filter { $0.node == "a" }.reduce(0) { $0 + $1.entries.count } == 10)
   }
 
-  @Test("what is left for busy nodes waits for them no longer than a moment")
+  @Test("tasks reserved for a busy node go to an idle node after a short wait")
   func lingers() {
     var driver = Driver()
     for name in ["a", "b"] { driver.node(name, capacity: 100) }
@@ -54,7 +54,7 @@ import Testing
     #expect(driver.scheduler.progress(of: id)?.counts.running ?? 0 >= 198)
   }
 
-  @Test("exchanges that are open to one node are bounded, and the next one goes when one has ended")
+  @Test("the number of open shards per node is bounded, and the next shard is sent when one ends")
   func exchanges() {
     var driver = Driver()
     driver.recounts = false
@@ -67,7 +67,7 @@ import Testing
     #expect(driver.ended.count == 1_100)
   }
 
-  @Test("while it is held nothing new is sent, and what runs goes on")
+  @Test("while result storage is full, no new tasks are sent and running tasks continue")
   func held() {
     var driver = Driver()
     driver.node("a", capacity: 2)

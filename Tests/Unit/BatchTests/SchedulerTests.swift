@@ -4,7 +4,7 @@ import Messages
 import Testing
 
 @Suite struct SchedulerTests {
-  @Test("a batch waits without a node, says so, and runs when one appears")
+  @Test("a batch without a node reports why it waits, and runs when a node joins")
   func waitsForANode() {
     var driver = Driver()
     let id = driver.batch(of: 3)
@@ -49,7 +49,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 10)
   }
 
-  @Test("tasks of others count against a node's window when two reports in a row show them")
+  @Test("load from other sources reduces a node's usable capacity once consecutive reports show it")
   func foreignLoad() {
     var driver = Driver()
     driver.node("a", capacity: 4, load: 3)
@@ -98,7 +98,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 40)
   }
 
-  @Test("a node that does not know a type after all gets no more of it, and the task waits for another")
+  @Test("a node that rejects a task type as unknown gets no more of that type, and the task waits for another node")
   func unknownTask() {
     var driver = Driver()
     driver.node("a")
@@ -125,7 +125,7 @@ import Testing
     #expect(driver.status(second, 0) == .ok)
   }
 
-  @Test("a node that cannot begin a task rests, the task is not counted, and its error is noted")
+  @Test("when a node cannot start a task, the scheduler backs off, counts no attempt, and records the error")
   func notBegunTask() {
     var driver = Driver()
     driver.node("a")
@@ -140,7 +140,7 @@ import Testing
     #expect(driver.failed.allSatisfy { $0.error.elementsEqual("{}".utf8) })
   }
 
-  @Test("tasks that did not go out with their shard are no work that was done, and end no rest")
+  @Test("tasks that were left out of their shard do not count as progress, so they do not reset the node's backoff")
   func notBegunIsNoWork() {
     var driver = Driver()
     driver.node("a")
@@ -170,7 +170,7 @@ import Testing
     #expect(driver.ends[id]?[0]?[0].durationMilliseconds == 7)
   }
 
-  @Test("a batch that is known, a shard that is not, and a node that is not are ignored with the reason")
+  @Test("inputs about a duplicate batch or an unknown batch, index, shard or node are ignored with a reason")
   func staleInputs() {
     var driver = Driver()
     driver.node("a")

@@ -16,7 +16,7 @@ import Testing
     }
   }
 
-  @Test("a task begins when its delay is over, counted from its acceptance, and says until then why it waits")
+  @Test("a delayed task starts when its delay since acceptance has passed, and reports the delay until then")
   func delayed() {
     var driver = Driver()
     driver.node("a")
@@ -34,7 +34,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 3)
   }
 
-  @Test("a deadline ends what waits, what backs off and what runs: unknown only where it may have acted for good")
+  @Test("a deadline cancels all unfinished tasks, but a non-repeatable one that may have run ends as unknown")
   func overdue() {
     for repeatable in [true, false] {
       var driver = Driver()
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  @Test("what must not run twice and ends well behind its deadline has ended well; what comes back stays")
+  @Test("a non-repeatable task that succeeds after its deadline counts as ok, and one that fails is not retried")
   func late() {
     var driver = Driver()
     driver.node("a")
@@ -77,7 +77,7 @@ import Testing
     #expect(driver.open.isEmpty && driver.ended[id] != nil)
   }
 
-  @Test("the tasks of an open batch share the timers of their moments, however many calls brought them")
+  @Test("tasks of an open batch with similar delays and deadlines share timers, even if they were added separately")
   func parts() {
     var driver = Driver()
     let id = driver.batch { $0.isOpen = true }
@@ -92,7 +92,7 @@ import Testing
     #expect(driver.ends[id]?.count == 500)
   }
 
-  @Test("in a batch that is open for months, moments come when they are due")
+  @Test("delays and deadlines fire on time in a batch that has been open for months")
   func months() {
     var driver = Driver()
     driver.node("a")
@@ -112,7 +112,7 @@ import Testing
     #expect(driver.status(id, 1) == .cancelled)
   }
 
-  @Test("what ends in time does not hear of its deadline, and the batches beside it go on")
+  @Test("a deadline affects neither tasks that finish in time nor other batches")
   func inTime() {
     var driver = Driver()
     driver.node("a", capacity: 4)
@@ -127,7 +127,7 @@ import Testing
     #expect(driver.ends[id]?.values.allSatisfy { $0.count == 1 } == true)
   }
 
-  @Test("a hundred thousand tasks with one deadline end in slices, and each of them once")
+  @Test("a deadline shared by a hundred thousand tasks cancels each of them once")
   func slices() {
     var driver = Driver()
     driver.recounts = false
@@ -144,7 +144,7 @@ import Testing
     #expect(driver.ended[id]?.counts.cancelled == 100_000)
   }
 
-  @Test("what shares a key waits when its target asks for a pause; other keys and tasks without one do not")
+  @Test("Retry-After pauses all tasks with the same key, but not tasks with another key")
   func paused() {
     var driver = Driver()
     driver.node("a", capacity: 1)
@@ -166,7 +166,7 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 3)
   }
 
-  @Test("what ended well while no coordinator ran has ended well, though its deadline is over by now")
+  @Test("a task that succeeded while no coordinator was running counts as ok, even if its deadline has since passed")
   func endedUnheard() throws {
     var driver = Driver()
     driver.node("a")
@@ -189,7 +189,7 @@ import Testing
     #expect(driver.status(id, 0) == .ok && driver.status(id, 1) == .cancelled)
   }
 
-  @Test("a pause that was kept holds its task and its key after a restart")
+  @Test("a journaled pause still delays its task and its key after a restart")
   func pausedBefore() {
     var driver = Driver()
     driver.node("a")

@@ -126,7 +126,7 @@ private struct Bench {
     #expect(isHeld ? driver.sent() >= 1_900 : driver.sent() < 500, "\(driver.sent())")
   }
 
-  @Test("what a node cannot begin soon is not sent to it, and it never runs out of work")
+  @Test("a node gets only the tasks that it can start soon, but never runs out of work")
   func shrinks() {
     // 20,000 tasks a second.
     var bench = Bench(["a": VirtualNode(work: .microseconds(50))])
@@ -142,7 +142,7 @@ private struct Bench {
     #expect(bench.done - before >= 39_000, "\(bench.done - before) in two seconds")
   }
 
-  @Test("a batch of one beside a batch of a hundred thousand waits for a small part of its node's queue")
+  @Test("a one-task batch waits only briefly while a very large batch runs")
   func smallBatch() {
     var bench = Bench(["a": VirtualNode(work: .microseconds(50))])
     _ = bench.batch(of: 200_000)
@@ -154,7 +154,7 @@ private struct Bench {
     #expect(bench.driver.now - began < .milliseconds(60), "\(bench.driver.now - began)")
   }
 
-  @Test("tasks that only wait for others fill a node's whole capacity in a moment")
+  @Test("I/O-bound tasks quickly fill a node's whole capacity")
   func waitingTasks() {
     var bench = Bench(["a": VirtualNode(work: .microseconds(5), pause: .seconds(10))])
     _ = bench.batch(of: 10_000)
@@ -162,7 +162,7 @@ private struct Bench {
     #expect(bench.out("a") == 10_000)
   }
 
-  @Test("they do so soon on a node that had short ones before, though none of them has ended yet")
+  @Test("I/O-bound tasks quickly fill a node that ran short tasks before, although none of them has finished")
   func waitingAfterShort() {
     var bench = Bench(["a": VirtualNode(work: .microseconds(50))])
     _ = bench.batch(of: 60_000)
@@ -174,7 +174,7 @@ private struct Bench {
     #expect(bench.out("a") >= 8_900, "\(bench.out("a"))")
   }
 
-  @Test("a node behind a long way gets what fills the way")
+  @Test("a node with high latency gets enough tasks to stay busy")
   func longWay() {
     // At 20,000 tasks per second and a 200 ms round trip, 4,000 tasks must be in flight.
     var bench = Bench(["a": VirtualNode(work: .microseconds(50), way: .milliseconds(100))])
@@ -185,7 +185,7 @@ private struct Bench {
     #expect(bench.done - before >= 36_000, "\(bench.done - before) in two seconds")
   }
 
-  @Test("a node that becomes slower gets less, and one that becomes faster more")
+  @Test("a node gets fewer tasks when it slows down, and more when it speeds up")
   func follows() {
     var bench = Bench(["a": VirtualNode(work: .microseconds(50))])
     _ = bench.batch(of: 400_000)

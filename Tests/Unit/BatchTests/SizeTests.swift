@@ -12,7 +12,7 @@ import Testing
     #expect(MemoryLayout<KeyState>.stride <= 96 && MemoryLayout<RateDebt>.stride == 16)
   }
 
-  @Test("a task's packed fields keep apart, at their bounds too")
+  @Test("a task's packed fields do not overlap, even at their bounds")
   func packing() {
     for allowed in [1, 2, 1_000] as [UInt16] {
       for repeatable in [true, false] {
@@ -32,7 +32,7 @@ import Testing
     #expect(slot.attempts == 1_023 && slot.attemptsAllowed == 1)
   }
 
-  @Test("elements in pieces are found again over the pieces' borders, and a copy is a value of its own")
+  @Test("a chunked array indexes correctly across chunk boundaries, and has value semantics")
   func pieces() {
     var pieces = Pieces<Int>()
     for number in 0..<200_000 { pieces.append(number) }
@@ -62,7 +62,7 @@ import Testing
     #expect(table.lanes.count == 5_005 && table.kinds.count == 5)
   }
 
-  @Test("a batch of many pieces and keys is run to its end, each task once")
+  @Test("a batch with many chunks and keys runs each task exactly once")
   func manyPieces() {
     var driver = Driver()
     driver.recounts = false
@@ -79,7 +79,7 @@ import Testing
     #expect(driver.ends[id]?.values.allSatisfy { $0.count == 1 } == true)
   }
 
-  @Test("an unused key keeps only the debt of its rate, and only until that is settled")
+  @Test("an idle key keeps only its rate limit state, and only until the next start is allowed")
   func limitersComeAndGo() {
     var driver = Driver()
     let limit = TaskLimit(ratePerSecond: 10, concurrency: 1)

@@ -20,7 +20,7 @@ import Testing
     AdoptedShard(wireID: shards[shard], node: node, indexes: indexes)
   }
 
-  @Test("a task that may not run twice is taken up in the shard that the log names, not where it was before")
+  @Test("a non-repeatable task is adopted in the shard that the journal names, not in an earlier shard")
   func laterShard() {
     let (table, ends) = Self.recovery(sent: [1]).takeOver(
       Logs.id, kept: [Self.kept(0, on: "a", [1, 2]), Self.kept(1, on: "b", [1])], hasAnswered: { _ in true })
@@ -28,7 +28,7 @@ import Testing
     #expect(ends.isEmpty)
   }
 
-  @Test("where only an earlier shard of it is held, it waits for the later one's node, or ends unknown")
+  @Test("a task found only in an earlier shard waits for the node of its latest shard, or ends as unknown")
   func earlierShard() {
     let kept = [Self.kept(0, on: "a", [1, 2])]
     let waiting = Self.recovery(sent: [1, 3]).takeOver(Logs.id, kept: kept, hasAnswered: { $0 == "a" })
@@ -39,7 +39,7 @@ import Testing
     #expect(forgotten.ends.map(\.index) == [1, 3] && forgotten.ends.allSatisfy { $0.status == .unknown })
   }
 
-  @Test("a failure that the log has is not heard again; the attempt after it is, and the one that a copy was of")
+  @Test("a shard whose failure is journaled is not adopted, but a retry or the original of a hedged copy is")
   func heardBefore() {
     func table(counted: UInt16) -> TaskTable {
       let note = #"{"attempt":1,"node":"a","started_ms":0,"ended_ms":0,"error":{"code":"timeout"},"shard":"#
@@ -53,7 +53,7 @@ import Testing
     #expect(table(counted: 1).slots[4].forbidsHedging)
   }
 
-  @Test("of several shards with a task, the latest comes first")
+  @Test("shards that contain the same task are adopted newest first")
   func order() {
     let kept = [0, 2, 1].map { Self.kept($0, on: "a", [4]) }
     let (table, _) = Self.recovery(sent: []).takeOver(Logs.id, kept: kept, hasAnswered: { _ in true })

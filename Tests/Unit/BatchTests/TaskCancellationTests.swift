@@ -30,7 +30,7 @@ import Testing
     #expect(driver.ended[batch]?.counts.ok == 2)
   }
 
-  @Test("a task that its node holds is recalled, also if the request came before the start report")
+  @Test("a task that is queued on its node is recalled, even if the cancellation came before the start report")
   mutating func held() throws {
     let (batch, shard) = try sendThree()
     cancel([0, 2], of: batch, .ifQueued)

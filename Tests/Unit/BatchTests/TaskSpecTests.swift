@@ -9,7 +9,7 @@ import Testing
     return try TaskSpec(parsing: Array(text.utf8)[...], defaults: defaults)
   }
 
-  @Test("a task that says only its type has the contract's defaults and keeps its bytes")
+  @Test("a task that specifies only its type gets the documented defaults and keeps its bytes")
   func plain() throws {
     let text = #"{ "task" : "echo" }"#
     let spec = try spec(text)
@@ -18,7 +18,7 @@ import Testing
     #expect(String(decoding: spec.bytes, as: UTF8.self) == text)
   }
 
-  @Test("a task written over several lines becomes one line, and means the same")
+  @Test("a task written over several lines becomes one equivalent line")
   func severalLines() throws {
     let spec = try spec("{\"task\":\r\n\"echo\",\n\"args\":[1,\n2]}")
     #expect(String(decoding: spec.bytes, as: UTF8.self) == #"{"task":"echo","args":[1,2]}"#)
@@ -71,7 +71,7 @@ import Testing
   func hostKey(text: String, expected: String) throws { #expect(try spec(text).key == expected) }
 
   @Test(
-    "a bad task is refused with the place of what is wrong",
+    "an invalid task is rejected with a JSON pointer to the error",
     arguments: [
       ("{", "", "ends in the middle"), ("[]", "", "an array"), ("7", "", "a number"),
       (#"{"args":{}}"#, "/task", "missing"),
@@ -111,7 +111,7 @@ import Testing
     }
   }
 
-  @Test("what its coordinator alone heeds stays in a task, and does not go to nodes, be it null")
+  @Test("coordinator-only fields stay in a task but are not sent to nodes, even if they are null")
   func coordinatorsOwn() throws {
     for member in [#""delay_s":0"#, #""deadline_s":null"#, #""where":{"zone":"a"}"#] {
       let text = #"{"task":"echo",\#(member)}"#
@@ -129,7 +129,7 @@ import Testing
     #expect((JSONValue(trusted: TaskSpec.forNodes(spec.bytes))["meta"] != nil) == keeps)
   }
 
-  @Test("a task over a mebibyte is refused as too large, before and after its defaults")
+  @Test("a task over 1 MiB is rejected as too large, before and after defaults are applied")
   func tooLarge() throws {
     let long = String(repeating: "x", count: 1 << 20)
     for (text, defaults) in [
@@ -148,7 +148,7 @@ import Testing
   }
 
   @Test(
-    "defaults lie under the task, field by field, and inside args member by member",
+    "a task overrides the defaults field by field, and inside args member by member",
     arguments: [
       (#"{"args":{"url":"u"}}"#, #"{"task":"http","attempts":3}"#, #"{"task":"http","attempts":3,"args":{"url":"u"}}"#),
       (#"{"task":"echo","attempts":1}"#, #"{"task":"http","attempts":3}"#, #"{"task":"echo","attempts":1}"#),

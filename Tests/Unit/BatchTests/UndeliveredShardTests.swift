@@ -60,13 +60,13 @@ import Testing
     #expect(desk.machine.ways[desk.shards[0].id]?.shard.history == Self.history)
   }
 
-  @Test("without a proof, or with that of another process, it is unknown", arguments: [nil, 8] as [UInt64?])
+  @Test("the task ends as unknown without a proof from the same process", arguments: [nil, 8] as [UInt64?])
   func unproven(proof: UInt64?) {
     var desk = Self.restart()
     #expect(Self.deny(&desk, proof: proof) == ["ended 1", "done"] && desk.ends[1] == .unknown)
   }
 
-  @Test("an intent that names no history, as released members cause, is unknown")
+  @Test("a task ends as unknown if its intent names no shard history, as with older releases")
   func released() {
     #expect(Self.restart([.sent(shard: Logs.shard, node: "b", indexes: [1])]).ends[1] == .unknown)
   }
@@ -113,7 +113,7 @@ import Testing
     #expect(Self.deny(&desk, proof: Self.history) == ["ended 1", "done"] && desk.ends[1] == .unknown)
   }
 
-  @Test("a shard is not sent to another process than its intent names")
+  @Test("a shard is sent only to the node process that its intent names")
   func replacedNode() {
     var desk = Self.restart([])
     #expect(desk.read() == ["intend 1"])

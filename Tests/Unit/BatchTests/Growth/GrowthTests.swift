@@ -61,7 +61,7 @@ import Testing
     return next
   }
 
-  @Test("code is acknowledged once it is durable, and a restart and a retry have it")
+  @Test("uploaded code is acknowledged once it is durable, and is available after a restart and to a retry")
   func code() throws {
     accept([], isOpen: true)
     var offer = TaskOffer()
@@ -124,7 +124,7 @@ import Testing
     #expect(recovery.seqs == [2, 1, 0] && recovery.growth.pending.isEmpty && recovery.growth.outdated == nil)
   }
 
-  @Test("results set members of the context without undoing each other's, within its limit")
+  @Test("results set members of the context without overwriting each other, up to its size limit")
   func contextMembers() throws {
     accept(["a", "b", "c", "d", "e"])
     end(0, TaskAdditions(children: [], context: try JSONValue.parse(#"{"x":1}"#)))
@@ -153,7 +153,7 @@ import Testing
     #expect(bench.durable(batch, .tasks) == log)
   }
 
-  @Test("a skipped task counts once, and not at all if it is taken later")
+  @Test("a skipped task counts once, and not at all if it is added later")
   func skips() {
     accept(["a", "b"])
     end(
@@ -214,7 +214,7 @@ import Testing
     #expect(names(bench) == ["a", "b"] && bench.takeEvents().count { $0 == "schedule parentsSettled" } == 1)
   }
 
-  @Test("a second request to close waits for the first, also behind children")
+  @Test("a second close request waits for the first, even if the first is queued after child tasks")
   func closing() {
     accept(["a"], isOpen: true)
     end(0, TaskAdditions(children: [Self.child("b")]))
@@ -239,7 +239,7 @@ import Testing
     #expect(names(bench) == ["a", "b", "c"])
   }
 
-  @Test("a redirect's target overtakes the next level, and wins its key")
+  @Test("a redirect's target runs before the next level, and its duplicate in that level is dropped")
   func overtaking() {
     accept(["a", "b"])
     end(0, TaskAdditions(children: [Self.child("next"), Self.child("target")], isBreadthFirst: true))
@@ -251,7 +251,7 @@ import Testing
     #expect(names(restart()) == ["a", "b", "target", "next"])
   }
 
-  @Test("copies of a large parent are bounded for one offer, and for one result")
+  @Test("the bytes copied from a large parent are bounded per write and per result")
   func large() throws {
     let parent = JSONValue.object {
       $0.member("task", "t")

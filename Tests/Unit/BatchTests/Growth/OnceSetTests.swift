@@ -5,7 +5,7 @@ import Testing
 @testable import Batch
 
 @Suite struct OnceSetTests {
-  @Test("it agrees with a Set across many splits")
+  @Test("a OnceSet agrees with a Set across many splits")
   func agrees() {
     var (generator, set, model) = (SplitMix64(seed: 1), OnceSet(), Set<OnceKey>())
     func key() -> OnceKey { OnceKey(hash: TaskKey.mix(UInt64.random(in: 1...90_000, using: &generator))) }

@@ -12,7 +12,7 @@ import Testing
     return String(decoding: spec.bytes, as: UTF8.self)
   }
 
-  @Test("again merges three levels deep, and drops what belongs to the parent alone")
+  @Test("a patch is merged into the parent three levels deep, and parent-only fields are dropped")
   func again() throws {
     let parent = #"{"task":"t","once":"a","delay_s":5,"where":{"z":"eu"},"args":{"vars":{"a":{"x":1},"b":2},"c":3}}"#
     #expect(
@@ -34,7 +34,7 @@ import Testing
   }
 
   @Test(
-    "a new task keeps to its parent's limit where that can apply",
+    "a new task inherits its parent's limit where that limit can apply",
     arguments: [
       (
         #"{"args":{"url":"http://b/"}}"#,

@@ -60,7 +60,7 @@ import Testing
     #expect(bench.takeEvents() == ["refuse storeFailed"] && bench.logs.isEmpty && bench.machine.isIdle)
   }
 
-  @Test("a large offer is written over several turns, and later ones do not overtake it")
+  @Test("a large offer is written in several steps, and later offers do not overtake it")
   func turns() {
     accept(1) { $0.isOpen = true }
     offer(["a", "b", "c", "d", "e"])
@@ -72,7 +72,7 @@ import Testing
     #expect(JournalBench.names(in: bench.durable(batch, .tasks)) == ["t0", "a", "b", "c", "d", "e", "f"])
   }
 
-  @Test("refused offers and a refused closing leave nothing, and the next offer takes their indexes")
+  @Test("rejected offers and a rejected close leave no records, and the next offer reuses their indexes")
   func rollBack() {
     accept(1) { $0.isOpen = true }
     offer(["a"])
@@ -93,7 +93,7 @@ import Testing
     #expect(recovery.table.count == 2 && recovery.isOpen && recovery.damage.isEmpty)
   }
 
-  @Test("a pool's use is undecided again only if the offer that decided it is refused", arguments: [false, true])
+  @Test("a pool's usage mode is reset only if the offer that set it is rejected", arguments: [false, true])
   func use(isDurable: Bool) {
     createPool()
     bench.feed(.addItems(pool, JournalBench.items([], .lent(2)), bench.request()))
@@ -128,7 +128,7 @@ import Testing
     #expect(bench.takeEvents() == ["schedule intended"] && bench.recover(batch).sent.keys.sorted() == [1])
   }
 
-  @Test("a few results wait for more and commit together; many, or the last ones, do not wait")
+  @Test("a few results are buffered and committed together, but a full group or the last results are committed at once")
   func coalescing() {
     accept(7)
     for index in 0..<3 { bench.feed(JournalBench.results([index], of: batch)) }
@@ -144,7 +144,7 @@ import Testing
     #expect(bench.takeEvents() == ["publish results [1, 2, 3, 4]", "publish results [5, 6, 7]"])
   }
 
-  @Test("a barrier waits for earlier results, also if the store completes its commit first")
+  @Test("a barrier waits for earlier results, even if its own commit completes first")
   func barrier() {
     accept(9)
     bench.feed(JournalBench.results([5], of: batch))
@@ -159,7 +159,7 @@ import Testing
     #expect(bench.takeEvents() == ["publish results [2]"])
   }
 
-  @Test("barriers do not split a group of results that waits for more")
+  @Test("barriers do not split a group of buffered results")
   func barriersInGroup() {
     accept(9)
     for index in 0..<3 {
@@ -172,7 +172,7 @@ import Testing
     #expect(bench.takeEvents() == ["publish results [1, 2, 3]", "acknowledge", "acknowledge", "acknowledge"])
   }
 
-  @Test("tasks that could not be made of their items get their results after the scheduler has them")
+  @Test("tasks that could not be built from their items get their results after they reach the scheduler")
   func refusals() {
     accept(1) { $0.isOpen = true }
     var offer = JournalBench.offer(["a"])
@@ -185,7 +185,7 @@ import Testing
     #expect(bench.recover(batch).seqs == [0, 0, 1] && bench.recover(batch).refusedTasks == [2])
   }
 
-  @Test("the end is written after the results, their delivery and the uses of items")
+  @Test("a batch's end is written after its results, their delivery and its item uses are durable")
   func end() {
     createPool()
     let named = BatchManifest.NamedPool(name: "p", pool: pool)
@@ -212,7 +212,7 @@ import Testing
     #expect(bench.takeEvents() == ["acknowledge", "refuse closed"])
   }
 
-  @Test("a chunk says where its tasks are")
+  @Test("a chunk records the offsets of its tasks")
   func offsets() throws {
     var (log, index, bytes) = (TaskLog(batch), SparsePlaces(), [UInt8]())
     for number in 0..<3_000 {

@@ -5,7 +5,7 @@ import Testing
 
 /// Sends random requests to a journal whose storage completes commits in any order, fails and loses power. Each
 /// guarantee is checked at the moment that the machine gives it, by recovering from the durable bytes.
-@Suite("the journal machine keeps its promises, whatever the store does") struct JournalPropertyTests {
+@Suite("the journal machine keeps its guarantees under any storage behavior") struct JournalPropertyTests {
   @Test(arguments: 0..<4) func seeds(_ share: UInt64) {
     var seen: Set<String> = []
     for seed in share * 25..<(share + 1) * 25 { seen.formUnion(JournalRun(seed: seed).run()) }

@@ -7,7 +7,7 @@ import Testing
 /// Tests the ejection of nodes that cannot reach hosts which their peers can reach. An ejected node gets only probes
 /// (single trial tasks). An excused failure is one that the node attributes to an outage of the host.
 @Suite struct EjectionTests {
-  @Test("five failures and a peer's success on that host eject, excused or not", arguments: [4, 5], [false, true])
+  @Test("five failures, excused or not, on a host that a peer reaches eject a node", arguments: [4, 5], [false, true])
   func witness(failures: Int, isExcused: Bool) {
     var fleet = Fleet()
     fleet.breakNodes("c", with: Fleet.failure(excused: isExcused))
@@ -16,7 +16,7 @@ import Testing
     #expect(fleet.driver.scheduler.ejectedNodes.map(\.cause) == (failures == 5 ? ["connect: shop.test: no route"] : []))
   }
 
-  @Test("failures on five hosts and a peer's success anywhere eject, in either order", arguments: ["a", "c"])
+  @Test("a node is ejected after failures on five hosts and a peer's success, in any order", arguments: ["a", "c"])
   func manyHosts(_ broken: String) {
     var fleet = Fleet()
     fleet.breakNodes(broken)
@@ -25,7 +25,7 @@ import Testing
   }
 
   @Test(
-    "statuses and failures after a sent request eject nobody", arguments: [ErrorCode.httpStatus, .connect, .timeout])
+    "HTTP errors and failures after sending eject no node", arguments: [ErrorCode.httpStatus, .connect, .timeout])
   func sentRequests(_ code: ErrorCode) {
     var fleet = Fleet()
     fleet.breakNodes("c", with: Fleet.failure(code, acted: code != .httpStatus))
@@ -33,7 +33,7 @@ import Testing
     #expect(fleet.driver.ejections.isEmpty)
   }
 
-  @Test("hosts that are down for everyone eject nobody, even when they return", arguments: [1, 3], [1, 40])
+  @Test("hosts that are down for all nodes cause no ejection, even when they recover", arguments: [1, 3], [1, 40])
   func deadHosts(attempts: Int, count: Int) {
     var fleet = Fleet()
     let tasks = (0..<6).flatMap { _ in Fleet.hosts(0..<count) }
@@ -54,7 +54,7 @@ import Testing
     #expect(!fleet.driver.ejections.isEmpty && fleet.ejected.isEmpty)
   }
 
-  @Test("at most half of the nodes are ejected, also after others leave")
+  @Test("at most half of the nodes are ejected, even after other nodes leave")
   func half() {
     var fleet = Fleet(["a", "b", "c", "d", "e"])
     fleet.breakNodes("c", "d", "e")
@@ -68,7 +68,7 @@ import Testing
   }
 
   @Test(
-    "neither a report, a shared queue nor saturated peers give an ejected node tasks",
+    "an ejected node gets no tasks, even after a new report, from a shared queue, or when its peers are saturated",
     arguments: ["http", "flow", "echo"])
   func withheld(_ type: String) {
     var fleet = Fleet.withEjectedNode()
@@ -87,7 +87,7 @@ import Testing
   }
 
   @Test(
-    "a task that only the ejected node can run goes there, and gets one unsent attempt back", arguments: [false, true])
+    "a task that only the ejected node can run goes there, with one free unsent attempt", arguments: [false, true])
   func refund(wasSent: Bool) {
     var fleet = Fleet.withEjectedNode()
     fleet.driver.gatedNode("c", workers: ["rare": 1])
@@ -110,7 +110,7 @@ import Testing
     #expect(fleet.ok(batch) == 10)
   }
 
-  @Test("probes back off and cost no attempts, and the first success brings the hosts back")
+  @Test("probes back off and cost no attempts, and the first success returns the node's hosts to it")
   func probes() {
     var fleet = Fleet.withEjectedNode()
     let start = fleet.driver.now

@@ -27,7 +27,7 @@ import Testing
     #expect(fleet.nodes(of: batch).count == 9 && fleet.ok(batch) == 9 - hung && hung <= 2)
   }
 
-  @Test("a status, a body that breaks off and a flow's timeout move nothing", arguments: ["status", "body", "flow"])
+  @Test("an HTTP error, a truncated body or a flow timeout moves no host", arguments: ["status", "body", "flow"])
   func noEvidence(_ kind: String) {
     var (fleet, error) = (Fleet(), Self.hang(kind == "status" ? .httpStatus : .timeout))
     error.hadResponse = kind == "body"
@@ -54,7 +54,7 @@ import Testing
     }
   }
 
-  @Test("hosts that hang for everyone get no free attempt, and blame nobody")
+  @Test("hosts that hang for all nodes get no free attempt, and no node is blamed")
   func hangingHosts() {
     var fleet = Fleet()
     fleet.breakNodes("a", "b", "c", with: Self.hang())
@@ -100,7 +100,7 @@ import Testing
     #expect(fleet.ok(batch) == 10)
   }
 
-  @Test("five hosts that respond elsewhere give the node a problem, until its next response", arguments: [4, 5])
+  @Test("a node is impaired after hangs on five hosts that respond elsewhere, until a response", arguments: [4, 5])
   func problem(hosts: Int) {
     var fleet = Fleet()
     let own = Fleet.hosts(at: "c", count: hosts + 1)
@@ -115,7 +115,7 @@ import Testing
     #expect(fleet.nodes(of: batch) == ["c"] && fleet.driver.scheduler.impairedNodes.isEmpty)
   }
 
-  @Test("five hangs of a host that responds elsewhere leave the node only probes", arguments: [4, 5])
+  @Test("a node gets only probes after five hangs on a host that responds elsewhere", arguments: [4, 5])
   func suspension(hangs: Int) {
     var fleet = Fleet()
     let posts = Fleet.host(at: "c", tasks: 20)
@@ -141,7 +141,7 @@ import Testing
     #expect(Set(fleet.nodes(of: after)) == ["c"] && fleet.driver.scheduler.impairedNodes.isEmpty)
   }
 
-  @Test("a probe that meets a dead host does not name a node whose requests hung")
+  @Test("a probe that hits a dead host does not mark a node whose requests hung as impaired")
   func deadLink() {
     var fleet = Fleet()
     let slow = Fleet.host(at: "c", tasks: 6)
@@ -154,7 +154,7 @@ import Testing
     #expect(fleet.nodes(of: batch) == ["c"] && fleet.driver.impairments.isEmpty)
   }
 
-  @Test("a node is named for five hosts even if half of the nodes are suspended already")
+  @Test("a node on which five hosts hang is reported as impaired even if no more nodes can be suspended")
   func namedWithoutSuspension() {
     var fleet = Fleet()
     fleet.breakNodes("b", "c", with: Self.hang())

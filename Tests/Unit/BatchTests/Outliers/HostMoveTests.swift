@@ -35,7 +35,7 @@ import Testing
   }
 
   @Test(
-    "tasks at the gate are recalled and pass the lease holder, but DNS lookups stay",
+    "tasks that wait on the failing node are recalled and bypass it, except those that wait for DNS",
     arguments: [HoldReason.limit, .hostDown, .dns])
   func heldTasks(_ reason: HoldReason) throws {
     var fleet = Fleet()
@@ -48,7 +48,7 @@ import Testing
     #expect(fleet.driver.sent() == 4 && fleet.driver.sent(to: "c") == 3)
   }
 
-  @Test("an outage under an adaptive limit costs no attempts, although only the home's gate excuses failures")
+  @Test("an outage under an adaptive limit costs no attempts, although only the host's usual node excuses failures")
   func outage() {
     var fleet = Fleet()
     fleet.outcome = { node, _ in Fleet.failure(excused: node == "c") }

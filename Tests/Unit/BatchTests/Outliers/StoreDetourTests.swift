@@ -36,7 +36,7 @@ import Testing
     #expect(impaired == ["c"] && fleet.driver.impairments == ["c"])
   }
 
-  @Test("only that store avoids the node, until a minute, a resume or a restart", arguments: 0..<3)
+  @Test("a node is avoided only for its failed store, until a minute passes, a resume or a restart", arguments: 0..<3)
   mutating func exclusion(end: Int) {
     var report = fleet.driver.gatedReport("c")
     report.process = 1
@@ -80,7 +80,7 @@ import Testing
     #expect(fleet.ok(batch) == 1)
   }
 
-  @Test("a node without a peer pauses the batch at once, and still gets the next one")
+  @Test("a failure on the only node pauses the batch at once, and the node still gets the next batch")
   mutating func loneNode() {
     fleet = Fleet(["a"])
     fleet.breakNodes("a", with: Self.full())
@@ -91,7 +91,7 @@ import Testing
     #expect(nodes() == ["a"])
   }
 
-  @Test("an ejected node is no alternative")
+  @Test("downloads are not rerouted to an ejected node")
   mutating func ejectedPeer() {
     fleet = Fleet.withEjectedNode()
     fleet.outcome = { node, _ in node == "c" ? Fleet.failure() : Self.full() }
@@ -100,7 +100,7 @@ import Testing
     #expect(fleet.driver.stopped == [batch] && fleet.nodes(of: batch).sorted() == ["a", "b"])
   }
 
-  @Test("S3, a lost login and a store that the task does not name pause at once", arguments: [nil, "other"])
+  @Test("a batch pauses at once if the error does not name the task's store", arguments: [nil, "other"])
   mutating func atOnce(_ store: String?) {
     fleet.breakNodes("c", with: Self.full(store))
     let batch = fleet.submit(Fleet.host(at: "c", tasks: 1), store: "files")
@@ -108,7 +108,7 @@ import Testing
     #expect(fleet.driver.stopped == [batch] && fleet.nodes(of: batch) == ["c"])
   }
 
-  @Test("held tasks are recalled, and a POST that has acted fails and pauses its batch", arguments: [false, true])
+  @Test("waiting tasks are recalled, and a POST that was sent fails and pauses its batch", arguments: [false, true])
   mutating func heldTasks(isPost: Bool) throws {
     let batch = fleet.submit(Fleet.host(at: "c", tasks: 3), repeatable: !isPost, store: "files")
     let shard = try #require(fleet.driver.open.first)

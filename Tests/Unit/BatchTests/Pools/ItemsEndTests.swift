@@ -17,7 +17,7 @@ import Testing
     driver.take(.attempts(driver.open[0].id, [AttemptResult(index: 0, outcome: .error(error))]))
   }
 
-  @Test("a failure without effect gives items back, unless an attempt before may have acted")
+  @Test("a failure without side effects returns the items, unless an earlier attempt may have had side effects")
   func failures() {
     var driver = Driver()
     driver.node("a")
@@ -39,7 +39,7 @@ import Testing
     #expect(Self.end(driver, wrong) == .used, "it would only fail again")
   }
 
-  @Test("what was never sent gives its items back when it is cancelled; what was lost on its way does not")
+  @Test("a cancelled task returns its items if it never ran, but not if its connection broke")
   func cancelled() {
     var driver = Driver()
     let waiting = driver.batch(of: 1)
@@ -59,7 +59,7 @@ import Testing
     #expect(driver.status(lost, 0) == .cancelled && Self.end(driver, lost) == .used)
   }
 
-  @Test("tasks that end when they come are counted and never sent")
+  @Test("tasks that have already failed when they are added are counted but never sent")
   func refused() {
     var driver = Driver()
     driver.node("a")

@@ -33,7 +33,7 @@ import Testing
 
   private static let (p, q, a, b, c) = (ids[0], ids[1], ids[2], ids[3], ids[4])
 
-  @Test("a task takes one item of each pool, together or not at all")
+  @Test("a task takes one item from each pool atomically")
   func joins() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .poolAdded(Self.q, Pool(.once)))
@@ -46,7 +46,7 @@ import Testing
     #expect(bench.machine[Self.p]?.free == 1 && bench.machine[Self.p]?.leased == 2)
   }
 
-  @Test("no more is made than there is room for")
+  @Test("no more tasks are created than the batch has capacity for")
   func room() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 100), .batchAdded(Self.a, pools: [Self.p]))
@@ -57,7 +57,7 @@ import Testing
     #expect(bench.take(Self.a).isEmpty)
   }
 
-  @Test("batches take turns, also over items that come one by one")
+  @Test("batches share items round-robin, even if the items arrive one by one")
   func turns() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)))
@@ -69,7 +69,7 @@ import Testing
     #expect(shares.sorted() == [12, 12, 13])
   }
 
-  @Test("an item that goes back is free before fresh ones, as its next use; three failures give it up")
+  @Test("a returned item is reused before fresh ones with a higher use count, and is discarded after three failures")
   func returns() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 2), .batchAdded(Self.a, pools: [Self.p]))
@@ -85,7 +85,7 @@ import Testing
     #expect(bench.take(Self.a) == [[ItemUse(item: 1, use: 1)]])
   }
 
-  @Test("what was never sent goes back as often as it likes")
+  @Test("an item whose task was never sent can be returned any number of times")
   func unsent() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 1), .batchAdded(Self.a, pools: [Self.p]))
@@ -98,7 +98,7 @@ import Testing
     #expect(bench.machine[Self.p]?.free == 1)
   }
 
-  @Test("tasks that were not made leave their items to others, who count the use as another one")
+  @Test("the items of tasks that could not be created go to other batches, with a higher use count")
   func unmade() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 3))
@@ -108,7 +108,7 @@ import Testing
     #expect(bench.take(Self.b) == (0..<3).map { [ItemUse(item: UInt32($0), use: 2)] })
   }
 
-  @Test("a batch ends when a pool is closed and nothing of it is free or can come back")
+  @Test("a batch is exhausted when its pool is closed and no item is free or can be returned")
   func exhaustion() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 2))
@@ -128,7 +128,7 @@ import Testing
     #expect(empty.exhausted == [Self.a])
   }
 
-  @Test("a lent item is held by so many tasks at a time, those lent the longest time ago first")
+  @Test("a lent item has a bounded number of concurrent holders, and the least recently lent item goes first")
   func lent() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.lent(2))), .itemsAdded(Self.p, 2), .batchAdded(Self.a, pools: [Self.p]))
@@ -142,7 +142,7 @@ import Testing
   }
 
   @Test(
-    "whatever happens, an item is in one place and is used by one task at a time",
+    "under random inputs, each item is in exactly one state and is used by one task at a time",
     arguments: 1...40 as ClosedRange<UInt64>)
   func random(seed: UInt64) {
     var world = World(seed: seed)

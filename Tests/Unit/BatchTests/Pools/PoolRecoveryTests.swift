@@ -40,7 +40,7 @@ import Testing
     [.pool(manifest.bytes[...])] + items(0..<count) + [.itemsAccepted(total: Int(count), origin: [])]
   }
 
-  @Test("items without their end were promised to nobody; keys and the closing are known")
+  @Test("unacknowledged items are dropped, and idempotency keys and the closed state are recovered")
   func promised() {
     let addition = BatchManifest.Addition(key: "k", digest: .init(first: .max, second: 2, count: 3))
     var records = Self.pool(of: 3)
@@ -51,7 +51,7 @@ import Testing
     #expect(recovery.pool().free == 5)
   }
 
-  @Test("of several uses the latest counts, whoever tells it and in whatever order")
+  @Test("an item's latest use counts, whichever log records it and in whatever order")
   func latest() {
     let uses = [
       ItemSettlement(ItemUse(item: 0, use: 1), .unsent), ItemSettlement(ItemUse(item: 1, use: 1), .used),
@@ -71,7 +71,7 @@ import Testing
     }
   }
 
-  @Test("where the last takes may be lost, as many items behind those that are known count as used")
+  @Test("if the last takes may be lost, that many items after the last known take count as used")
   func lostTakes() {
     var recovery = Self.read(Self.pool(of: 8))
     recovery.noteTaken(ItemUse(item: 2, use: 1), nil)
@@ -84,7 +84,7 @@ import Testing
     #expect(recovery.pool().free == 0)
   }
 
-  @Test("an item of which there is no word, before others that were taken, is free; or used, if a word may be lost")
+  @Test("an item without a record that precedes taken items is free, or counts as used if records may be lost")
   func gap() {
     var recovery = Self.read(Self.pool(of: 4))
     recovery.noteTaken(ItemUse(item: 2, use: 1), nil)
@@ -94,7 +94,7 @@ import Testing
     #expect(pool.free == 1 && pool.used == 2 && pool.leased == 1)
   }
 
-  @Test("an item that failed too often stays given up; a word of an item that never came is nothing")
+  @Test("an item that failed too often stays discarded, and a record of a nonexistent item is ignored")
   func bounds() {
     var recovery = Self.read(
       Self.pool(of: 1), uses: [ItemSettlement(ItemUse(item: 0, use: 3, failures: 2), .failed)])

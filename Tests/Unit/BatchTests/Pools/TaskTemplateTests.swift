@@ -10,7 +10,7 @@ import Testing
     return try template.task(of: items.map { try JSONValue.parse($0) }).text
   }
 
-  @Test("a whole string keeps the item's type and bytes; inside a text a string gives its text, else its JSON")
+  @Test("a lone placeholder keeps the item's type and bytes, and an embedded one inserts a string's text or other JSON")
   func fills() throws {
     let args = #"{"a":"{{x}}","b":["<{{ x }}>","{{y.k/0}}"],"c":1.50,"d":"\\{{x}}"}"#
     let template = #"{"task":"echo","args":\#(args),"id":"{{y.k/1}}"}"#
@@ -22,7 +22,7 @@ import Testing
         == #"{"task":"echo","args":"{\"a\":\"\\\"\\n\"}-\"\n"}"#)
   }
 
-  @Test("a flow keeps names that are no pools, and braces in what is filled in are text for it")
+  @Test("a flow keeps placeholders that name no pool, and braces in inserted values are escaped")
   func flow() throws {
     let template = #"{"task":"flow","args":["{{own}} {{x}}","\\{{x}}","{{own}}","{{x}}",{"n":"{{x}}"}]}"#
     #expect(
@@ -32,7 +32,7 @@ import Testing
         + #"{"n":["\\{{",{"{{a}}":"b\\{{c}}"},"plain"]}]}"#)
   }
 
-  @Test("functions change what an item holds, in a flow as well, which keeps those of its own names")
+  @Test("functions transform an item's value, and a flow keeps the functions on its own variables")
   func functions() throws {
     let args = #"{"a":"{{x.p|number}}","b":"/{{x.q|trim|url}}/","c":"{{x.min|max}}{{x.q|url}}"}"#
     #expect(
@@ -48,7 +48,7 @@ import Testing
     #expect(throws: TaskSpecError.self) { try Self.fill(#"{"task":"echo","args":"{{$now}}"}"#, ["x"], "1") }
   }
 
-  @Test("an item that is all of a query parameter's value cannot cut it short")
+  @Test("an item that is a query parameter's entire value is percent-encoded")
   func queries() throws {
     #expect(
       try Self.fill(#"{"task":"http","args":{"url":"http://h/?q={{x}}&p=2","body":"q={{x}}"}}"#, ["x"], #""R&B #1""#)
@@ -60,7 +60,7 @@ import Testing
     #expect(try Self.fill(others, ["x"], #""a&b""#) == others.replacing("{{x}}", with: "a&b"))
   }
 
-  @Test("what cannot be is told when the batch is submitted, with its place")
+  @Test("an invalid template is rejected at submission with a JSON pointer to the error")
   func refused() {
     func pointer(_ template: String) -> String? {
       do throws(TaskSpecError) {
@@ -82,7 +82,7 @@ import Testing
     #expect(pointer(#"{"task":"echo","limit":{"concurrency":1},"key":"{{x}}"}"#) == nil)
   }
 
-  @Test("what an item lacks, or what makes no task of it, is told with the item")
+  @Test("an item that lacks a member or produces an invalid task is rejected with the reason")
   func lacking() throws {
     let template = try TaskTemplate(
       JSONValue.parse(#"{"task":"echo","args":"{{y.a}}","priority":"{{x}}"}"#), taking: ["x", "y"])

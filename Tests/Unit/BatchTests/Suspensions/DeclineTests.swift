@@ -19,7 +19,7 @@ import Testing
     #expect(farm.driver.scheduler.declinedPrograms.isEmpty && farm.driver.scheduler.recountHolds())
   }
 
-  @Test("other batches of the type keep the node")
+  @Test("other batches of the same type still use a node that declines one batch")
   func otherBatch() {
     var farm = Farm()
     let declined = farm.submit(100)
@@ -29,7 +29,7 @@ import Testing
     #expect(farm.attempts(on: "c", of: other).count >= 30 && farm.counts(declined)?.ok == 100)
   }
 
-  @Test("a program that loads nowhere fails with its own error, and warns of no node", arguments: [1, 3])
+  @Test("a program that no node can load fails with its own error, and no node gets a warning", arguments: [1, 3])
   func nowhere(nodes: Int) {
     var farm = Farm(Array(["a", "b", "c"].prefix(nodes)))
     farm.run = { _ in .declining }
@@ -49,7 +49,7 @@ import Testing
     #expect(farm.counts(batch)?.error == 1 && Set(farm.attempts.map(\.node)).count == 6 && farm.attempts.count == 6)
   }
 
-  @Test("a task with a key fails on its node, and so does one that may have acted", arguments: [false, true])
+  @Test("a declined task is not requeued if it has a key or may have had side effects", arguments: [false, true])
   func stays(hasKeys: Bool) {
     var (farm, run) = (Farm(), Farm.Run.declining)
     run.error?.mayHaveActed = !hasKeys
@@ -59,7 +59,7 @@ import Testing
     #expect(farm.counts(batch)?.error != 0)
   }
 
-  @Test("arguments that load nowhere leave the nodes busy")
+  @Test("tasks whose arguments no node can load do not leave the nodes idle")
   func badArguments() {
     var farm = Farm()
     farm.run = { $0.index % 20 == 7 ? .declining : .good }
@@ -77,7 +77,7 @@ import Testing
     #expect(farm.counts(batch)?.ok == 60)
   }
 
-  @Test("a function that loads nowhere fails no call of one that only a single node lacks")
+  @Test("a function that no node can load does not fail the calls of a function that only one node cannot load")
   func afterUnloadableFunction() {
     var farm = Farm()
     farm.run = {
@@ -95,7 +95,7 @@ import Testing
     #expect(farm.counts(batch)?.ok == 60)
   }
 
-  @Test("the node returns once a probe loads, however long that runs")
+  @Test("the node gets tasks again once a probe task loads, however long that task runs")
   func repaired() {
     var farm = Farm()
     farm.breakNodes("c", with: .declining)

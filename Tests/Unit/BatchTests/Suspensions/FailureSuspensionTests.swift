@@ -28,7 +28,7 @@ import Testing
       farm.problems["c"]?.hasPrefix("its 'w' tasks fail, but succeed on other nodes (internal: no database).") == true)
   }
 
-  @Test("bad tasks that fail before a peer's first success do not excuse the node", arguments: 0..<10)
+  @Test("invalid tasks that fail before a peer's first success do not hide a broken node", arguments: 0..<10)
   func someBadTasks(offset: Int) {
     var farm = Farm()
     farm.run = { $0.node == "c" || $0.index % 10 == offset ? .failing() : Farm.Run(duration: .seconds(2)) }
@@ -36,7 +36,7 @@ import Testing
     #expect(farm.attempts(on: "c", of: batch).count <= 30 && Array(farm.problems.keys) == ["c"])
   }
 
-  @Test("two broken nodes of five do not excuse each other")
+  @Test("two broken nodes out of five are both detected")
   func twoBrokenNodes() throws {
     var farm = Farm(["a", "b", "c", "d", "e"])
     farm.breakNodes("c", "d")
@@ -44,7 +44,7 @@ import Testing
     #expect(try #require(farm.counts(batch)).error <= 40 && farm.problems.keys.sorted() == ["c", "d"])
   }
 
-  @Test("a node that cannot run the failing tasks is no peer")
+  @Test("a node that cannot run the failing tasks does not count as a peer")
   func pools() {
     var farm = Farm()
     farm.run = { $0.node == "c" ? .good : .failing(after: .milliseconds(100)) }
@@ -53,7 +53,7 @@ import Testing
     #expect(farm.driver.now < .zero + .seconds(4.2) && farm.driver.impairments.isEmpty)
   }
 
-  @Test("a corrected job that succeeds on another node proves nothing")
+  @Test("a corrected job that succeeds on another node does not mark the first node as impaired")
   func debugging() {
     var farm = Farm()
     farm.run = { _ in .failing() }
@@ -75,7 +75,7 @@ import Testing
     #expect(farm.counts(batch)?.ok == 300)
   }
 
-  @Test("the delay between probes ends at five minutes")
+  @Test("the delay between probes is capped at five minutes")
   func longestDelay() {
     var farm = Farm()
     farm.run = { $0.node == "c" ? .failing() : Farm.Run(duration: .seconds(100)) }
@@ -84,7 +84,7 @@ import Testing
     #expect(zip(times, times.dropFirst()).suffix(2).allSatisfy { 300..<302 ~= ($1 - $0).inSeconds })
   }
 
-  @Test("four failures suspend nobody", arguments: [4, 5])
+  @Test("five failures suspend a node, but four do not", arguments: [4, 5])
   func fewFailures(count: Int) {
     var farm = Farm(slots: 1)
     farm.breakNodes("a")
@@ -94,7 +94,7 @@ import Testing
   }
 
   @Test(
-    "a status and the errors of a task suspend nobody",
+    "HTTP error statuses and errors caused by the task itself suspend no node",
     arguments: [ErrorCode.httpStatus, .badArguments, .tooLarge, .assertion])
   func noEvidence(_ code: ErrorCode) throws {
     var farm = Farm()
@@ -103,7 +103,7 @@ import Testing
     #expect(try #require(farm.counts(batch)).error > 200 && farm.driver.impairments.isEmpty)
   }
 
-  @Test("a status ends a streak, and an error of the task does not", arguments: [ErrorCode.httpStatus, .assertion])
+  @Test("an HTTP error ends a failure streak, but a task error does not", arguments: [ErrorCode.httpStatus, .assertion])
   func interruptions(_ code: ErrorCode) {
     var farm = Farm(slots: 1)
     farm.run = { $0.node != "c" ? .good : .failing($0.index.isMultiple(of: 3) ? code : .internal) }
@@ -112,7 +112,7 @@ import Testing
   }
 
   @Test(
-    "tasks that fail everywhere name nobody, and take at most 5% longer", arguments: [50, 90, 100],
+    "tasks that fail everywhere mark no node as impaired, and take at most 5% longer", arguments: [50, 90, 100],
     [(2, 1), (2, 300), (16, 1), (16, 300)])
   func badList(percent: Int, _ shape: (slots: Int, failureMilliseconds: Int)) {
     // Sums over several seeds, because task order alone changes the duration of one job by more than 5%.
@@ -130,7 +130,7 @@ import Testing
     #expect(times[0] <= times[1] * 1.05)
   }
 
-  @Test("when all tasks begin to fail, the peers' earlier successes suspend nobody")
+  @Test("when all tasks begin to fail, the peers' earlier successes cause no suspension")
   func sharedOutage() {
     var farm = Farm(slots: 8)
     farm.run = { $0.index < 300 && $0.index != 0 ? .good : .failing(after: .seconds(10)) }
@@ -138,7 +138,7 @@ import Testing
     #expect(farm.driver.now < .zero + .seconds(115) && farm.driver.impairments.isEmpty)
   }
 
-  @Test("the failures of an earlier job excuse no node")
+  @Test("the failures of an earlier job do not hide a broken node")
   func earlierJob() throws {
     var farm = Farm()
     farm.breakNodes("a", "b", "c")
@@ -148,7 +148,7 @@ import Testing
     #expect(try #require(farm.counts(batch)).error <= 12)
   }
 
-  @Test("a node that joins a job of bad and slow tasks is not named while its good ones run")
+  @Test("a node that joins a job of failing and slow tasks is not reported as impaired while its slow tasks run")
   func lateNode() {
     for seed in UInt64(0)..<10 {
       var generator = SplitMix64(seed: seed)
@@ -163,7 +163,7 @@ import Testing
     }
   }
 
-  @Test("a node is not named before a peer has succeeded")
+  @Test("a node is not reported as impaired before a peer has succeeded")
   func needsWitness() {
     var farm = Farm()
     farm.run = { $0.node == "c" ? .failing() : Farm.Run(duration: .seconds(60)) }
@@ -211,7 +211,7 @@ import Testing
     #expect(farm.attempts(on: "c", of: batch).count >= 2 && farm.problems.isEmpty)
   }
 
-  @Test("a probe that fails as slowly as the others restores nothing")
+  @Test("a probe that fails as slowly as earlier tasks does not restore the node")
   func slowFailures() {
     var farm = Farm()
     farm.breakNodes("c", with: .failing(after: .seconds(3)))
@@ -219,7 +219,7 @@ import Testing
     #expect(farm.attempts(on: "c", of: batch).count <= 13 && farm.driver.impairments == ["c"])
   }
 
-  @Test("at most half of the nodes are suspended, also after one has left")
+  @Test("at most half of the nodes are suspended, even after one has left")
   func half() {
     var farm = Farm(["a", "b", "c", "d"])
     farm.breakNodes("b", "c", "d", with: .failing(after: .milliseconds(300)))
