@@ -7,9 +7,9 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Tasks that results add, and `once`, through the API.
+/// Tests, through the API, child tasks that results add to a batch, and deduplication by `once` keys.
 @Suite(.timeLimit(.minutes(2))) struct AddedTaskTests {
-  /// A child that is its parent with another name.
+  /// A child task that copies its parent, with `name` as its ID, its arguments and its `once` key.
   private static func again(_ name: String) -> ChildTask {
     let changes = JSONValue.object {
       $0.member("id", name)
@@ -18,7 +18,8 @@ import Testing
     return ChildTask(.parentPatch(changes), once: OnceKey(name.utf8))
   }
 
-  /// Ends each task with the children that `links` has for its `args`; those in `failing` fail.
+  /// A fake node script for a crawl. Each task's result adds the children that `links` lists for the task's `args`.
+  /// Tasks whose `args` are in `failing` fail.
   private static func site(_ links: [String: [ChildTask]], failing: Set<String> = []) -> (FakeShard) -> Void {
     { shard in
       for task in shard.tasks {

@@ -172,7 +172,8 @@ import Testing
     }
   }
 
-  /// The results of a batch that is a second old are coalesced, and must count while they wait for their commit.
+  /// Once a batch is a second old, its results are coalesced into fewer commits. They must count toward the journal's
+  /// size limit while they wait to be committed.
   @Test(
     "results beyond the bound drop ended batches first, then nothing is sent until there is room", arguments: [0, 1])
   func fullJournal(delay: Int) async throws {

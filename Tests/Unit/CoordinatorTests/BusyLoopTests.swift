@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-/// What comes in thousands is read and written beside the loop, and nobody can tell.
+/// Thousands of tasks or results are parsed and written off the event loop, with no visible change in behavior.
 @Suite(.timeLimit(.minutes(2))) struct BusyLoopTests {
   private static let count = 6_000
 

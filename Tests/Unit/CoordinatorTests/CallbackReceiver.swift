@@ -5,9 +5,10 @@ import Loop
 import Net
 import Testing
 
-/// Somebody who is told of batches' ends, on a loop of his own that outlives coordinators.
+/// A webhook server that records the callbacks for ended batches. It runs on its own event loop, so it outlives the
+/// coordinators of a test.
 ///
-/// Guarded by: his loop's thread.
+/// Guarded by: the thread of the receiver's loop.
 final class CallbackReceiver: HTTPHandler, @unchecked Sendable {
   struct Call: Sendable {
     let method: String
@@ -21,11 +22,11 @@ final class CallbackReceiver: HTTPHandler, @unchecked Sendable {
   private let loop: EventLoop
   private var server: HTTPServer!
   private var calls: [Call] = []
-  /// What the next ones are answered; then all are answered 204.
+  /// The statuses of the next responses. Once these are used up, every response is 204.
   private var answers: [Int]
-  /// What the ones that are refused are told of when to come again.
+  /// The `Retry-After` value of 5xx responses.
   private let retryAfter: String?
-  /// Nil: each is answered at once.
+  /// Requests that get no response until `release`. Nil if the receiver responds at once.
   private var held: [HTTPExchange]?
 
   private init(_ loop: EventLoop, _ answers: [Int], _ retryAfter: String?, holds: Bool) throws {
@@ -34,9 +35,8 @@ final class CallbackReceiver: HTTPHandler, @unchecked Sendable {
     server = try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: self)
   }
 
-  /// - Parameters:
-  ///   - answers: the statuses of the first answers.
-  ///   - holds: none is given until `release`.
+  /// Runs a test body with a new receiver. `answers` lists the statuses of the first responses. If `holds` is true, the
+  /// receiver withholds all responses until `release`.
   static func run(
     _ answers: [Int] = [], retryAfter: String? = nil, holds: Bool = false,
     _ story: (CallbackReceiver) async throws -> Void
@@ -57,14 +57,14 @@ final class CallbackReceiver: HTTPHandler, @unchecked Sendable {
 
   var url: String { "http://\(server.localAddress)/ended?of=shop" }
 
-  /// The calls so far, whose bodies must be batches as `/openapi.json` says.
+  /// Returns the calls so far, and checks that each body matches the `Batch` schema of `/openapi.json`.
   func received() async -> [Call] {
     let calls = await loop.spawn { self.calls }.value
     for call in calls { #expect(DescribedAPI.coordinator.faults(of: call.body, as: "Batch") == []) }
     return calls
   }
 
-  /// Answers all that wait, and every later one at once.
+  /// Responds to all held requests, and stops holding later ones.
   func release() async {
     _ = await loop.spawn {
       for exchange in self.held ?? [] { exchange.respond(status: 204) }

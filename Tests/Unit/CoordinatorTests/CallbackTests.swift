@@ -9,7 +9,7 @@ import Testing
 @testable import Journals
 
 @Suite(.timeLimit(.minutes(2))) struct CallbackTests {
-  /// Impatient, so that a test need not be patient.
+  /// Rules with a short retry backoff, to keep the tests fast.
   private static var rules: CallbackRules {
     var rules = CallbackRules()
     rules.firstPause = .milliseconds(2)
@@ -99,7 +99,8 @@ import Testing
       try await CallbackReceiver.run([503], retryAfter: retryAfter) { receiver in
         let url = receiver.url
         var rules = Self.rules
-        // A call in ten minutes would come too late: that shows what was understood without waiting for it.
+        // A retry in ten minutes would be past `givesUpAfter`, so the callback fails at once. This shows that the
+        // header was honored, without waiting for the retry.
         (rules.longestPause, rules.givesUpAfter) = (longest, .seconds(300))
         try await TestCoordinator.run(callbacks: rules) { [rules] coordinator in
           #expect(rules.longestPause == longest)
@@ -115,7 +116,7 @@ import Testing
   func unreachable() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
-      // Port 1 is nobody's.
+      // Nothing listens on port 1.
       let path = try await Self.submit(coordinator, "http://127.0.0.1:1/")
       let document = try await coordinator.wait(for: path) { $0["callback"]?["error"] != nil }
       #expect(document["callback"]?["state"]?.string == "pending")
@@ -157,7 +158,7 @@ import Testing
       patient.firstPause = .seconds(3_600)
       patient.longestPause = patient.firstPause
       let paths = try await TestCoordinator.run(in: folder.path, callbacks: patient) { coordinator in
-        // One that is still to run, and one whose first call fails.
+        // The first batch cannot run yet. The second batch ends, and its first callback attempt fails.
         let first = try await Self.submit(coordinator, url, tasks: #"[{"task":"rare"}]"#)
         try coordinator.node("n1")
         let second = try await Self.submit(coordinator, url)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-/// New terms for a batch that runs, and what its tasks wait for, in numbers.
+/// Tests changing the priority and limits of a running batch, and the statistics on why its tasks wait.
 @Suite(.timeLimit(.minutes(2))) struct ChangeTests {
   private static let limited =
     #"{"tasks":[\#((0..<40).map { #"{"task":"echo","args":\#($0)}"# }.joined(separator: ","))],"#

@@ -22,7 +22,7 @@ import Testing
     return options
   }
 
-  /// Runs a story with a coordinator that has found two nodes, `n1` and `n2`.
+  /// Runs a test body with a coordinator and two nodes, `n1` and `n2`. The body gets `n2` and its membership.
   private static func run(
     behaving: @escaping @Sendable (FakeShard) -> Void = { $0.completeAll() },
     _ story: @escaping @Sendable (Visitor, _ node: FakeNode, Membership) async throws -> Void
@@ -118,7 +118,7 @@ import Testing
   }
 }
 
-/// Asks a coordinator over HTTP.
+/// An HTTP client for a coordinator's API.
 final class Visitor: @unchecked Sendable {
   // Guarded by: the loop's thread.
   let client: HTTPClient
@@ -130,7 +130,7 @@ final class Visitor: @unchecked Sendable {
     client = HTTPClient(loop: loop)
   }
 
-  /// The answer as JSON, which must be as `/openapi.json` says.
+  /// Returns the response body as JSON, and checks that the response conforms to `/openapi.json`.
   func get(_ path: String, sourceLocation: SourceLocation = #_sourceLocation) async throws -> JSONValue {
     let response = try await client.fetch(HTTPClientRequest("http://\(address)\(path)"))
     let faults = DescribedAPI.coordinator.faults(of: response, to: "GET", path)

@@ -7,9 +7,9 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Copies a data directory after each write, truncation and deletion: all that a crash could leave.
+/// Copies a data directory after each write, truncation and deletion, to capture every state that a crash could leave.
 ///
-/// Guarded by: the loop's thread while a coordinator runs, and then the test's.
+/// Guarded by: the loop's thread while a coordinator runs, and the test's thread afterward.
 final class CrashRecorder: @unchecked Sendable {
   var isRecording = false
   private(set) var directories: [String] = []

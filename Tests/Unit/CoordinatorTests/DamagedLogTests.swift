@@ -7,11 +7,12 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// What a start makes of logs that a disk or a crash has changed: it removes only what surely nobody was promised.
+/// Tests how startup handles logs that a disk error or a crash has corrupted. Startup removes only data that was
+/// certainly never acknowledged to a client.
 @Suite struct DamagedLogTests {
   private static let id = UUIDv7("01980000-0000-7000-8000-000000000001")!
 
-  /// Two tasks, accepted; the offset of the last record.
+  /// Returns a task log with two tasks followed by the `accepted` record, and the offset of that last record.
   private static func tasks(isOpen: Bool = false) -> (bytes: [UInt8], last: Int) {
     var writer = RecordWriter()
     JournalRecord.lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil)).write(
@@ -46,7 +47,8 @@ import Testing
     return writer.bytes
   }
 
-  /// A folder with files in the folder of the one batch or pool, and what a start finds there.
+  /// Writes `files` into the directory of a single batch or pool, opens the journal, and passes its contents to
+  /// `check`.
   private static func open(
     _ files: [String: [UInt8]], under kind: String = "batches", named name: String = id.text,
     _ check: (JournalOpening.Contents, _ path: String) throws -> Void

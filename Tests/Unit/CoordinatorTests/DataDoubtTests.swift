@@ -6,7 +6,8 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// What stays in doubt after `ignareo restore`, besides the tasks of unfinished batches.
+/// After `ignareo restore`, data is "in doubt" because work may have happened since the backup. These tests cover
+/// webhooks, pools and repeated restores.
 @Suite(.timeLimit(.minutes(2))) struct DataDoubtTests {
   private static func markRestored(_ folder: String) { close(open("\(folder)/restored", O_WRONLY | O_CREAT, 0o600)) }
 

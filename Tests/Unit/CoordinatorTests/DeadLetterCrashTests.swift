@@ -9,7 +9,8 @@ import Testing
 
 @Suite("Dead letters across crashes", .timeLimit(.minutes(5))) struct DeadLetterCrashTests {
   private static let keep = 1_000_000
-  /// Nine orders fill a segment, and a retry takes two or three at a time.
+  /// Sized so that nine orders fill a segment (one of the batches that make up a queue), and a retry takes two or three
+  /// orders at a time.
   private static let padding = String(repeating: "x", count: 7_000)
   private static let orders = 18
 
@@ -31,7 +32,8 @@ import Testing
     }
   }
 
-  /// The node fails each order once and never ends its retry, so only the later coordinator sees it succeed.
+  /// The node fails each order once and never finishes its retry, so an order can succeed only under the coordinator
+  /// that starts after the crash.
   private static func failAndRetry(_ coordinator: TestCoordinator, holds: Bool, _ recorder: CrashRecorder) async throws
   {
     var failed: Set<Int> = []
@@ -70,7 +72,8 @@ import Testing
     #expect(queue["dead_letters"]?.int == 0 && queue["segments"]?.elements?.last?["number"]?.int ?? 0 > 3, "\(queue)")
   }
 
-  /// The operator's routine. Returns the orders that have run.
+  /// Does what an operator would: consumes the results and retries the dead letters until none are left. Returns the
+  /// orders that ran.
   @Sendable private static func finish(_ coordinator: TestCoordinator) async throws -> [Int] {
     var runs: [Int] = []
     try coordinator.node("n2") { shard in

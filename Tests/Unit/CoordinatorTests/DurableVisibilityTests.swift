@@ -9,7 +9,7 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// What users are told while the disk does not take a byte, or takes one log and not the other.
+/// Tests what clients see while the journal cannot write any log, or can write one log but not another.
 @Suite("what is told of what is not durable", .serialized)
 struct DurableVisibilityTests {
   @Test("a result that is not on the disk is seen nowhere: its task runs, in counts, alone and in the results")
@@ -48,7 +48,7 @@ struct DurableVisibilityTests {
       let second = try #require(book.all.first { other.hasSuffix($0.id.text) })
       let spec = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
       let answers = Answers()
-      // Both go in one group.
+      // Both writes go into one group commit.
       second.journal.append(.cancelled, commits: true)
       first.intake?.add(TaskOffer([spec])) { answers.take($0) }
       try await coordinator.until { !answers.problems.isEmpty && book.journal.engine.trouble != nil }
@@ -72,7 +72,7 @@ struct DurableVisibilityTests {
         answers.take(problem)
         answers.size = Self.size(log)
       }
-      // The write is on its way, or done and not yet told.
+      // The write is in progress, or is done but its completion has not been reported yet.
       try await coordinator.until { Self.size(log) > before }
       coordinator.journal.writer.refusePending(.full)
       try await coordinator.until { !answers.problems.isEmpty }
@@ -104,14 +104,14 @@ struct DurableVisibilityTests {
 
   /// Guarded by: the loop's thread.
   private final class Answers: @unchecked Sendable {
-    /// The status of each; nil for none.
+    /// The HTTP status of each outcome's problem, or nil for a success.
     var problems: [Int?] = []
     var size = 0
 
     func take(_ problem: Problem?) { problems.append(problem?.status) }
   }
 
-  /// A folder in a file's place: nothing can be written there.
+  /// Replaces the file with a directory, so that writes to the path fail.
   static func block(_ path: String) throws {
     unlink(path)
     try #require(mkdir(path, 0o700) == 0)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-/// Pools whose source has nothing today.
+/// Tests pools whose producer has no items to add.
 @Suite(.timeLimit(.minutes(1))) struct EmptyPoolTests {
   private static let ndjson = "application/x-ndjson"
 

@@ -4,7 +4,7 @@ import JSON
 import Loop
 import Net
 
-/// A node whose behaviour is a script: takes shards over HTTP and answers what the test wants.
+/// A scripted node. It accepts shards over HTTP and responds as the test specifies.
 final class FakeNode: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread.
   let name: String
@@ -13,36 +13,38 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
   private let behave: (FakeShard) -> Void
   private var server: HTTPServer!
   private(set) var shards: [FakeShard] = []
-  /// Every task that was begun here, by index.
+  /// The indices of all tasks that this node has received.
   private(set) var begun: [Int] = []
-  /// Refuses shards with this status, if set.
+  /// If set, the node rejects shards with this status.
   var refusal: Int?
-  /// The detail of a refusal.
+  /// The `detail` field in the body of a rejection.
   var refusalDetail = "not now"
   private(set) var refusals = 0
-  /// So many cancellations are answered 404 before they are taken.
+  /// The number of cancellation requests that get a 404 before the node accepts one.
   var unknownCancels = 0
   private(set) var epochs: [Int] = []
-  /// What it does with a shard that is taken up again; nil: it does not know it any more.
+  /// Called when a coordinator reattaches to a shard (requests its result stream again). If nil, the node responds 404.
   var onAttach: ((FakeShard) -> Void)?
-  /// Refuses to be asked for a shard again with this status, if set.
+  /// If set, the node rejects reattach requests with this status.
   var attachRefusal: Int?
-  /// For how long it knows all shards that it took, in milliseconds: said with an answer that it does not know one.
+  /// If set, reattach requests get a 404 with this value in `Ignareo-Knows-Ms`: the number of milliseconds for which
+  /// the node remembers every shard that it accepted.
   var knows: Int?
-  /// How many lines they had who asked for a shard again.
+  /// The `after` parameter of each reattach request: the number of results that the coordinator already had.
   private(set) var attaches: [Int] = []
-  /// Shards that it need not keep, as it was told with others.
+  /// The IDs of shards that the node may discard, from the `done` parameter of later shard requests.
   private(set) var done: [String] = []
-  /// Gets the `durable` parameters of each receipt.
+  /// Called with the `durable` parameters of each receipt (the `PATCH` request that acknowledges durable results).
   var onReceipt: ([String]) -> Void = { _ in }
-  /// Those that it was told to forget.
+  /// The IDs of shards that the coordinator asked the node to discard with a `DELETE` request.
   private(set) var forgotten: [String] = []
-  /// Answers for a shard that an earlier coordinator sent.
+  /// Handles a reattach request for a shard that an earlier coordinator sent.
   var inherited: ((_ id: String, HTTPExchange) -> Void)?
-  /// The answer to `GET /shards`.
+  /// The response body for `GET /shards`.
   var held = #"{"shards":[]}"#
-  /// So many times it answers 503 instead, and how often it was asked.
+  /// The number of initial `GET /shards` requests that get a 503.
   var heldRefusals = 0
+  /// The number of `GET /shards` requests so far.
   private(set) var heldAsked = 0
 
   init(
@@ -127,7 +129,7 @@ extension FakeNode {
   }
 }
 
-/// A shard in a fake node's hands.
+/// A shard that a fake node has received. Tests use it to write the response stream.
 final class FakeShard {
   private(set) var exchange: HTTPExchange
   let id: String
@@ -135,7 +137,7 @@ final class FakeShard {
   private var ended: Set<Int> = []
   private(set) var cancelled: Set<Int> = []
   private var isOpen = false
-  /// Results that were told, or would have been if somebody had listened.
+  /// All result lines so far, including those written while no coordinator was connected.
   private var results: [String] = []
   private(set) var wasCancelled = false
 
@@ -194,22 +196,22 @@ final class FakeShard {
     end()
   }
 
-  /// What is left of its tasks.
+  /// Completes the tasks that have not ended yet, and ends the response.
   func completeRest() {
     for task in tasks where task["index"]?.int.map({ !ended.contains($0) }) == true { complete(task) }
     end()
   }
 
-  /// Tells what the one who asks again does not have.
+  /// Continues the stream on a new exchange, and replays the results after the first `count`.
   func resume(_ exchange: HTTPExchange, after count: Int) {
     (self.exchange, isOpen) = (exchange, false)
     begin()
     for line in results.dropFirst(count) { say(line) }
   }
 
-  /// Cuts the connection.
+  /// Aborts the connection.
   func cut() { exchange.abort() }
 
-  /// Ends the answer in its middle: as if the node had died.
+  /// Ends the response without its final line, as if the node had died.
   func drop() { exchange.finish() }
 }

@@ -10,13 +10,13 @@ import Testing
 @testable import Journals
 
 @Suite(.timeLimit(.minutes(2))) struct FencingTests {
-  /// Task 0 is repeatable, 1 is as repeatable as its type, and the others are not.
+  /// Task 0 is repeatable, task 1 has the default of its task type, and the others are not repeatable.
   private static func mixed(_ count: Int) -> String {
     let others = String(repeating: #",{"task":"echo","repeatable":false}"#, count: count - 2)
     return #"[{"task":"echo"},{"task":"worker"}\#(others)]"#
   }
 
-  /// Leaves a directory as `ignareo restore` does, with one batch that has not begun.
+  /// Puts a data directory in the state that `ignareo restore` leaves, with one batch that has not started.
   private static func restore(_ tasks: String, in folder: String, query: String = "") async throws -> String {
     let path = try await TestCoordinator.run(in: folder) { try await $0.submit(tasks, query: query) }
     close(open("\(folder)/restored", O_WRONLY | O_CREAT, 0o600))
@@ -39,7 +39,7 @@ import Testing
         #expect(resumed["in_doubt"] == nil && resumed["stop_reason"] == nil)
       }
     }
-    // No node had the type of task 1, so the decision has to outlive a restart too.
+    // No node supported the type of task 1, so the decision not to resend that task must also survive a restart.
     try await TestCoordinator.run(in: folder.path) { coordinator in
       let node = try coordinator.node("n1")
       let done = try await coordinator.done(path)
@@ -84,7 +84,8 @@ import Testing
       (node.attachRefusal, node.refusalDetail) = (409, "epoch 5 is older than 9999999999999.")
       let path = try await coordinator.submit(Self.mixed(3))
       try await coordinator.until { node.begun.count == 3 }
-      // Only a result shows that the response has arrived, from which the coordinator knows that the node obeyed.
+      // Only a result proves that the coordinator has received the response, and thus knows that the node accepted its
+      // epoch.
       node.shards[0].complete(node.shards[0].tasks[0])
       try await coordinator.until { coordinator.service.registry.all.contains { $0.journal.resultCount == 1 } }
       #expect(coordinator.service.callbacks.mayCall)
@@ -94,7 +95,7 @@ import Testing
         let response = try await coordinator.send(method, target)
         #expect(response.status == 503 && response.text.contains("urn:ignareo:problem:deposed"), "\(method) \(target)")
       }
-      // The successor decides what has become of the tasks.
+      // The outcome of the tasks is left to the successor.
       let batch = try await coordinator.get(path).json
       #expect(batch["unknown"]?.int == 0 && batch["state"]?.string == "running")
       #expect(Set(node.epochs).count == 1 && !coordinator.service.callbacks.mayCall)

@@ -29,7 +29,7 @@ import Testing
       try await coordinator.until { coordinator.service.dispatcher.taskTotals.running == 0 }
       let paused = try await coordinator.get(path).json
       #expect(paused["detail"]?.string?.contains("disk") == true && paused["state"]?.string == "running", "\(paused)")
-      // The disk is tried again and again meanwhile.
+      // The journal retries the write repeatedly during this wait.
       try await coordinator.loop.sleep(for: JournalLimits.retryInterval * 2)
       #expect(node.begun.count == 10, "something was sent though its result could not be kept")
       #expect(try await coordinator.get("\(path)/results").body.isEmpty, "a result was shown that is not kept")
@@ -124,14 +124,14 @@ import Testing
   }
 }
 
-/// A file system a little larger than what a journal leaves free, which a test can fill.
+/// A file system that a test can fill. It is slightly larger than the space that the journal always leaves free.
 private struct SmallDisk {
   private let folder = TemporaryFolder()
   private static let filler = "filler"
 
   var path: String { "\(folder.path)/data" }
 
-  /// Why there can be none; nil where there can.
+  /// The reason why a small disk cannot be mounted here, or nil if it can.
   static let refusal: String? = {
     guard geteuid() == 0 else { return "mounting a small disk needs root" }
     do throws(Failure) {
@@ -157,12 +157,12 @@ private struct SmallDisk {
     folder.remove()
   }
 
-  /// Takes every byte that is left.
+  /// Uses up all free space.
   func fill() {
     let file = open("\(folder.path)/\(Self.filler)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
     defer { close(file) }
     let bytes = [UInt8](repeating: 0, count: 64 << 10)
-    while write(file, bytes, bytes.count) > 0 {}  // Less and less, down to the last byte.
+    while write(file, bytes, bytes.count) > 0 {}  // The last write may be partial, so no byte stays free.
   }
 
   func empty() { unlink("\(folder.path)/\(Self.filler)") }

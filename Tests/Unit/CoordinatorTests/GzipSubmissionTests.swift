@@ -118,7 +118,7 @@ import Testing
   @Test("a small stream that decodes to a lot is read in slices: others are answered meanwhile")
   func slices() async throws {
     try await TestCoordinator.run { coordinator in
-      // Blank lines, which mean nothing.
+      // Blank lines, which the parser ignores.
       let blanks = GzipWriter.run(of: 0x20, copies: 4_000) + GzipWriter.stored("\n")
       let bytes = (0..<4).reduce(into: GzipWriter.stored("{\"task\":\"echo\"}\n")) { bytes, _ in bytes += blanks }
       let end = End()

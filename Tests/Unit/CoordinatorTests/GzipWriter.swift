@@ -1,8 +1,8 @@
-/// Makes gzip, as simple as it can be.
+/// A minimal gzip encoder.
 enum GzipWriter {
   private static let header: [UInt8] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3]
 
-  /// Stored blocks.
+  /// Encodes `text` as stored (uncompressed) DEFLATE blocks.
   static func stored(_ text: String) -> [UInt8] {
     let text = Array(text.utf8)
     var bytes = header
@@ -16,7 +16,8 @@ enum GzipWriter {
     return bytes + word(Int(checksum(text)), 4) + word(text.count, 4)
   }
 
-  /// So many times one byte, a thousandth as long: a block with fixed codes, whose copies have 258 bytes each.
+  /// Encodes `1 + 258 * copies` repetitions of `byte` in a small fraction of that size. The output is one block with
+  /// fixed Huffman codes: a literal followed by `copies` back-references of 258 bytes each.
   static func run(of byte: UInt8, copies: Int) -> [UInt8] {
     var (bits, free, bytes) = (0, 0, header)
     func put(_ value: Int, _ count: Int) {
@@ -30,7 +31,7 @@ enum GzipWriter {
     }
     put(0b011, 3)
     put(reversed(Int(byte) + 0x30, 8), 8)
-    // The length 285 and the distance 1, in one.
+    // Each write holds length code 285 (258 bytes) and the code for distance 1.
     for _ in 0..<copies { put(reversed(0b1100_0101, 8), 13) }
     put(0, 7)
     put(0, (8 - free) % 8)

@@ -7,14 +7,14 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// What every engine of the journal must do, and what the files do beside.
+/// Tests the behavior that every journal engine must have, and the additional behavior of the file engine.
 @Suite struct JournalEngineTests {
   enum Kind: CaseIterable, Sendable { case memory, files }
 
   static let batch = EngineRule.batch
   static let log = EngineRule.log
 
-  /// Runs a story on the loop of a fresh engine.
+  /// Runs a test body on the event loop of a new engine.
   static func run(_ kind: Kind, _ story: @escaping @Sendable (TestEngine) async throws -> Void) async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -90,7 +90,7 @@ import Testing
       await engine.makeDurable(Self.log)
       let changes = Told()
       engine.engine.onTrouble = { changes.count += 1 }
-      // The folder is not where it was: every write fails.
+      // Moving the directory away makes every write fail.
       #expect(rename("\(folder.path)/batches", "\(folder.path)/away") == 0)
       engine.engine.append([4], to: Self.log)
       let told = Told()
@@ -115,7 +115,7 @@ import Testing
       engine.engine.append([1], to: Self.log)
       engine.engine.makeDurable(Self.log) {}
       try await engine.until { engine.engine.trouble != nil }
-      // A submission that is refused for want of room.
+      // Drops the log, as happens when a submission is rejected for lack of disk space.
       let dropped = Told()
       engine.engine.drop(Self.log.owner) { dropped.count += 1 }
       try await engine.until { dropped.count == 1 }

@@ -18,7 +18,7 @@ import Testing
         case 1:
           let place = Int.random(in: pieces.start...bytes.count, using: &generator)
           pieces.forget(before: place)
-          // What is kept besides is no more than a piece, or one long record.
+          // The buffer may retain bytes before that offset: at most one piece, or one long record.
           #expect(pieces.start <= place)
         default:
           let longest = round % 9 == 0 ? 700_000 : 40_000

@@ -6,11 +6,11 @@ import Testing
 
 @testable import Coordinator
 
-/// Values of megabytes: read, written and handed on beside the loop, or in pieces.
+/// Tests result values of megabytes, which are read, written and served off the event loop or in chunks.
 @Suite(.timeLimit(.minutes(2))) struct LongResultTests {
   private static let letters = 3 << 19
 
-  /// A node whose second task has a long value.
+  /// A fake node script that gives the shard's second task a long value.
   private static func behave(_ shard: FakeShard) {
     for (place, task) in shard.tasks.enumerated() {
       let index = task["index"]?.int ?? 0

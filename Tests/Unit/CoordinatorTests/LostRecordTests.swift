@@ -8,12 +8,12 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Whoever asks for something of an ended batch is told what the disk has lost of it.
+/// Tests that requests about an ended batch report which of its records were lost on disk.
 @Suite(.timeLimit(.minutes(2))) struct LostRecordTests {
   private static let count = 20
 
-  /// Twenty tasks that end with this error, or well without one; then a change of the batch's folder while no
-  /// coordinator runs, and what the next one says.
+  /// Runs twenty tasks, which fail with `error` or succeed if it is nil. Then stops the coordinator, applies `change`
+  /// to the batch's directory, and runs `story` against a new coordinator.
   private static func restart(
     error: String? = nil, _ change: (_ path: String) throws -> Void,
     _ story: @escaping @Sendable (TestCoordinator, _ path: String) async throws -> Void
@@ -40,7 +40,7 @@ import Testing
     return stat(path, &status) == 0 ? status.st_size : -1
   }
 
-  /// Appends the log's last part to it once more.
+  /// Appends a copy of the log's second half to the log.
   private static func repeatEnd(of path: String) throws {
     let file = try File(path, [.readWrite, .append])
     let bytes = try file.read(1 << 20, at: 0)

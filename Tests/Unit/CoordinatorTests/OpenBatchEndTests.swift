@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-/// Open batches that have ended, and those whose coordinator ends.
+/// Tests open batches (batches that accept more tasks) after they have ended, and while their coordinator shuts down.
 @Suite(.timeLimit(.minutes(2))) struct OpenBatchEndTests {
   @Test("a call that was taken is answered so again when its batch has ended, before and after a restart")
   func replayedLate() async throws {

@@ -9,7 +9,7 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Batches that get more tasks while they run.
+/// Tests open batches, which accept more tasks while they run.
 @Suite(.timeLimit(.minutes(2))) struct OpenBatchTests {
   private static func open(_ coordinator: TestCoordinator, _ body: String = #"{"open":true}"#) async throws -> String {
     let answer = try await coordinator.send("POST", "/batches", body: body)
@@ -225,7 +225,7 @@ import Testing
   }
 }
 
-/// An open batch over restarts.
+/// Tests open batches across coordinator restarts.
 @Suite(.timeLimit(.minutes(2))) struct OpenBatchRestartTests {
   @Test("a batch is open again after a restart: indices go on, keys are known, and what is closed stays closed")
   func restart() async throws {

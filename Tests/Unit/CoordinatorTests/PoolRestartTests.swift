@@ -10,7 +10,7 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Pools over restarts of their coordinator: an item is never used twice and never lost.
+/// Tests pools across coordinator restarts: an item is never used twice and never lost.
 @Suite(.timeLimit(.minutes(2))) struct PoolRestartTests {
   @Test("pools, keys and batches are there again after a restart, and each item is used once")
   func restart() async throws {
@@ -19,7 +19,7 @@ import Testing
       { coordinator, _ in
         try await PoolTests.bring(coordinator, "p", (0..<30).map(String.init), headers: key)
         try await PoolTests.bring(coordinator, "q", [#""a""#, #""b""#], query: "?reuse=2")
-        // It ends ten, and holds what else it gets.
+        // The node completes ten tasks and leaves all others running.
         let left = Left(10)
         try coordinator.node("n1", capacity: 20) { shard in
           shard.begin()
@@ -63,7 +63,7 @@ import Testing
         try await PoolTests.bring(coordinator, "p", (0..<20).map(String.init))
         let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
         _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 20 }
-        // It takes nothing more, though its pool is open.
+        // Closing the batch stops it from taking more items, although its pool is still open.
         #expect(try await coordinator.send("POST", "\(path)/close").status == 200)
         _ = try await coordinator.done(path)
         #expect(try await coordinator.send("DELETE", "\(path)?purge=true").status == 204)
@@ -128,7 +128,7 @@ import Testing
       { coordinator, path in
         let before = try await PoolTests.pool(coordinator, "p")
         #expect(before["leased"]?.int == 4 && before["returned"]?.int == 4, "\(before)")
-        // Nobody knows whether the coordinator before sent these.
+        // The new coordinator cannot know whether the previous one sent these tasks.
         _ = try await coordinator.send("DELETE", path)
         _ = try await coordinator.done(path)
         let after = try await coordinator.wait(for: "/pools/p") { $0["leased"]?.int == 0 }
@@ -248,7 +248,7 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
       try await PoolTests.bring(coordinator, "p", (0..<5).map(String.init))
-      // The round that makes them has begun by then, or begins: what it wrote is taken back either way.
+      // Task creation has either begun or begins during this loop. In both cases its writes are rolled back.
       for _ in 0..<20 {
         coordinator.journal.writer.refusePending(.full)
         await coordinator.loop.yield()
@@ -296,7 +296,7 @@ import Testing
       })
   }
 
-  /// Takes away all that one log of the only pool holds.
+  /// Truncates the named log of the only pool to zero bytes.
   private static func empty(_ log: String, in folder: TemporaryFolder) throws {
     let pools = "\(folder.path)/pools"
     for name in try Directory.names(in: pools) { #expect(truncate("\(pools)/\(name)/\(log)", 0) == 0) }
@@ -308,7 +308,7 @@ private final class Answered: @unchecked Sendable {
   var statuses: [Int?] = []
 }
 
-/// Counts down. Guarded by: the loop's thread.
+/// A counter whose `take` succeeds a fixed number of times. Guarded by: the loop's thread.
 final class Left: @unchecked Sendable {
   private var count: Int
 

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Coordinator
 
-/// Items from several sources that wait in pools, and batches whose tasks are made of them.
+/// Tests pools, which collect items from several producers, and batches that build their tasks from those items.
 @Suite(.timeLimit(.minutes(5))) struct PoolTests {
   static let ndjson = "application/x-ndjson"
 
@@ -21,7 +21,7 @@ import Testing
     #expect(answer.status == 202, "\(answer.text)")
   }
 
-  /// A batch that makes `echo` tasks.
+  /// Submits a batch that builds `echo` tasks from the items of `pools`, and returns the batch's path.
   static func take(
     _ coordinator: TestCoordinator, _ pools: [String], args: String, more: String = ""
   ) async throws -> String {

@@ -8,11 +8,12 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// States that a running coordinator reaches only after days, or in a crash at one instant.
+/// Tests states that a running coordinator reaches only after days, or through a crash at one exact moment.
 @Suite("Queues that an earlier coordinator left", .timeLimit(.minutes(2))) struct QueueRestartTests {
   private static let task = #"[{"task":"echo"}]"#
 
-  /// Writes open segments with so many tasks each, which were created two days ago.
+  /// Writes one open segment (one of the batches that make up a queue) for each element of `taskCounts`, with that many
+  /// tasks and a creation time of two days ago. Returns the segments' IDs.
   private func store(
     _ taskCounts: [Int], in path: String, firstResults: [JournalRecord] = [], delayed: Set<Int> = [],
     cancelled: Set<Int> = []

@@ -15,7 +15,7 @@ import Testing
     "[\(Array(repeating: "{\"task\":\"\(type)\"}", count: count).joined(separator: ","))]"
   }
 
-  /// All went well, each index has exactly one result, and nothing was begun twice.
+  /// Checks that all tasks succeeded, that each index has exactly one result, and that no task was started twice.
   private func expectOnce(
     _ coordinator: TestCoordinator, _ path: String, _ count: Int, on node: FakeNode
   ) async throws {
@@ -53,7 +53,8 @@ import Testing
   func missed() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.complete($0.tasks[0]) }
-      // It tells again what was told: a node that counts otherwise than the coordinator changes nothing.
+      // The node resends results that it has already sent. This must be harmless, in case a node counts results
+      // differently from the coordinator.
       node.onAttach = { shard in
         for task in shard.tasks { shard.complete(task) }
         shard.end()
@@ -162,7 +163,8 @@ import Testing
       let once = try await coordinator.submit(tasks(3))
       let done = try await coordinator.done(once)
       #expect(done["ok"]?.int == 3 && done["retried"]?.int == 0 && node.begun.count == 6)
-      // It was started when the shard was on its way, or has forgotten some since.
+      // The node's history is too short to cover the shard: the node started while the shard was in flight, or has
+      // forgotten shards since.
       (drops, node.knows) = (1, 50)
       #expect(try await coordinator.done(try await coordinator.submit(tasks(3)))["unknown"]?.int == 3)
       for knows in [-1, .min, .max] {
@@ -186,7 +188,7 @@ import Testing
     try await TestCoordinator.run(in: folder.path) { coordinator in
       let dispatcher = coordinator.service.dispatcher
       let path = try await coordinator.submit(#"[{"task":"worker"}]"#)
-      // The intent to send it stays on its way to the disk.
+      // Blocking the log keeps the intent to send the task from becoming durable, so the task is not sent.
       try DurableVisibilityTests.block("\(folder.path)\(path)/results.log")
       let gone = try coordinator.node("n1")
       try await coordinator.until { coordinator.service.transport.hasShards }
@@ -242,7 +244,7 @@ import Testing
         _ = try await coordinator.done(try await coordinator.submit(tasks(1)))
         let finished = node.shards.prefix(round - 1).map(\.id)
         #expect(Set(node.done + node.forgotten).isSuperset(of: finished))
-        // The acknowledgement follows the results, in the loop's next turns.
+        // The acknowledgement follows the results, within the next few event loop iterations.
         try await coordinator.until { node.shards.count == round }
         for _ in 0..<5 { await coordinator.loop.yield() }
       }
