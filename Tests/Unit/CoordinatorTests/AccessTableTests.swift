@@ -5,8 +5,8 @@ import Testing
 
 @testable import Coordinator
 
-@Suite("What each route of a locked coordinator takes") struct AccessTableTests {
-  @Test("every route of the description is in the table, and what changes something takes more than a look")
+@Suite("Roles that the routes of a secured coordinator require") struct AccessTableTests {
+  @Test("every documented route is in the access table, and a modifying request needs more than the read role")
   func table() throws {
     let document = try JSONValue.parse(CoordinatorDescription.json())
     let described = Set((document["paths"]?.members ?? []).map(\.key.string))

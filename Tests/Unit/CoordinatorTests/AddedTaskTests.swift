@@ -45,7 +45,7 @@ import Testing
   private static let links = ["a": ["b", "c"], "b": ["a", "c", "d"], "c": ["b"], "d": ["a", "c", "e"]]
     .mapValues { $0.map(again) }
 
-  @Test("a closed batch runs what its results add, each once, and remembers its counts")
+  @Test("a closed batch runs each task that its results add once, and keeps its counts across a restart")
   func crawl() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  @Test("a failure adds nothing, and its retry adds only what the original batch lacks")
+  @Test("a failed task adds no children, and its retry adds only tasks that the original batch lacks")
   func retry() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -86,7 +86,7 @@ import Testing
     }
   }
 
-  @Test("an invalid child is an error of its own, and costs no sibling")
+  @Test("an invalid child task gets its own error result, and its siblings still run")
   func invalid() async throws {
     try await TestCoordinator.run { coordinator in
       let bad = ChildTask(.task(try JSONValue.parse(#"{"id":"bad","atempts":2}"#)))
@@ -99,7 +99,7 @@ import Testing
     }
   }
 
-  @Test("submitted tasks are deduplicated across requests and restarts, and a response says where they went")
+  @Test("submitted tasks are deduplicated across requests and restarts, and the response has their first index")
   func submitted() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -128,7 +128,7 @@ import Testing
     }
   }
 
-  @Test("once as a default, which would drop all tasks but one, is refused")
+  @Test("once is rejected in the defaults, because it would drop all tasks but one")
   func defaults() async throws {
     try await TestCoordinator.run { coordinator in
       let body = #"{"defaults":{"once":"x"},"tasks":[{"task":"echo"},{"task":"echo"}]}"#

@@ -8,7 +8,7 @@ import Testing
 @testable import Coordinator
 
 @Suite(.timeLimit(.minutes(2))) struct BatchLifeTests {
-  @Test("a batch as JSON is accepted, runs, and has one result for each index")
+  @Test("a batch submitted as JSON is accepted, runs, and has one result for each index")
   func jsonBatch() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -32,7 +32,7 @@ import Testing
     }
   }
 
-  @Test("a stream of lines is a batch too, with its name and defaults in the query")
+  @Test("a batch can be submitted as NDJSON, with its name and defaults in the query")
   func lineBatch() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  @Test("a JSON submission's defaults lie over those of the query and under each task")
+  @Test("defaults in a JSON body override those in the query, and a task's own fields override both")
   func defaults() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  @Test("with follow the answer is the results as they come, and the summary")
+  @Test("with follow=true the response streams the results and then the summary")
   func follow() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1", capacity: 1)
@@ -76,7 +76,7 @@ import Testing
     }
   }
 
-  @Test("a batch waits for a node and for its task type, and says which it misses")
+  @Test("a batch waits for a node that supports its task type, and reports the missing type")
   func waits() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await coordinator.submit(#"[{"task":"rare"}]"#)
@@ -117,7 +117,7 @@ import Testing
     }
   }
 
-  @Test("an error that is final is a result with its code, and the summary counts it with an example")
+  @Test("a non-retryable error becomes a result with its code, and the summary counts it with an example")
   func errors() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1") { shard in
@@ -149,7 +149,7 @@ import Testing
     }
   }
 
-  @Test("cancelling ends what waits and what runs, keeps the results, and purging forgets the batch")
+  @Test("cancelling a batch ends its queued and running tasks and keeps the results, and purging deletes it")
   func cancel() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1", capacity: 3) { shard in
@@ -175,7 +175,7 @@ import Testing
   /// Once a batch is a second old, its results are coalesced into fewer commits. They must count toward the journal's
   /// size limit while they wait to be committed.
   @Test(
-    "results beyond the bound drop ended batches first, then nothing is sent until there is room", arguments: [0, 1])
+    "a full journal first deletes ended batches, then stops dispatch until space is freed", arguments: [0, 1])
   func fullJournal(delay: Int) async throws {
     let value = String(repeating: "v", count: 100_000)
     try await TestCoordinator.run(journalBytes: 450_000) { coordinator in
@@ -202,7 +202,7 @@ import Testing
     }
   }
 
-  @Test("a task that is cancelled in its backoff has no duration")
+  @Test("a task that is cancelled during its backoff has no duration")
   func cancelledInBackoff() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1") { shard in
@@ -218,7 +218,7 @@ import Testing
     }
   }
 
-  @Test("the groups of a summary have short names")
+  @Test("long group names in a summary are truncated")
   func longGroups() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -229,7 +229,7 @@ import Testing
     }
   }
 
-  @Test("batches are listed newest first, by state, in pages")
+  @Test("batches are listed newest first, can be filtered by state, and are paginated")
   func list() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -249,7 +249,7 @@ import Testing
     }
   }
 
-  @Test("a straggler is started again on another node, the first result wins, and the other is cancelled by its index")
+  @Test("a straggler is hedged on another node, the first result wins, and the other attempt is cancelled by index")
   func straggler() async throws {
     try await TestCoordinator.run { coordinator in
       let first = try coordinator.node("n1") { shard in

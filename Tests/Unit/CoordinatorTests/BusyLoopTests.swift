@@ -20,7 +20,7 @@ import Testing
       headers: key.map { ["Idempotency-Key": $0] } ?? [:])
   }
 
-  @Test("thousands of results that come at once are numbered as they came, and each is there once")
+  @Test("thousands of results that arrive at once are numbered consecutively, and each appears once")
   func results() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1", capacity: 10_000)
@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  @Test("a long stream has its faults by line, and the same one again gives the same batch")
+  @Test("a long NDJSON submission reports errors by line, and resubmitting with the same key returns the same batch")
   func submission() async throws {
     try await TestCoordinator.run { coordinator in
       let bad = try await Self.post(coordinator, Self.lines(wrongAt: 5_432), key: "k")

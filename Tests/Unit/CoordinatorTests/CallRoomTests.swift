@@ -4,7 +4,7 @@ import Testing
 @testable import Coordinator
 
 @Suite struct CallRoomTests {
-  @Test("what calls may hold follows the coordinator's memory, and one of the largest size fits in any case")
+  @Test("the request memory budget scales with the coordinator's memory, and always fits one maximum-size request")
   func followsMemory() {
     for (memory, most) in [(1 << 20, 64 << 20), (512 << 20, 128 << 20), (8 << 30, 256 << 20), (.max, 256 << 20)] {
       let room = CallRoom(memory: memory)

@@ -10,7 +10,7 @@ import Testing
 @testable import Journals
 
 @Suite(.timeLimit(.minutes(1))) struct CallbackSecretTests {
-  @Test("a call is signed with the secret over its timestamp and its body")
+  @Test("a callback is signed with the secret over its timestamp and its body")
   func signed() async throws {
     var rules = CallbackRules()
     rules.secret = CallbackSecret(Array("Jefe".utf8))
@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test("the signature is what others compute")
+  @Test("the signature matches the HMAC that Python computes")
   func known() {
     // python3: hmac.new(b"Jefe", b'1700000000.{"id":"a"}', "sha256").hexdigest()
     #expect(
@@ -58,7 +58,7 @@ import Testing
   @Test("the secret is the first line of its file", arguments: ["s3cret", "s3cret\n", "s3cret\r\nmore\n"])
   func file(_ text: String) throws { #expect(try Self.read(text) == CallbackSecret(Array("s3cret".utf8))) }
 
-  @Test("a file without a secret is refused, by its flag and without a word of it", arguments: [nil, "", "\ns3cret"])
+  @Test("a file without a secret is rejected; the error names only the flag", arguments: [nil, "", "\ns3cret"])
   func noSecret(_ text: String?) throws {
     let error = #expect(throws: UsageError.self) { try Self.read(text) }
     #expect(error.map { "\($0)".contains("--callback-secret-file") && !"\($0)".contains("s3cret") } == true)

@@ -31,7 +31,7 @@ import Testing
     return try #require(document["callback"])
   }
 
-  @Test("the URL is told of the batch's end with what GET says of it, and the batch says that it was")
+  @Test("the callback URL receives the ended batch's document, and the batch reports the delivery")
   func delivered() async throws {
     try await CallbackReceiver.run { receiver in
       let url = receiver.url
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  @Test("a cancelled batch is told of as well")
+  @Test("a cancelled batch also triggers its callback")
   func cancelled() async throws {
     try await CallbackReceiver.run { receiver in
       let url = receiver.url
@@ -75,7 +75,7 @@ import Testing
     }
   }
 
-  @Test("a server that refuses is called again, one that redirects too: nowhere else")
+  @Test("a callback is retried after an error or a redirect, and the redirect is not followed")
   func again() async throws {
     try await CallbackReceiver.run([500, 302, 404]) { receiver in
       let url = receiver.url
@@ -90,7 +90,7 @@ import Testing
   }
 
   @Test(
-    "a receiver that says when to call again is not called before, and not kept waiting for beyond the longest pause")
+    "a callback retry honors Retry-After, capped at the maximum backoff")
   func retryAfter() async throws {
     for (retryAfter, longest, state) in [
       ("600", Duration.seconds(900), "failed"), ("999999999", .milliseconds(4), "delivered"),
@@ -112,7 +112,7 @@ import Testing
     }
   }
 
-  @Test("what cannot be reached is said while it is tried again")
+  @Test("a batch reports the connection error of its callback while the callback is being retried")
   func unreachable() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -124,7 +124,7 @@ import Testing
     }
   }
 
-  @Test("what is refused for too long is given up with the last error, and stays so")
+  @Test("a callback that fails for too long is abandoned with its last error, and stays failed after a restart")
   func givenUp() async throws {
     try await CallbackReceiver.run([503, 503]) { receiver in
       let folder = TemporaryFolder()
@@ -148,7 +148,7 @@ import Testing
     }
   }
 
-  @Test("what was not delivered is called again by the next start, and what was is not")
+  @Test("after a restart, undelivered callbacks are sent again and delivered ones are not")
   func restarted() async throws {
     try await CallbackReceiver.run([500]) { receiver in
       let folder = TemporaryFolder()
@@ -181,7 +181,7 @@ import Testing
     }
   }
 
-  @Test("a torn record of a delivery costs a second call and nothing else")
+  @Test("a torn delivery record causes one duplicate callback and no other harm")
   func tornRecord() async throws {
     try await CallbackReceiver.run { receiver in
       let folder = TemporaryFolder()
@@ -206,7 +206,7 @@ import Testing
     }
   }
 
-  @Test("calls to one server are few at a time")
+  @Test("concurrent callbacks to one server are limited")
   func bounded() async throws {
     try await CallbackReceiver.run(holds: true) { receiver in
       let url = receiver.url
@@ -227,7 +227,7 @@ import Testing
     }
   }
 
-  @Test("a purged batch is no longer told of")
+  @Test("purging a batch cancels its callback")
   func purged() async throws {
     try await CallbackReceiver.run(holds: true) { receiver in
       let url = receiver.url
@@ -243,7 +243,7 @@ import Testing
   }
 
   @Test(
-    "a URL that cannot be called is refused at submission",
+    "an invalid callback URL is rejected at submission",
     arguments: [
       "", "/ended", "ftp://shop.example/", "http://", "http://a b/", "http://x/" + String(repeating: "y", count: 2_048),
     ])

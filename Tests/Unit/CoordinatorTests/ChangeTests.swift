@@ -15,7 +15,7 @@ import Testing
     return try #require(answer.headers["Location"])
   }
 
-  @Test("a task at its key's limit says how many are ahead; a new limit lets them go, also after a restart")
+  @Test("a rate-limited task reports how many are ahead of it, and a changed limit applies and survives a restart")
   func limits() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -44,7 +44,7 @@ import Testing
   }
 
   @Test(
-    "what cannot be changed is refused with its cause",
+    "an invalid change is rejected with the reason",
     arguments: [
       ("{}", "priority"), (#"{"prio":1}"#, "/prio"), (#"{"priority":101}"#, "-100 to 100"),
       (#"{"limits":{"shop.example":{"rate":3}}}"#, "rate_per_s"), (#"{"limits":[]}"#, "shop.example"),

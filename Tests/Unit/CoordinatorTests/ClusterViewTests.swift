@@ -63,7 +63,7 @@ import Testing
     }.value
   }
 
-  @Test("nodes that gossip finds get work, and the cluster's types and status are told")
+  @Test("nodes discovered by gossip get tasks, and the API reports the cluster's task types and status")
   func findsNodes() async throws {
     try await Self.run { visitor, _, _ in
       try await visitor.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
@@ -88,7 +88,7 @@ import Testing
     }
   }
 
-  @Test("a node that says it drains gets nothing new, and one that leaves is gone at once")
+  @Test("a draining node gets no new tasks, and a node that leaves is removed at once")
   func drainsAndLeaves() async throws {
     try await Self.run { visitor, _, member in
       try await visitor.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }
@@ -102,7 +102,7 @@ import Testing
     }
   }
 
-  @Test("a node that leaves while its exchange is open may end it, and its results count")
+  @Test("a node that leaves while a shard is running may finish the shard, and its results count")
   func leavesWithResults() async throws {
     try await Self.run(behaving: { $0.begin() }) { visitor, node, member in
       try await visitor.wait("/task-types") { $0["task_types"]?.elements?.count == 3 }

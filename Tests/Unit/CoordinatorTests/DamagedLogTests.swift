@@ -72,7 +72,7 @@ import Testing
 
   private static func names(_ path: String) -> [String] { ((try? Directory.names(in: path)) ?? []).sorted() }
 
-  @Test("a flipped bit in a batch's only promise costs the promise and no log: the batch is left aside and told of")
+  @Test("a batch whose only acceptance record has a flipped bit is skipped and reported, and its log is kept")
   func flippedPromise() throws {
     let (tasks, last) = Self.tasks()
     for place in last..<tasks.count {
@@ -87,7 +87,7 @@ import Testing
     }
   }
 
-  @Test("a promise that is there in part was never given, and its batch goes; with results it was, and they stay")
+  @Test("a batch with a torn acceptance record is removed, unless it has results, in which case its logs are kept")
   func tornPromise() throws {
     let (tasks, last) = Self.tasks()
     for count in 0..<tasks.count where count <= 4 || count >= last {
@@ -102,7 +102,7 @@ import Testing
     }
   }
 
-  @Test("a batch whose log of tasks is gone keeps its results, which can be read")
+  @Test("a batch whose task log is missing keeps its results, which remain readable")
   func missingTasks() throws {
     try Self.open(["results.log": Self.result()]) { contents, path in
       #expect(contents.unreadable.count == 1 && contents.batches.isEmpty)
@@ -116,7 +116,7 @@ import Testing
     }
   }
 
-  @Test("what a removal left is removed; it is no batch that lost a log")
+  @Test("leftovers of an interrupted removal are deleted, not mistaken for a batch with a missing log")
   func brokenRemoval() throws {
     let files = ["results.log": Self.result(), "tasks.log.7": [1]]
     try Self.open(files, named: "\(Self.id.text).removed") { contents, path in
@@ -129,7 +129,7 @@ import Testing
     }
   }
 
-  @Test("a torn tail is cut and told of; a damaged one stays where it is, and what comes next stands behind it")
+  @Test("a torn tail is truncated and reported, while a corrupt tail is kept and new records follow it")
   func tails() throws {
     let (tasks, whole) = (Self.tasks().bytes, Self.result())
     try Self.open(["tasks.log": tasks, "results.log": whole + whole.dropLast()]) { contents, path in
@@ -146,7 +146,7 @@ import Testing
     }
   }
 
-  @Test("the damaged promise of an open batch's last call is cut off, and a copy of the call stays")
+  @Test("an open batch's last addition is truncated if its acceptance record is corrupt, and a copy is kept")
   func damagedCall() throws {
     let first = Self.tasks(isOpen: true).bytes
     var call = Self.bytes(Self.task(2), Self.accepted(3, isOpen: true))
@@ -163,7 +163,7 @@ import Testing
     }
   }
 
-  @Test("a batch that has ended is served without its log of tasks, and says so")
+  @Test("an ended batch whose task log is missing is still served, and reports the missing log")
   func endedWithoutTasks() throws {
     let manifest = BatchManifest(id: Self.id, createdAt: Timestamp(milliseconds: 1))
     let outcome = BatchOutcome(
@@ -178,7 +178,7 @@ import Testing
     }
   }
 
-  @Test("a pool whose items cannot be read keeps the record of what was used")
+  @Test("a pool whose items are unreadable keeps its log of item uses")
   func damagedPool() throws {
     let manifest = PoolManifest(id: Self.id, name: "p", createdAt: Timestamp(milliseconds: 1), use: .once)
     let uses = Self.bytes(.itemsSettled([ItemSettlement(ItemUse(item: 0, use: 1), .used)]))
@@ -199,7 +199,7 @@ import Testing
     }
   }
 
-  @Test("a first start that a crash broke off, before it wrote the version, is done again")
+  @Test("initialization is repeated if a crash interrupted the first start before it wrote the format version")
   func emptyFormat() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

@@ -3,7 +3,7 @@ import Testing
 @testable import Coordinator
 
 @Suite struct DashboardFilesTests {
-  @Test("assets have the type that a browser wants, and the page itself is none")
+  @Test("assets have the correct content type, and the page itself is not an asset")
   func assets() throws {
     #expect(DashboardFiles.page().starts(with: Array("<!doctype html>".utf8)))
     #expect(DashboardFiles.asset("app.js")?.type == "text/javascript; charset=utf-8")
@@ -11,7 +11,7 @@ import Testing
     for name in ["index.html", "", "..", "app", "app.js/", "../Pages.c"] { #expect(DashboardFiles.asset(name) == nil) }
   }
 
-  @Test("a report loads nothing, and what others wrote cannot leave its data")
+  @Test("a report loads no external resources, and user data cannot break out of its script element")
   func report() {
     let data = #"{"batch":{"name":"</script><img src=x>"}}"#
     let page = String(decoding: DashboardFiles.report(Array(data.utf8)), as: UTF8.self)

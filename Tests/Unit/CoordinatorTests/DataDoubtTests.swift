@@ -43,7 +43,7 @@ import Testing
     }
   }
 
-  @Test("a new batch takes from a restored pool only once the operator allows it")
+  @Test("a new batch can take items from a restored pool only after the operator allows it")
   func pools() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test("a task that was added during one doubt is in doubt after the next restore")
+  @Test("a task that is added to a restored batch is in doubt after the next restore")
   func secondDoubt() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

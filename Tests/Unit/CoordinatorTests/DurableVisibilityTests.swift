@@ -10,9 +10,9 @@ import Testing
 @testable import Journals
 
 /// Tests what clients see while the journal cannot write any log, or can write one log but not another.
-@Suite("what is told of what is not durable", .serialized)
+@Suite("Visibility of data that is not yet durable", .serialized)
 struct DurableVisibilityTests {
-  @Test("a result that is not on the disk is seen nowhere: its task runs, in counts, alone and in the results")
+  @Test("a result that is not yet durable is invisible: the task, the counts and the results show it as running")
   func unseen() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -35,7 +35,7 @@ struct DurableVisibilityTests {
     }
   }
 
-  @Test("a call whose tasks are on the disk is not given up because another log cannot be written")
+  @Test("a request whose tasks are durable succeeds even though another log cannot be written")
   func kept() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -57,7 +57,7 @@ struct DurableVisibilityTests {
     }
   }
 
-  @Test("what is refused for want of a disk is gone from it before its submitter is told")
+  @Test("tasks rejected because the disk is full are removed from the log before the client gets the error")
   func taken() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -80,7 +80,7 @@ struct DurableVisibilityTests {
     }
   }
 
-  @Test("whoever closes a second time is told what becomes of the first closing")
+  @Test("a second close request gets the same outcome as the first")
   func closings() async throws {
     try await TestCoordinator.run { coordinator in
       let pool = try coordinator.service.pools.open("p")

@@ -8,7 +8,7 @@ import Testing
 @Suite(.timeLimit(.minutes(1))) struct EmptyPoolTests {
   private static let ndjson = "application/x-ndjson"
 
-  @Test("a source without items begins its pool, too: a batch that takes from it ends when it is closed")
+  @Test("adding zero items still creates the pool, and a batch that takes from it ends when the pool is closed")
   func closed() async throws {
     try await TestCoordinator.run { coordinator in
       for (body, type) in [("", Self.ndjson), ("[]", "application/json"), ("\u{feff}", Self.ndjson)] {
@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test("a call without items does not say how the pool's are used")
+  @Test("a request without items does not fix the pool's reuse mode")
   func use() async throws {
     try await TestCoordinator.run { coordinator in
       for (body, query) in [("", ""), ("1", "?reuse=5")] {

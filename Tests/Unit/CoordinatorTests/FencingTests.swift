@@ -23,7 +23,7 @@ import Testing
     return path
   }
 
-  @Test("a restored batch stays paused across restarts, and resuming it sends only what may be repeated")
+  @Test("a restored batch stays paused across restarts, and resuming it sends only repeatable tasks")
   func restored() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -61,7 +61,7 @@ import Testing
     }
   }
 
-  @Test("tasks that are added to a restored batch, and its retry, are not in doubt")
+  @Test("tasks added to a restored batch, and tasks in a retry of that batch, are sent normally")
   func laterTasks() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -77,7 +77,7 @@ import Testing
     }
   }
 
-  @Test("a coordinator that a node has obeyed and now refuses is deposed: it is read-only and not ready")
+  @Test("a coordinator is deposed when a node rejects an epoch that it had accepted: it is read-only and not ready")
   func deposed() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
@@ -103,7 +103,7 @@ import Testing
     }
   }
 
-  @Test("the stored epoch rises with each start although the clock is behind, and a corrupt file stops no start")
+  @Test("the stored epoch increases on each start even if the clock lags, and a corrupt file does not block a start")
   func termFile() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

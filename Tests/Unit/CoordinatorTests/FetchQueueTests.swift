@@ -25,7 +25,7 @@ import Testing
     #expect(ends.keys.sorted() == ["d"])
   }
 
-  @Test("fetches that end at once do not nest")
+  @Test("fetches that complete synchronously do not recurse")
   func synchronous() {
     let queue = FetchQueue(byteLimit: 0)
     var (endFirst, count) = ({}, 0)

@@ -10,7 +10,7 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(2))) struct FullDiskTests {
   @Test(
-    "a full disk refuses new batches, pauses the running one, shows nothing that is not kept, and loses nothing",
+    "a full disk rejects new batches, pauses the running one, shows only durable results, and loses nothing",
     .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
   func full() async throws {
     let disk = try SmallDisk()
@@ -57,7 +57,7 @@ import Testing
   }
 
   @Test(
-    "on a full disk, an acknowledged segment goes at once, and the failures that cannot be copied are counted",
+    "on a full disk, an acknowledged segment is deleted at once, and dead letters that cannot be copied are counted",
     .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
   func acknowledgement() async throws {
     let disk = try SmallDisk()
@@ -91,7 +91,7 @@ import Testing
   }
 
   @Test(
-    "a queue whose rotation meets a full disk refuses the addition, and takes it once when there is space",
+    "a queue that cannot rotate on a full disk rejects the addition, and accepts it once after space is freed",
     .enabled(if: SmallDisk.refusal == nil, "\(SmallDisk.refusal ?? "")"))
   func rotation() async throws {
     let disk = try SmallDisk()

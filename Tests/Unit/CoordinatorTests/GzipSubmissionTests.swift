@@ -8,7 +8,7 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct GzipSubmissionTests {
   private static let lines = "application/x-ndjson"
 
-  @Test("lines and a document are taken gzipped, by either name of it", arguments: ["gzip", "x-gzip", "GZIP"])
+  @Test("gzipped NDJSON and JSON are accepted under any name of the coding", arguments: ["gzip", "x-gzip", "GZIP"])
   func taken(_ name: String) async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -25,7 +25,7 @@ import Testing
     }
   }
 
-  @Test("lines that end in the middle of a member, and several members, are one stream")
+  @Test("several gzip members form one stream, even if a line spans members")
   func members() async throws {
     try await TestCoordinator.run { coordinator in
       let bytes =
@@ -36,7 +36,7 @@ import Testing
     }
   }
 
-  @Test("what is no gzip, or breaks off, or has something behind it, is refused with its place, and nothing is kept")
+  @Test("invalid or truncated gzip, or trailing data, is rejected with the byte offset, and nothing is stored")
   func bad() async throws {
     let whole = GzipWriter.stored("{\"task\":\"echo\"}\n")
     let document = GzipWriter.stored("{\"tasks\":[{\"task\":\"echo\"}]}")
@@ -58,7 +58,7 @@ import Testing
     }
   }
 
-  @Test("faults in gzipped lines are told by the line of the text")
+  @Test("errors in gzipped NDJSON are reported by their line in the decompressed text")
   func faults() async throws {
     try await TestCoordinator.run { coordinator in
       let answer = try await coordinator.send(
@@ -69,7 +69,7 @@ import Testing
   }
 
   @Test(
-    "other codings, and one over the other, are refused with the one that is taken", arguments: ["br", "gzip, gzip"])
+    "other or stacked codings are rejected with Accept-Encoding: gzip", arguments: ["br", "gzip, gzip"])
   func otherCodings(_ name: String) async throws {
     try await TestCoordinator.run { coordinator in
       let answer = try await coordinator.send(
@@ -79,7 +79,7 @@ import Testing
     }
   }
 
-  @Test("gzipped or not, the same text under the same key is the same submission")
+  @Test("the same text with the same idempotency key is the same submission, whether gzipped or not")
   func idempotency() async throws {
     try await TestCoordinator.run { coordinator in
       for (form, text) in [
@@ -102,7 +102,7 @@ import Testing
     }
   }
 
-  @Test("a document that decodes to more than 64 MiB is refused with 413")
+  @Test("a document that decompresses to more than 64 MiB is rejected with 413")
   func largeDocument() async throws {
     try await TestCoordinator.run { coordinator in
       let blanks = GzipWriter.run(of: 0x20, copies: 4_064)
@@ -115,7 +115,7 @@ import Testing
     }
   }
 
-  @Test("a small stream that decodes to a lot is read in slices: others are answered meanwhile")
+  @Test("a highly compressed stream is decompressed in slices, so other requests are served meanwhile")
   func slices() async throws {
     try await TestCoordinator.run { coordinator in
       // Blank lines, which the parser ignores.

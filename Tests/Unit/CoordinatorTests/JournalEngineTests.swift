@@ -37,27 +37,27 @@ import Testing
     }.value
   }
 
-  @Test("what was appended is read back from any place, durable or not", arguments: Kind.allCases)
+  @Test("appended bytes can be read from any offset, durable or not", arguments: Kind.allCases)
   func reads(kind: Kind) async throws { try await Self.run(kind, EngineRule.reads.check) }
 
-  @Test("what was cut off is gone, and what comes then stands in its place", arguments: Kind.allCases)
+  @Test("truncated bytes are gone, and the next append takes their offset", arguments: Kind.allCases)
   func cuts(kind: Kind) async throws { try await Self.run(kind, EngineRule.cuts.check) }
 
-  @Test("a dropped batch holds nothing and keeps nobody waiting", arguments: Kind.allCases)
+  @Test("a dropped batch holds no data and leaves no caller waiting", arguments: Kind.allCases)
   func drops(kind: Kind) async throws { try await Self.run(kind, EngineRule.drops.check) }
 
-  @Test("those who wait for one log are told in order", arguments: Kind.allCases)
+  @Test("callers that wait for one log are notified in order", arguments: Kind.allCases)
   func order(kind: Kind) async throws { try await Self.run(kind, EngineRule.order.check) }
 
-  @Test("a small record does not wait until all that waits of another log is written", arguments: Kind.allCases)
+  @Test("a small record does not wait for another log's whole backlog to be written", arguments: Kind.allCases)
   func smallBesideLarge(kind: Kind) async throws { try await Self.run(kind, EngineRule.smallBesideLarge.check) }
 
-  @Test("much is looked through beside the loop, and who asked later is told later", arguments: Kind.allCases)
+  @Test("large reads are processed off the event loop, and reads complete in order", arguments: Kind.allCases)
   func looks(kind: Kind) async throws { try await Self.run(kind, EngineRule.looks.check) }
 
   // MARK: Files
 
-  @Test("many logs become durable in one group, and are there for the next process")
+  @Test("many logs become durable in one group commit, and the next process can read them")
   func group() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -80,7 +80,7 @@ import Testing
     }
   }
 
-  @Test("a disk that fails keeps nobody from going on once it is well")
+  @Test("pending writes complete once a failing disk recovers")
   func trouble() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -105,7 +105,7 @@ import Testing
     #expect(JournalFolder(path: folder.path).read(Self.log, from: 0, count: 10) == [1, 2, 3, 4])
   }
 
-  @Test("a disk that fails is asked again also when all that it failed for has been dropped")
+  @Test("a failing disk is probed again even after all the failed writes have been dropped")
   func troubleOfNobody() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -125,7 +125,7 @@ import Testing
     }
   }
 
-  @Test("two coordinators never use one folder, and the second is told of the first")
+  @Test("a second coordinator cannot open the same directory, and its error names the first one's process")
   func lock() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -136,7 +136,7 @@ import Testing
     try JournalOpening("\(folder.path)/a/b").close()
   }
 
-  @Test("a folder of another version is refused, and left as it is")
+  @Test("a directory with another format version is rejected and left unchanged")
   func version() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

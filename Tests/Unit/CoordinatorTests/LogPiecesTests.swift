@@ -4,7 +4,7 @@ import Testing
 @testable import Coordinator
 
 @Suite struct LogPiecesTests {
-  @Test("bytes in pieces are read, cut and forgotten like those of one array")
+  @Test("a buffer in pieces behaves like one array when it is read, truncated and trimmed at the front")
   func likeAnArray() {
     var generator = SplitMix64(seed: 11)
     for _ in 0..<8 {
@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test("a long record is let go once only its end is wanted")
+  @Test("a long record is released once only its end is still needed")
   func long() {
     var pieces = LogPieces()
     pieces.append([UInt8](repeating: 1, count: 4 << 20))

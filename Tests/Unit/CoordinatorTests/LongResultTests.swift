@@ -20,7 +20,7 @@ import Testing
     shard.end()
   }
 
-  @Test("a long value stands among the others in every form, with its task's name", arguments: ["", #","id":"mine""#])
+  @Test("a long value is served in order in every format, with its task's ID", arguments: ["", #","id":"mine""#])
   func forms(name: String) async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1", Self.behave)
@@ -40,7 +40,7 @@ import Testing
     }
   }
 
-  @Test("a document with a long name, or defaults that no task can hold, is refused in few words")
+  @Test("a document with a huge field name or oversized defaults is rejected with a short error")
   func longWords() async throws {
     let long = String(repeating: "ö", count: 1 << 20)
     try await TestCoordinator.run { coordinator in

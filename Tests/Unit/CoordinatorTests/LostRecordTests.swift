@@ -47,7 +47,7 @@ import Testing
     try file.write(bytes.suffix(bytes.count / 2))
   }
 
-  @Test("a retry says which tasks it lacks, and so does the batch that they were of")
+  @Test("a retry reports its lost tasks, and so does the original batch")
   func retry() async throws {
     try await Self.restart(error: #"{"code":"timeout","message":"it took too long","retryable":false}"#) { path in
       try RestartTests.flip("task 7.", in: "\(path)/tasks.log")
@@ -61,7 +61,7 @@ import Testing
     }
   }
 
-  @Test("a retry of tasks that are all lost says so, and begins no batch")
+  @Test("a retry fails and creates no batch if all its tasks are lost")
   func retryOfNothing() async throws {
     try await Self.restart(error: #"{"code":"timeout","message":"it took too long","retryable":false}"#) { path in
       truncate("\(path)/tasks.log", 0)
@@ -71,7 +71,7 @@ import Testing
     }
   }
 
-  @Test("a batch says that results are lost before anybody has read them")
+  @Test("a batch reports lost results before any client has read them")
   func document() async throws {
     try await Self.restart { path in
       truncate("\(path)/results.log", Self.size("\(path)/results.log") / 2)
@@ -81,7 +81,7 @@ import Testing
     }
   }
 
-  @Test("results that stand in their log twice are given once")
+  @Test("results that appear twice in the log are served once")
   func repeated() async throws {
     try await Self.restart { path in
       try Self.repeatEnd(of: "\(path)/results.log")
@@ -104,7 +104,7 @@ import Testing
     return (lines, damage)
   }
 
-  @Test("a folder that is read without a coordinator says how many results it lacks")
+  @Test("reading a data directory without a coordinator reports how many results are missing")
   func withoutCoordinator() async throws {
     try await Self.restart { path in
       let log = "\(path)/results.log"
@@ -121,7 +121,7 @@ import Testing
     }
   }
 
-  @Test("a batch's folder without a batch in it is removed, and that is told")
+  @Test("an empty batch directory is removed, and the removal is reported")
   func emptied() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

@@ -6,7 +6,7 @@ import Testing
 
 /// Tests open batches (batches that accept more tasks) after they have ended, and while their coordinator shuts down.
 @Suite(.timeLimit(.minutes(2))) struct OpenBatchEndTests {
-  @Test("a call that was taken is answered so again when its batch has ended, before and after a restart")
+  @Test("replaying an accepted request succeeds after its batch has ended, before and after a restart")
   func replayedLate() async throws {
     let tasks = #"[{"task":"echo"},{"task":"echo"}]"#
     @Sendable func send(_ body: String, _ key: String, _ coordinator: TestCoordinator, _ path: String) async throws
@@ -39,7 +39,7 @@ import Testing
       })
   }
 
-  @Test("a drain ends the stream of who follows an open batch that has nothing to do, without the batch's last word")
+  @Test("a drain ends the result streams that follow an idle open batch, without a summary line")
   func followedDrain() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")

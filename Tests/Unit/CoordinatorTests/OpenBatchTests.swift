@@ -21,7 +21,7 @@ import Testing
     numbers.map { #"{"task":"echo","args":\#($0)}"# }.joined(separator: "\n")
   }
 
-  @Test("tasks are added in each form, each gets its one result, and the batch ends when it is closed and empty")
+  @Test("tasks can be added in every format, each gets one result, and the batch ends once closed and finished")
   func life() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  @Test("an open batch may begin with no task and end with none")
+  @Test("an open batch can start and end without any tasks")
   func empty() async throws {
     try await TestCoordinator.run { coordinator in
       let answer = try await coordinator.send(
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  @Test("calls of many sources at once are all taken, each whole and in a row")
+  @Test("concurrent requests from many clients are all accepted, and each request's tasks get consecutive indices")
   func concurrent() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -91,7 +91,7 @@ import Testing
     }
   }
 
-  @Test("a call with a bad task is refused with its place, and nothing of it is kept")
+  @Test("a request with an invalid task is rejected with the error's location, and none of its tasks are stored")
   func refused() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -125,7 +125,7 @@ import Testing
     }
   }
 
-  @Test("a source that goes away in the middle of its call leaves nothing of it behind")
+  @Test("a client that disconnects in the middle of its request leaves no tasks and releases its idempotency key")
   func goneInTheMiddle() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await Self.open(coordinator)
@@ -144,7 +144,7 @@ import Testing
     }
   }
 
-  @Test("who adds to a batch that takes nothing is told why and what to do: 409; a batch that is not there: 404")
+  @Test("adding to a batch that is not open gets a 409 with the reason and advice, and an unknown batch gets a 404")
   func closed() async throws {
     try await TestCoordinator.run { coordinator in
       func refusal(_ path: String, _ word: String) async throws {
@@ -174,7 +174,7 @@ import Testing
     }
   }
 
-  @Test("the same key and body add once; another body is refused; the batch's defaults count for what comes later")
+  @Test("a replayed request adds once, another body with its key is rejected, and batch defaults apply to additions")
   func keysAndDefaults() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
@@ -193,7 +193,7 @@ import Testing
     }
   }
 
-  @Test("who follows an open batch stays until it is closed and empty")
+  @Test("a stream that follows an open batch stays open until the batch is closed and finished")
   func follow() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -212,7 +212,7 @@ import Testing
     }
   }
 
-  @Test("a drain does not wait for an open batch that has nothing to do; it takes no tasks and may be closed")
+  @Test("a drain does not wait for an idle open batch, which then rejects tasks but can be closed")
   func draining() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await Self.open(coordinator)
@@ -227,7 +227,7 @@ import Testing
 
 /// Tests open batches across coordinator restarts.
 @Suite(.timeLimit(.minutes(2))) struct OpenBatchRestartTests {
-  @Test("a batch is open again after a restart: indices go on, keys are known, and what is closed stays closed")
+  @Test("an open batch survives a restart: indices continue, idempotency keys persist, and a close is permanent")
   func restart() async throws {
     let key: HTTPHeaders = ["Idempotency-Key": "k"]
     let more = #"[{"task":"echo","id":"b"},{"task":"http"}]"#
@@ -262,7 +262,7 @@ import Testing
       })
   }
 
-  @Test("calls that come while the nodes are still asked what they hold are taken, and run once that is known")
+  @Test("tasks added while a new coordinator still asks nodes for their shards are accepted, and run afterward")
   func whileTakenOver() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -281,7 +281,7 @@ import Testing
   }
 
   @Test(
-    "without room for them, calls that are not durable are refused and leave nothing; the next stands in their place")
+    "on a full disk, pending requests are rejected and rolled back, and the next request is accepted")
   func noRoom() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -313,7 +313,7 @@ import Testing
       })
   }
 
-  @Test("a batch that is cancelled behind a call that is not durable yet gives each of its tasks a result")
+  @Test("a batch that is cancelled while an addition is not yet durable gives each of its tasks a result")
   func cancelledBehindACall() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await coordinator.send("POST", "/batches?open=true", body: "{}").headers["Location"] ?? ""
@@ -326,7 +326,7 @@ import Testing
     }
   }
 
-  @Test("what a crash leaves of a call that was not accepted is cut off, and the next call stands in its place")
+  @Test("records that a crash left of an unaccepted request are truncated, and the next request replaces them")
   func unacceptedTail() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

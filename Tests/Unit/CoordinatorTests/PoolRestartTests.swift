@@ -12,7 +12,7 @@ import Testing
 
 /// Tests pools across coordinator restarts: an item is never used twice and never lost.
 @Suite(.timeLimit(.minutes(2))) struct PoolRestartTests {
-  @Test("pools, keys and batches are there again after a restart, and each item is used once")
+  @Test("pools, idempotency keys and batches survive a restart, and each item is used once")
   func restart() async throws {
     let key: HTTPHeaders = ["Idempotency-Key": "k"]
     try await RestartTests.run(
@@ -55,7 +55,7 @@ import Testing
       })
   }
 
-  @Test("what a batch used stays used when the batch is deleted, also after a restart")
+  @Test("items that a batch used stay used after the batch is deleted, even across a restart")
   func retention() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -77,7 +77,7 @@ import Testing
       })
   }
 
-  @Test("a crash that loses what a pool was told of uses loses nothing: the batch's own log tells it again")
+  @Test("item uses that a crash loses from the pool's log are recovered from the batch's log")
   func lostUses() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -112,7 +112,7 @@ import Testing
     }
   }
 
-  @Test("items that went back are free after a restart; of tasks that may have been sent they do not go back")
+  @Test("returned items are free after a restart, but items of tasks that may have been sent are not returned")
   func returned() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -137,7 +137,7 @@ import Testing
       })
   }
 
-  @Test("a batch whose pool cannot be read ends with what it has, and another pool is not touched")
+  @Test("a batch whose pool is unreadable ends with the tasks that it has, and a new pool can reuse the name")
   func unreadable() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -159,7 +159,7 @@ import Testing
     }
   }
 
-  @Test("items are not used twice when the record that they were taken is damaged, though it was the last one")
+  @Test("items are not used twice when the record of their taking is corrupt, even if it is the last record")
   func lostTake() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -192,7 +192,7 @@ import Testing
     }
   }
 
-  @Test("a task that its items could not make ends once, also when its result was lost with the coordinator")
+  @Test("a task that cannot be built from its items ends once, even if its result was lost in a crash")
   func refused() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -215,7 +215,7 @@ import Testing
     }
   }
 
-  @Test("without room, items that are not durable are refused and leave nothing, not even how they are used")
+  @Test("on a full disk, pending items are rejected and rolled back, along with the pool's reuse mode")
   func noRoom() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -243,7 +243,7 @@ import Testing
       })
   }
 
-  @Test("without room, tasks that are not durable are made again later, of the same items")
+  @Test("on a full disk, tasks that are not yet durable are created again later from the same items")
   func noRoomForTasks() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
@@ -261,7 +261,7 @@ import Testing
     }
   }
 
-  @Test("a pool that is closed and used up makes way like an ended batch; one with items, or open, never does")
+  @Test("a closed and used-up pool expires like an ended batch, but a pool that is open or has items never does")
   func makesWay() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -279,7 +279,7 @@ import Testing
     }
   }
 
-  @Test("a pool that was deleted is gone")
+  @Test("a deleted pool stays deleted after a restart")
   func deleted() async throws {
     try await RestartTests.run(
       { coordinator, _ in

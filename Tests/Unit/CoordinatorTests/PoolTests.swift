@@ -39,7 +39,7 @@ import Testing
     try await coordinator.get("\(path)/results").lines.compactMap { $0["value"] }
   }
 
-  @Test("a task is made when every pool has an item, each item is used once, and the batch ends with a closed pool")
+  @Test("a task is created when every pool has an item, each item is used once, and a closed pool ends the batch")
   func life() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -70,7 +70,7 @@ import Testing
     }
   }
 
-  @Test("a batch of which no task can be made counts them all", arguments: [false, true])
+  @Test("a batch counts every task as an error if none can be built", arguments: [false, true])
   func refused(inMemory: Bool) async throws {
     try await TestCoordinator.run(inMemory: inMemory) { coordinator in
       let long = (0..<40).map { _ in "\"\(String(filledWith: "q", count: 600_000))\"" }
@@ -83,7 +83,7 @@ import Testing
     }
   }
 
-  @Test("a large pool is worked off whole, each item once, while no more is made than nodes need")
+  @Test("a large pool is fully processed, each item once, and only a limited number of tasks is created in advance")
   func large() async throws {
     try await TestCoordinator.run { coordinator in
       try await Self.bring(coordinator, "n", (0..<25_000).map(String.init))
@@ -105,7 +105,7 @@ import Testing
     }
   }
 
-  @Test("items that are lent are held by so many tasks at a time, and put back whatever becomes of them")
+  @Test("a reusable item is leased to a limited number of tasks at a time, and returns whatever their outcome")
   func lent() async throws {
     try await TestCoordinator.run { coordinator in
       let shards = Shards()
@@ -137,7 +137,7 @@ import Testing
     }
   }
 
-  @Test("an item whose task surely had no effect goes back, three times at most; one that may have acted is used up")
+  @Test("an item is tried up to three times if its task had no side effect, and is used up if it may have had one")
   func returned() async throws {
     try await TestCoordinator.run { coordinator in
       coordinator.service.pools.itemRest = .milliseconds(1)
@@ -169,7 +169,7 @@ import Testing
     }
   }
 
-  @Test("an item that failed without effect rests before it goes back, and does so at once when its batch is cancelled")
+  @Test("an item whose task failed without effect returns after a delay, or at once when its batch is cancelled")
   func rests() async throws {
     try await TestCoordinator.run { coordinator in
       coordinator.service.pools.itemRest = .seconds(3_600)
@@ -188,7 +188,7 @@ import Testing
     }
   }
 
-  @Test("a cancelled batch gives back what was never sent, and another one takes it")
+  @Test("a cancelled batch returns the items of tasks that were never sent, and another batch takes them")
   func cancelled() async throws {
     try await TestCoordinator.run { coordinator in
       try await Self.bring(coordinator, "p", (0..<50).map(String.init))
@@ -226,7 +226,7 @@ import Testing
     }
   }
 
-  @Test("an item that lacks what the template takes gives its task one result that says so, and is used up")
+  @Test("an item that lacks a field that the template uses gives its task an error result, and is used up")
   func lacking() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -244,7 +244,7 @@ import Testing
     }
   }
 
-  @Test("what the template or the pools of a batch cannot be is refused with its place, and no pool is made")
+  @Test("an invalid template or pool list is rejected with the error's location, and no pool is created")
   func badBatches() async throws {
     try await TestCoordinator.run { coordinator in
       func expectRefusal(_ body: String, _ pointer: String?, status: Int = 400) async throws {
@@ -279,7 +279,7 @@ import Testing
     }
   }
 
-  @Test("items that are none are refused with their lines, and nothing of the call is kept")
+  @Test("invalid items are rejected with their line numbers, and nothing from the request is stored")
   func badItems() async throws {
     try await TestCoordinator.run { coordinator in
       func refusal(
@@ -316,7 +316,7 @@ import Testing
     }
   }
 
-  @Test("the same key and body bring items once, another body is refused; an array and gzip are taken as well")
+  @Test("a replayed request adds items once, another body with its key is rejected, and arrays and gzip work")
   func keys() async throws {
     try await TestCoordinator.run { coordinator in
       let key: HTTPHeaders = ["Idempotency-Key": "k"]
@@ -336,7 +336,7 @@ import Testing
     }
   }
 
-  @Test("pools are listed by name, page by page")
+  @Test("pools are listed by name and paginated")
   func list() async throws {
     try await TestCoordinator.run { coordinator in
       for name in ["c", "a", "b"] { try await Self.bring(coordinator, name, ["1"]) }
@@ -349,7 +349,7 @@ import Testing
     }
   }
 
-  @Test("a flow's own names are left to it, and what is filled in is text for it")
+  @Test("a template leaves a flow's own placeholders alone, and escapes substituted items as literal text")
   func flow() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1", types: ["flow"])
@@ -369,7 +369,7 @@ import Testing
     }
   }
 
-  @Test("a drain leaves what is in the pools where it is")
+  @Test("a draining coordinator rejects new items and creates no tasks from pools")
   func draining() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")

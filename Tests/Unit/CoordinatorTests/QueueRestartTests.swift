@@ -9,7 +9,7 @@ import Testing
 @testable import Journals
 
 /// Tests states that a running coordinator reaches only after days, or through a crash at one exact moment.
-@Suite("Queues that an earlier coordinator left", .timeLimit(.minutes(2))) struct QueueRestartTests {
+@Suite("Queues left by an earlier coordinator", .timeLimit(.minutes(2))) struct QueueRestartTests {
   private static let task = #"[{"task":"echo"}]"#
 
   /// Writes one open segment (one of the batches that make up a queue) for each element of `taskCounts`, with that many
@@ -39,7 +39,7 @@ import Testing
     return ids.map(\.text)
   }
 
-  @Test("a day-old segment rotates, but not beyond 100 unfinished ones")
+  @Test("a day-old segment rotates, unless the queue already has 100 unfinished segments")
   func unfinishedSegments() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -57,7 +57,7 @@ import Testing
     }
   }
 
-  @Test("an interrupted rotation is finished: the successor gets the changes and the pause, and the older one closes")
+  @Test("an interrupted rotation completes: the new segment inherits the changes and pause, and the old one closes")
   func interruptedRotation() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -71,7 +71,7 @@ import Testing
     }
   }
 
-  @Test("a kind's first segment gets the terms of the other one, which stays open", arguments: [1, 2])
+  @Test("the first segment of a kind inherits the settings of the other kind's open segment", arguments: [1, 2])
   func interruptedCreation(delayed: Int) async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -86,7 +86,7 @@ import Testing
     }
   }
 
-  @Test("a drop counts only if both open segments were cancelled", arguments: [[1], [2], [1, 2]] as [Set<Int>])
+  @Test("a queue deletion holds only if both open segments were cancelled", arguments: [[1], [2], [1, 2]] as [Set<Int>])
   func interruptedDrop(cancelled: Set<Int>) async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

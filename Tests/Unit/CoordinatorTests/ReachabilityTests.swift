@@ -11,7 +11,7 @@ import Testing
     reachability.recordFailure(at: url, during: Instant.zero + .seconds(first)..<Instant.zero + .seconds(last))
   }
 
-  @Test("only a coordinator that keeps its lease while every probe fails has no route")
+  @Test("a standby concludes that it has no route only if the active one keeps its lease while every probe fails")
   mutating func noRoute() {
     fail(at: "a", from: 0, to: 6)
     #expect(!reachability.hasNoRoute)
@@ -24,7 +24,7 @@ import Testing
     #expect(!reachability.hasNoRoute)
   }
 
-  @Test("a failure after a success is an outage, and each active coordinator is judged anew")
+  @Test("a failure after a success counts as an outage, and each active coordinator is tracked separately")
   mutating func outage() {
     reachability.observe("a")
     reachability.recordSuccess(at: "a")

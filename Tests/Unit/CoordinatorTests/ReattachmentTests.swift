@@ -26,7 +26,7 @@ import Testing
     #expect(node.begun.sorted() == Array(0..<count))
   }
 
-  @Test("a shard whose exchange is cut in mid-answer is taken up where it was cut, again and again")
+  @Test("a shard whose connection breaks in mid-response resumes where it stopped, repeatedly")
   func cut() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { shard in
@@ -49,7 +49,7 @@ import Testing
     }
   }
 
-  @Test("results of the time when nobody listened are told, and none is taken twice")
+  @Test("results produced while the coordinator was disconnected are delivered, and none is recorded twice")
   func missed() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.complete($0.tasks[0]) }
@@ -67,7 +67,7 @@ import Testing
     }
   }
 
-  @Test("an exchange that is cut before its answer began is taken up, too")
+  @Test("the coordinator also reattaches to a shard whose connection breaks before the response starts")
   func cutBeforeHead() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.cut() }
@@ -78,7 +78,7 @@ import Testing
     }
   }
 
-  @Test("a node whose shard is being taken up gets nothing new, until it is")
+  @Test("a node gets no new shards until the coordinator has reattached to its interrupted shard")
   func rest() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { shard in
@@ -102,7 +102,7 @@ import Testing
     }
   }
 
-  @Test("when the node is gone the shard is not waited for")
+  @Test("the coordinator stops waiting for a shard when its node is gone")
   func gone() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
@@ -118,7 +118,7 @@ import Testing
     }
   }
 
-  @Test("where nobody listens any more, the process is gone, and the shard with it")
+  @Test("a refused connection means that the node's process is gone and its shards are lost")
   func nobodyListens() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
@@ -131,7 +131,7 @@ import Testing
     }
   }
 
-  @Test("a node that does not know the shard any more has lost it: what may repeat does, the rest is unknown")
+  @Test("a shard that the node no longer knows is lost, and its non-repeatable tasks end as unknown")
   func forgotten() async throws {
     try await TestCoordinator.run { coordinator in
       for status in [404, 400, 405, 410] {
@@ -150,7 +150,7 @@ import Testing
     }
   }
 
-  @Test("a node that never got the shard says so, and nothing is lost of it; it cannot say so of one that it had")
+  @Test("a shard is safely resent if the node shows that it never arrived, but not once the node has sent results")
   func neverCame() async throws {
     try await TestCoordinator.run { coordinator in
       var drops = 1
@@ -181,7 +181,7 @@ import Testing
     }
   }
 
-  @Test("a task whose node is gone before it was sent has not begun: it goes elsewhere, though it must not repeat")
+  @Test("a non-repeatable task whose node is gone before the task was sent runs on another node")
   func goneBeforeSent() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -201,7 +201,7 @@ import Testing
     }
   }
 
-  @Test("a node that has left and does not take its shard up at once is not asked again")
+  @Test("a node that has left gets only one reattach request for its shard")
   func left() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
@@ -216,7 +216,7 @@ import Testing
     }
   }
 
-  @Test("a cancellation reaches the tasks of a shard that is being taken up")
+  @Test("a cancellation reaches the tasks of a shard while the coordinator is reattaching to it")
   func cancelled() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { $0.begin() }
@@ -235,7 +235,7 @@ import Testing
     }
   }
 
-  @Test("a node is told with its next shard which ones it need not keep, and of the last one by itself")
+  @Test("finished shards are acknowledged with the node's next shard, and the last one in a separate request")
   func acknowledged() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
@@ -254,7 +254,7 @@ import Testing
     }
   }
 
-  @Test("a shard that is given up because its answer makes no sense is not left running")
+  @Test("a shard that is abandoned because of a malformed response is not left running on the node")
   func garbled() async throws {
     try await TestCoordinator.run { coordinator in
       var shards = 0
@@ -269,7 +269,7 @@ import Testing
     }
   }
 
-  @Test("a node that claims to have told what it cannot have makes no sense: the coordinator lives, and says so")
+  @Test("an impossible result count from a node is treated as a malformed response, and the tasks are retried")
   func impossibleCount() async throws {
     try await TestCoordinator.run { coordinator in
       for claim in ["9223372036854775807", "4", "two"] {
