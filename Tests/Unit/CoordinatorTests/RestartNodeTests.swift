@@ -5,7 +5,7 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// What a coordinator that is started again makes of the nodes that there are, were, or are not yet.
+/// Tests how a restarted coordinator treats nodes that are present, gone or not yet discovered.
 @Suite(.timeLimit(.minutes(2))) struct RestartNodeTests {
   @Test("nodes that a task took down before a restart count when the next one goes down with it")
   func quarantine() async throws {

@@ -9,11 +9,13 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// A coordinator that is started again on what an earlier one left.
+/// Tests a coordinator that restarts on the journal of an earlier one.
 @Suite struct RestartTests {
+  /// The part of a test that runs on one coordinator. It receives the string that the previous scenario returned,
+  /// usually a batch's URL path.
   typealias Story = @Sendable (TestCoordinator, _ path: String) async throws -> String
 
-  /// Runs one coordinator after the other on one folder.
+  /// Runs each scenario on a new coordinator, in order. All of the coordinators use the same data directory.
   static func run(
     _ stories: Story...
   ) async throws {
@@ -49,7 +51,7 @@ import Testing
   func cancelWish() async throws {
     try await Self.run(
       { coordinator, _ in
-        // It takes the shard and says nothing more.
+        // The node accepts the shard and never responds.
         try coordinator.node("n1") { _ in }
         let path = try await coordinator.submit(#"[{"task":"echo","args":1}]"#)
         _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
@@ -171,7 +173,7 @@ import Testing
     try await Self.run(
       { coordinator, _ in try await coordinator.submit(#"[{"task":"echo"}]"#) },
       { coordinator, path in
-        // Nobody was expected: the batch is not held back for this node.
+        // No node was expected, so the batch does not wait for this one.
         let id = "0197a000-0000-7000-8000-000000000001"
         let other = "0197a000-0000-7000-8000-000000000009"
         let node = try coordinator.node("n1", held: [(id, other, [0])]) { _, exchange in exchange.respond(status: 404) }
@@ -216,7 +218,7 @@ import Testing
         let node = try coordinator.node("n1")
         node.refusal = 503
         let path = try await coordinator.submit(#"[{"task":"worker"}]"#)
-        // The node rests after its refusal; it is gone before it is asked again.
+        // The coordinator backs off after the refusal, and the node is removed before the next try.
         try await coordinator.until { node.refusals > 0 && coordinator.service.dispatcher.taskTotals.running == 0 }
         coordinator.service.dispatcher.nodeGone("n1")
         return path
@@ -275,7 +277,7 @@ import Testing
       { coordinator, _ in
         let failed = Told()
         try coordinator.node("n1") { shard in
-          // The second attempt may come before the end of this coordinator: it is left open.
+          // The second attempt may arrive before this coordinator stops. Leave that attempt unfinished.
           guard failed.count == 0 else { return shard.begin() }
           failed.count += 1
           for task in shard.tasks { shard.fail(task, #"{"code":"http_status","message":"503","retryable":true}"#) }
@@ -284,7 +286,7 @@ import Testing
         let path = try await coordinator.submit(#"[{"task":"echo","attempts":3}]"#)
         _ = try await coordinator.wait(for: path) { $0["retried"]?.int == 1 }
         let batch = try #require(coordinator.service.registry.all.first { _ in true })
-        // The note of it must be durable before the end: a later result carries it there.
+        // Wait until the record of the failed attempt is durable before this coordinator stops.
         await withUnsafeContinuation { continuation in
           coordinator.service.keeper.mark(batch) { continuation.resume() }
         }
@@ -322,7 +324,7 @@ import Testing
     }
   }
 
-  /// Answers for a shard whose tasks all went well.
+  /// Responds to a shard request with a successful result for each index.
   static func complete(_ indexes: Range<Int>, on exchange: HTTPExchange) {
     exchange.startStream(status: 200, headers: ["Content-Type": "application/x-ndjson"])
     for index in indexes {
@@ -333,7 +335,7 @@ import Testing
     exchange.finish()
   }
 
-  /// Changes the first byte of a text in a file.
+  /// Corrupts a file by flipping one bit in the first byte of the first occurrence of `text`.
   static func flip(_ text: String, in path: String) throws {
     let file = open(path, O_RDWR)
     defer { close(file) }
@@ -347,7 +349,9 @@ import Testing
   }
 }
 
-/// Guarded by: one story runs behind the other.
+/// Carries strings from one scenario of a test to the next.
+///
+/// Guarded by: the scenarios run one after another, never concurrently.
 final class Answers: @unchecked Sendable {
   var texts: [String] = []
 }

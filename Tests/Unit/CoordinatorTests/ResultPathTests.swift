@@ -7,7 +7,7 @@ import Testing
 
 @testable import Coordinator
 
-/// The shortcuts on a result's way to its reader give what the journal would.
+/// Tests that the in-memory shortcuts for delivering results return the same data as the journal.
 @Suite(.timeLimit(.minutes(2))) struct ResultPathTests {
   private static func line(_ index: Int, _ text: String) -> String {
     #"{"index":\#(index),"status":"ok","value":"\#(text)","started_ms":0.1,"duration_ms":1.5}"#

@@ -8,7 +8,7 @@ import Testing
 @testable import Coordinator
 
 @Suite(.timeLimit(.minutes(2))) struct ResultTests {
-  /// A batch of so many echoes of their index that has ended.
+  /// Submits a batch of `count` tasks that echo their index, and returns the batch's URL path.
   private func batch(_ coordinator: TestCoordinator, _ count: Int, query: String = "") async throws -> String {
     let lines = (0..<count).map {
       "{\"task\":\"echo\",\"args\":{\"i\":\($0),\"text\":\"a,b \\\"c\\\"\"},\"id\":\"t\($0)\"}"

@@ -4,7 +4,8 @@ import Testing
 
 @testable import Coordinator
 
-/// One batch feeds the next: its results become items of a pool.
+/// Tests `results_to`, which adds one batch's results to a pool: a named list of items from which another batch creates
+/// its tasks.
 @Suite(.timeLimit(.minutes(2))) struct ResultsToPoolTests {
   private static func feed(
     _ coordinator: TestCoordinator, _ tasks: some Sequence<Int>, to pool: String

@@ -8,7 +8,7 @@ import Testing
 @testable import Batch
 @testable import Coordinator
 
-/// What a coordinator that was started again does with what the nodes still have.
+/// Tests how a coordinator lists and acknowledges the shards that nodes retain.
 @Suite(.timeLimit(.minutes(2))) struct RetainedShardTests {
   private func list(
     _ coordinator: TestCoordinator, _ node: FakeNode
@@ -39,7 +39,7 @@ import Testing
     }
   }
 
-  /// A node that answers each request for a shard with what the test says.
+  /// A fake node that records each request and passes it, with its 1-based number, to the test's closure.
   private final class Script: HTTPHandler, @unchecked Sendable {
     // Guarded by: the loop's thread.
     private var server: HTTPServer!
@@ -73,7 +73,7 @@ import Testing
       acknowledgements.add(ids, of: "n", at: script.authority)
       #expect(acknowledgements.take(for: "other") == [])
       try await coordinator.until { acknowledgements.isIdle }
-      // A request that changes nothing the second time may have been made twice.
+      // The client may have retried an idempotent request, so duplicates are ignored.
       let expected = ids.prefix(3).map { "DELETE /shards/\($0.text)?coordinator=c1&epoch=7&term=a" }
       #expect(Set(script.targets) == Set(expected))
       #expect(Array(script.targets.prefix(3)) == expected)

@@ -12,7 +12,7 @@ import Testing
     for text in ["1d,1GiB", "1GiB,1d"] {
       #expect(try Retention(text) == Retention(age: .seconds(86_400), bytes: 1 << 30))
     }
-    // As the first release took it.
+    // The first release accepted this form.
     #expect(try Retention("1m,2m").age == .seconds(120))
   }
 

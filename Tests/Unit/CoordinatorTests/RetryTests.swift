@@ -6,9 +6,10 @@ import Testing
 
 @testable import Coordinator
 
-/// What failed of a batch, and its second try.
+/// Tests how a batch's failures are reported and retried.
 @Suite(.timeLimit(.minutes(2))) struct RetryTests {
-  /// Six tasks: the second and the fourth time out, the sixth has no connection.
+  /// Runs a batch of six tasks and returns its URL path. The second and fourth tasks time out, and the sixth is
+  /// rejected.
   private static func fail(_ coordinator: TestCoordinator) async throws -> String {
     try coordinator.node("n1") { shard in
       for task in shard.tasks {

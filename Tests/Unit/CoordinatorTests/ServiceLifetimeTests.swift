@@ -9,7 +9,8 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// A coordinator that returns to standby closes its service and lives on.
+/// A coordinator that returns to standby closes its service while the process keeps running, so the service must not
+/// leak.
 @Suite(.timeLimit(.minutes(2))) struct ServiceLifetimeTests {
   private struct Watched {
     let name: String

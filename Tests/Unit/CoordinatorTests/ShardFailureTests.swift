@@ -12,7 +12,7 @@ import Testing
     "[\(Array(repeating: "{\"task\":\"\(type)\"}", count: count).joined(separator: ","))]"
   }
 
-  /// Each index has exactly one result.
+  /// Checks that each task index has exactly one result.
   private func expectOneResultEach(_ coordinator: TestCoordinator, _ path: String, _ count: Int) async throws {
     let indices = try await coordinator.get("\(path)/results").lines.compactMap { $0["index"]?.int }
     #expect(indices.sorted() == Array(0..<count))

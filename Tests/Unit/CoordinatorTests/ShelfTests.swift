@@ -9,12 +9,12 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Ended batches that only the disk holds.
+/// Tests ended batches that were evicted from memory and exist only on disk.
 @Suite(.timeLimit(.minutes(2))) struct ShelfTests {
   private static let key: HTTPHeaders = ["Idempotency-Key": "once"]
   private static let body = #"{"tasks":[{"task":"echo","args":0}]}"#
 
-  /// Submits one after another, so that all but two leave the memory.
+  /// Runs `count` batches in sequence, so that all but two are evicted from memory. Returns their URL paths.
   private static func fill(_ coordinator: TestCoordinator, _ count: Int) async throws -> [String] {
     let book = coordinator.service.registry
     book.endedInMemory = 2

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Coordinator
 
-/// What leaves the coordinator for programs that read more into a text than it says.
+/// Tests that the coordinator sanitizes its output: formulas are escaped in CSV, and secrets are redacted from URLs.
 @Suite struct ShownTextTests {
   @Test(
     "text that a spreadsheet would take for a formula is none in CSV; numbers and other text stay as they are",

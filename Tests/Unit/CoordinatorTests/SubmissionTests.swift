@@ -8,7 +8,7 @@ import Testing
 @testable import Coordinator
 
 @Suite(.timeLimit(.minutes(2))) struct SubmissionTests {
-  /// Nothing of a refused submission is kept.
+  /// Checks that the coordinator has stored nothing, as it must after a refused submission.
   private func expectNothingKept(_ coordinator: TestCoordinator) async throws {
     #expect(try await coordinator.get("/batches").json["batches"]?.elements?.isEmpty == true)
     #expect(coordinator.service.dispatcher.runningBatches == 0)

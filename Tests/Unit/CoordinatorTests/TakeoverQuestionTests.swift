@@ -8,13 +8,13 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// What a coordinator that is started again makes of what nodes say, or do not say, when they are asked what they hold.
+/// Tests how a restarted coordinator handles the responses, or their absence, when it asks nodes which shards they
+/// still hold.
 @Suite(.timeLimit(.minutes(2))) struct TakeoverQuestionTests {
   private static let both = #"[{"task":"worker"},{"task":"worker"},{"task":"echo"}]"#
 
-  /// Runs a coordinator that comes after one whose three tasks are under way on n1, all in one shard.
-  ///
-  /// - Parameter story: gets the batch's path, its id and the shard's.
+  /// Runs a scenario on a restarted coordinator whose predecessor left three tasks running on n1, all in one shard. The
+  /// scenario receives the batch's URL path, the batch's ID and the shard's ID.
   private static func afterRestart(
     _ story:
       @escaping @Sendable (TestCoordinator, _ path: String, _ batch: String, _ shard: String) async throws -> Void
@@ -63,7 +63,7 @@ import Testing
       coordinator.service.dispatcher.feed(.giveOut)
       let document = try await coordinator.done(path)
       #expect(document["ok"]?.int == 3 && document["unknown"]?.int == 0, "\(document)")
-      // Nobody knows of the one that may repeat where it is.
+      // The coordinator does not know where the repeatable task is running, so that task runs again.
       #expect(node.begun == [2] && node.attaches == [0])
     }
   }

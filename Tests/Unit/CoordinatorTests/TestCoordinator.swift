@@ -11,15 +11,16 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// A coordinator on a loop of its own, with fake nodes on the same loop, met over real sockets.
+/// A real coordinator for tests. It runs on its own event loop, together with fake nodes, and is reached over real
+/// sockets.
 final class TestCoordinator: @unchecked Sendable {
-  // Guarded by: the loop's thread, on which `run` puts a test's story.
+  // Guarded by: the loop's thread, on which `run` executes a test's scenario.
   let loop: EventLoop
   let service: CoordinatorService
   let client: HTTPClient
   private let address: SocketAddress
   private var nodes: [FakeNode] = []
-  /// Why it may get no batches although it runs.
+  /// If set, the error with which the readiness check (`/readyz`) fails.
   var unready: Problem?
   private let opening: JournalOpening
 
@@ -58,7 +59,7 @@ final class TestCoordinator: @unchecked Sendable {
       term: try opening.termFile.advance(identity: "c1"), raiseEpoch: opening.termFile.raiseEpoch(on: loop))
   }
 
-  /// Runs a test's story on the loop of a fresh coordinator.
+  /// Runs a test scenario on the event loop of a new coordinator with an empty data directory.
   static func run<Value: Sendable>(
     inMemory: Bool = false, journalBytes: Int = 1 << 30, callbacks: CallbackRules = CallbackRules(),
     _ story: @escaping @Sendable (TestCoordinator) async throws -> Value
@@ -68,7 +69,8 @@ final class TestCoordinator: @unchecked Sendable {
     return try await run(in: folder.path, inMemory: inMemory, journalBytes: journalBytes, callbacks: callbacks, story)
   }
 
-  /// The same on a folder that may hold what an earlier coordinator left.
+  /// Runs a test scenario on a new coordinator whose data directory may hold an earlier coordinator's journal. `nodes`
+  /// names the nodes that restored batches wait for; nil means that no node has been discovered yet.
   static func run<Value: Sendable>(
     in folder: String, inMemory: Bool = false, journalBytes: Int = 1 << 30, callbacks: CallbackRules = CallbackRules(),
     expecting nodes: [String]? = [], recorder: CrashRecorder? = nil,
@@ -99,6 +101,7 @@ final class TestCoordinator: @unchecked Sendable {
     await loop.yield()
   }
 
+  /// Adds a fake node that handles each shard with `behave`.
   @discardableResult
   func node(
     _ name: String, capacity: Int = 100, types: [String] = ["echo", "http", "worker"],
@@ -110,7 +113,8 @@ final class TestCoordinator: @unchecked Sendable {
     return node
   }
 
-  /// A node that has shards from before: their ids, batches and indices. `answer` gives their results again.
+  /// Adds a fake node that still holds shards from an earlier coordinator. `answer` responds when this coordinator
+  /// reattaches to one of those shards.
   @discardableResult
   func node(
     _ name: String, held: [(id: String, batch: String, indexes: [Int])],
@@ -147,7 +151,7 @@ final class TestCoordinator: @unchecked Sendable {
       method, path, bytes: body.map { Array($0.utf8) }, type: type, headers: headers, sourceLocation: sourceLocation)
   }
 
-  /// One request and its answer, which must be as `/openapi.json` says.
+  /// Sends one request, and checks that the request and its response conform to `/openapi.json`.
   func send(
     _ method: String, _ path: String, bytes: [UInt8]?, type: String? = "application/json", headers: HTTPHeaders = [:],
     sourceLocation: SourceLocation = #_sourceLocation
@@ -169,14 +173,14 @@ final class TestCoordinator: @unchecked Sendable {
     try await send("GET", path, sourceLocation: sourceLocation)
   }
 
-  /// Submits and gives the batch's path.
+  /// Submits a batch and returns its URL path.
   func submit(_ tasks: String, query: String = "") async throws -> String {
     let answer = try await send("POST", "/batches\(query)", body: "{\"tasks\":\(tasks)}")
     #expect(answer.status == 202, "\(answer.text)")
     return try #require(answer.headers["Location"])
   }
 
-  /// The batch's document once it says what is wanted.
+  /// Polls `path` until its JSON document satisfies the condition, and returns that document.
   func wait(for path: String, until isThere: (JSONValue) -> Bool) async throws -> JSONValue {
     for _ in 0..<2_000 {
       let document = try await get(path).json
@@ -186,6 +190,7 @@ final class TestCoordinator: @unchecked Sendable {
     throw Missed(text: try await get(path).text)
   }
 
+  /// Waits until the batch has ended, and returns its JSON document.
   func done(_ path: String) async throws -> JSONValue {
     try await wait(for: path) { $0["finished_at"]?.isNull == false }
   }
@@ -207,7 +212,7 @@ final class TestCoordinator: @unchecked Sendable {
   }
 }
 
-/// A client that writes bytes as they are and reads only when it is told to.
+/// A TCP client that writes raw bytes and does not read until `read()` is called.
 final class RawPeer: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private(set) var received: [UInt8] = []

@@ -7,7 +7,7 @@ import Testing
 @testable import Journals
 
 @Suite struct UncachedWriteTests {
-  /// Stores files, and records for each write whether it was meant for the page cache.
+  /// A file store that records whether each write was meant for the page cache.
   private final class RecordingStore: JournalStore {
     private let files: FileStore
     private(set) var areCached: [Bool] = []

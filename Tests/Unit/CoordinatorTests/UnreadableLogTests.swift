@@ -10,9 +10,10 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// A disk that does not give what it holds, for a while: nothing is taken for lost.
+/// Tests that data is not treated as lost while a journal log is temporarily unreadable.
 @Suite(.timeLimit(.minutes(2))) struct UnreadableLogTests {
-  /// Opening a folder in the place of a log succeeds, and reading it fails (EISDIR), as a disk's error would.
+  /// Replaces a log with a directory. Opening the directory succeeds, but reading it fails (EISDIR), which simulates a
+  /// disk error.
   private static func block(_ log: String) {
     #expect(rename(log, log + ".away") == 0 && mkdir(log, 0o700) == 0)
   }
@@ -21,7 +22,8 @@ import Testing
 
   private static let key: HTTPHeaders = ["Idempotency-Key": "k"]
 
-  /// Two tasks with names, the second by a call with a key; both done, and the batch ended.
+  /// Runs a batch of two tasks with IDs to its end, and returns its URL path. The second task is added by a request
+  /// with an idempotency key.
   private static func ended(_ coordinator: TestCoordinator) async throws -> String {
     try coordinator.node("n1")
     let path = try await coordinator.submit(#"[{"id":"a","task":"echo"}]"#, query: "?open=true")
@@ -47,7 +49,7 @@ import Testing
       let log = "\(folder.path)/pools/\(pool.id.text)/items.log"
       Self.block(log)
       let path = try await PoolTests.take(coordinator, ["p", "q"], args: #"["{{p}}","{{q}}"]"#)
-      // More than the three tries after which they once were given up.
+      // Long enough for more than three failed reads.
       try await coordinator.loop.sleep(for: .milliseconds(2_200))
       #expect(try await coordinator.get(path).json["total"]?.int == 0)
       Self.unblock(log)
@@ -93,7 +95,8 @@ import Testing
       func add() async throws -> TestCoordinator.Answer {
         try await coordinator.send("POST", "\(path)/tasks", body: #"[{"id":"b","task":"echo"}]"#, headers: Self.key)
       }
-      // The dashboard loads batches in the background, and would take a log that is being blocked for a missing one.
+      // Load the batch first. The dashboard loads batches in the background, and could find a log missing while `block`
+      // is replacing it.
       #expect(try await coordinator.get(path).status == 200)
       for log in ["tasks", "results"].map({ "\(folder.path)\(path)/\($0).log" }) {
         for batch in coordinator.service.registry.all { batch.journal.forgetIndex() }
@@ -141,7 +144,7 @@ import Testing
       journal.makeTasksDurable {}
       journal.forgetIndex()
       var found: [Int] = []
-      // The index is forgotten while the second read is under way.
+      // The index is discarded while the second read is in progress.
       counting.onRead = { journal.forgetIndex() }
       for wanted in [[499], [3, 250, 498]] {
         counting.readBytes = 0
@@ -170,7 +173,7 @@ import Testing
       let part = Array(repeating: UInt8(7), count: 1 << 20)
       _ = engine.append(part, to: log)
       await test.makeDurable(log)
-      // Nobody writes into it: who opens it to read waits, and with him all reads behind his.
+      // The FIFO has no writer, so opening it for reading blocks, which also delays all later reads.
       let path = opening.folder.path(of: pipe)
       #expect(mkfifo(path, 0o600) == 0)
       engine.adopt(pipe, bytes: 10)
@@ -196,7 +199,7 @@ private final class Begun: @unchecked Sendable {
   var shard: FakeShard?
 }
 
-/// Logs in memory that count what is read of them.
+/// An in-memory journal engine that counts the bytes that are read from it.
 ///
 /// Guarded by: the loop's thread.
 private final class CountingEngine: JournalEngine {

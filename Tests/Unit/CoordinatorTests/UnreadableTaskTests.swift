@@ -5,7 +5,7 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Tasks that the journal does not give when their turn comes.
+/// Tests tasks that cannot be read from the journal when they are due for dispatch.
 @Suite(.timeLimit(.minutes(2))) struct UnreadableTaskTests {
   private static let three =
     #"[{"task":"echo","args":"first task","id":"a"},{"task":"worker","args":"second task"},{"task":"echo","args":3}]"#

@@ -7,7 +7,8 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// What a folder remembers of time: how long coordinators have worked with it, and how the clocks stood.
+/// Tests the time data in a data directory: the worked time (accumulated coordinator uptime) and the history of wall
+/// clock changes.
 @Suite struct WorkedTimeTests {
   private static func names(_ path: String) throws -> [String] {
     try Directory.names(in: path).filter { $0.hasPrefix("worked") }
@@ -99,7 +100,7 @@ import Testing
     defer { folder.remove() }
     try JournalOpening(folder.path).close()
     let now = try #require(ClockHistory.Reading.now)
-    // As a coordinator left it that ran until now, under a clock that was right.
+    // Write the files of a coordinator that has just stopped and whose clock was correct.
     var then = now
     then.calendar -= 10 * Self.day
     var clock = ClockHistory()

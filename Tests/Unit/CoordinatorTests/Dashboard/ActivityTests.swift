@@ -8,7 +8,7 @@ import Testing
   private static let refused =
     #"{"code":"http_status","message":"429","retryable":false,"http":{"url":"http://shop.example/0","status":429}}"#
 
-  /// A batch of three tasks at one host: one is refused, one goes well, one runs.
+  /// Submits a batch of three tasks for one host, and returns its URL path.
   private static func start(_ coordinator: TestCoordinator, _ behave: @escaping (FakeShard) -> Void) async throws
     -> String
   {
@@ -20,6 +20,7 @@ import Testing
     return try await coordinator.submit("[\(tasks.joined(separator: ","))]")
   }
 
+  /// Fails the first task with a 429, completes the second, and leaves the third running.
   private static func half(_ shard: FakeShard) {
     for task in shard.tasks {
       switch task["index"]?.int {

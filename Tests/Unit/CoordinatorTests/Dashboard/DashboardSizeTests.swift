@@ -9,7 +9,7 @@ import Testing
 @testable import Coordinator
 
 @Suite("The dashboard's stream of a large cluster", .timeLimit(.minutes(2))) struct DashboardSizeTests {
-  /// A thousand nodes, each with another load than the round before.
+  /// A thousand nodes whose loads differ for each value of `round`.
   private static func cluster(round: Int) -> NodesReport {
     let names = (0..<1_000).map { "node-\($0).rack-\($0 / 40).example" }
     let members = names.enumerated().map { place, name in

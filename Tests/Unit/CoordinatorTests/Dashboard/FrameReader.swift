@@ -7,7 +7,7 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// Somebody who looks at the dashboard's stream.
+/// A test client that reads the dashboard's server-sent event stream. A frame is the JSON payload of one event.
 final class FrameReader {
   private let coordinator: TestCoordinator
   private let peer: RawPeer
@@ -21,7 +21,7 @@ final class FrameReader {
 
   func close() { peer.close() }
 
-  /// The frames so far, which must be as `/openapi.json` says.
+  /// The frames received so far. Each one is checked against `/openapi.json`.
   var frames: [JSONValue] {
     get throws {
       let events = peer.text.split(separator: "data: ").dropFirst().compactMap { event in
@@ -35,7 +35,7 @@ final class FrameReader {
     }
   }
 
-  /// The first frame of which this is so.
+  /// Waits for the first frame that satisfies `isWanted`.
   func frame(where isWanted: (JSONValue) -> Bool) async throws -> JSONValue {
     for _ in 0..<2_000 {
       if let frame = try frames.first(where: isWanted) { return frame }

@@ -7,9 +7,9 @@ import Net
 extension DescribedAPI {
   static let coordinator = DescribedAPI(try! JSONValue.parse(CoordinatorDescription.json()))
 
-  /// What an answer has that the description has not, or the other way round.
+  /// Returns the ways in which a response and its request violate the OpenAPI description.
   ///
-  /// - Parameter body: the request's.
+  /// - Parameter body: the request's body.
   func faults(
     of response: HTTPClientResponse, to method: String, _ path: String, _ body: [UInt8] = [], as type: String? = nil
   ) -> [String] {

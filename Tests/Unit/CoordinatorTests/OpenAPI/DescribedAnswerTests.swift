@@ -10,8 +10,8 @@ import Testing
 
 @testable import Coordinator
 
-/// Real requests whose answers are held against the description; `TestCoordinator.send` does so in every other test
-/// too.
+/// Sends real requests and validates the responses against the OpenAPI description. `TestCoordinator.send` does the
+/// same validation in every other test.
 @Suite("A coordinator's answers as they are described", .timeLimit(.minutes(2)))
 struct DescribedAnswerTests {
   private static let ndjson = "application/x-ndjson"
@@ -52,8 +52,8 @@ struct DescribedAnswerTests {
         try await asker.askForBackup(is: 409)
         return asker.seen
       })
-    // Told elsewhere: the cluster's members, its keys, and the process in ClusterViewTests and with the node, a full
-    // disk in FullDiskTests, where a browser goes on in RequestAuthenticatorTests.
+    // Tested elsewhere: cluster members, keys and process status in ClusterViewTests and in the node's tests, a full
+    // disk in FullDiskTests, and the login redirect in RequestAuthenticatorTests.
     let elsewhere: Set = [
       "GET /nodes/{name} 200", "HEAD /nodes/{name} 200", "POST /nodes/{name}/drain 202",
       "POST /nodes/{name}/drain 404", "POST /nodes/{name}/drain 409", "POST /nodes/{name}/drain 502",
@@ -113,9 +113,9 @@ struct DescribedAnswerTests {
   }
 }
 
-/// Asks for all that a coordinator may be asked for, and notes what was answered.
+/// Sends requests to every route of a coordinator, and records each method, route and response status.
 private final class Asker: @unchecked Sendable {
-  // Guarded by: the coordinator's loop's thread, on which the tests' stories run.
+  // Guarded by: the thread of the coordinator's loop, on which the test scenarios run.
   private(set) var seen: Set<String> = []
   private let coordinator: TestCoordinator
   private let nobody = "0197a000-0000-7000-8000-000000000000"
@@ -139,7 +139,8 @@ private final class Asker: @unchecked Sendable {
     return answer.headers["Location"] ?? ""
   }
 
-  /// What every call that takes a body answers to a wrong one.
+  /// Checks the errors that every route with a body returns: body too large, wrong media type, and reused idempotency
+  /// key.
   private func askWrongly(_ path: String, key: String) async throws {
     try await ask("POST", path, large, type: ndjson, is: 413)
     try await ask("POST", path, "x", type: "text/plain", is: 415)
@@ -179,7 +180,7 @@ private final class Asker: @unchecked Sendable {
     try await ask("GET", "/batches?state=odd", is: 400)
   }
 
-  /// A submission while another one with its key is under way.
+  /// Submits while another submission with the same idempotency key is in progress.
   private func askDuringAnother() async throws {
     let peer = try await coordinator.connect()
     peer.send(
@@ -349,7 +350,7 @@ private final class Asker: @unchecked Sendable {
       }
     }
     try await ask("HEAD", "/events", is: 200)
-    // One that does not end by itself.
+    // The response to `GET /events` never ends, so `ask` cannot be used.
     let reader = try await FrameReader(coordinator)
     _ = try await reader.frame { _ in true }
     reader.close()

@@ -3,7 +3,8 @@ import Testing
 @testable import Coordinator
 
 @Suite struct CachePositionTests {
-  /// Coordinator a made commits 1 to 10, and c those after; b won an election and committed nothing.
+  /// Coordinator a made commits 1 to 10, and c made the later ones. Coordinator b won an election but committed
+  /// nothing.
   static func head(seq: Int, identity: String = "journal", from first: Int = 0) -> JournalHead {
     let elections = [("a", 1), ("b", 11), ("c", 11)].map { JournalHead.Election(token: $0, firstSeq: $1) }
     return JournalHead(

@@ -3,7 +3,8 @@ import Testing
 
 @testable import Coordinator
 
-/// A history is a string with the author of each commit. The host `old` was replaced by the promotion of `new`.
+/// Tests the choice among PostgreSQL hosts. A history is a string with one character per commit, which names the
+/// commit's author. The host `old` was replaced by the promotion of `new`.
 @Suite struct HostChoiceTests {
   private let old: PostgresURL.Host
   private let new: PostgresURL.Host
@@ -20,7 +21,7 @@ import Testing
     return HostReport(host: host, head: head, startTime: host.name, timeline: Timeline(host == old ? "s 1" : "s 2"))
   }
 
-  /// Nil for a refusal. The order of the hosts must not matter.
+  /// Returns the chosen host, or nil if the choice is refused. Also checks that the order of the hosts does not matter.
   private func choose(
     _ reports: HostReport..., current: PostgresURL.Host? = nil, cache: String = "", timeline: String = ""
   ) -> PostgresURL.Host? {

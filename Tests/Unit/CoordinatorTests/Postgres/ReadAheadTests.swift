@@ -30,10 +30,12 @@ import Testing
     write([.sent(shard: id, node: "n", indexes: indexes)], to: .results, at: offset)
   }
 
+  /// Simulates a standby that scans its local cache of the journal while `changes` arrive, and then takes over.
+  ///
   /// - Parameters:
-  ///   - early: in the cache before it is followed.
-  ///   - late: applied after the scans were handed over.
-  /// - Returns: how many tasks were read ahead, and which ones a takeover knows to be sent.
+  ///   - early: changes that are in the cache before the standby starts scanning.
+  ///   - late: changes that are applied after the scans have finished.
+  /// - Returns: how many tasks were read ahead, and the indexes of the tasks that the takeover finds to be sent.
   private static func follow(
     early: [JournalChange] = [], _ changes: [JournalChange], late: [JournalChange] = []
   ) async throws -> (ahead: Int?, sent: [UInt32]?) {

@@ -20,7 +20,7 @@ import Testing
       since: Timestamp(milliseconds: 0), meta: meta)
   }
 
-  /// Each as its kind, severity and subject.
+  /// Returns each problem as a string of its kind, severity and subject.
   private static func problems(_ members: ClusterMember..., hasDatabase: Bool = false) -> [String] {
     let report = NodesReport(members: members, loads: [:])
     return MemberProblems(report, hasDatabase: hasDatabase, at: Timestamp(milliseconds: 100 * 86_400_000))
