@@ -7,7 +7,7 @@ import Testing
 
 /// Tests how a restarted coordinator treats nodes that are present, gone or not yet discovered.
 @Suite(.timeLimit(.minutes(2))) struct RestartNodeTests {
-  @Test("nodes that a task took down before a restart count when the next one goes down with it")
+  @Test("nodes that a task crashed before a coordinator restart still count toward rejecting the task")
   func quarantine() async throws {
     @Sendable func takeDown(_ name: String, _ coordinator: TestCoordinator) async throws {
       let node = try coordinator.node(name) { $0.begin() }
@@ -31,7 +31,7 @@ import Testing
       })
   }
 
-  @Test("a slow rate outlasts a restart without its node, whether its batch runs or has ended", arguments: [1, 2])
+  @Test("a low rate limit survives a restart without its node, even if its batch has ended", arguments: [1, 2])
   func slowRate(tasks: Int) async throws {
     let task = #"{"task":"echo","key":"shop","limit":{"rate_per_s":0.001}}"#
     try await RestartTests.run(
@@ -50,7 +50,7 @@ import Testing
       })
   }
 
-  @Test("while no node has been heard of nothing is given out: the first one may hold all of it still")
+  @Test("restored tasks are not dispatched until a node is discovered, because that node may still hold them")
   func noNodeYet() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -80,7 +80,7 @@ import Testing
     }
   }
 
-  @Test("a batch that is cancelled while no node has been heard of ends at once, and takes no other with it")
+  @Test("a restored batch that is cancelled before any node is discovered ends at once, and other batches keep waiting")
   func cancelledEarly() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

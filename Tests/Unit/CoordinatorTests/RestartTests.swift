@@ -28,7 +28,7 @@ import Testing
     }
   }
 
-  @Test("a batch that waited for a node is there again and runs to its end")
+  @Test("a batch that was waiting for a node is restored and runs to completion")
   func waiting() async throws {
     try await Self.run(
       { coordinator, _ in
@@ -47,7 +47,7 @@ import Testing
       })
   }
 
-  @Test("a batch that was cancelled stays so, though its only task had not stopped yet")
+  @Test("a cancelled batch stays cancelled after a restart, even if its only task had not stopped yet")
   func cancelWish() async throws {
     try await Self.run(
       { coordinator, _ in
@@ -69,7 +69,7 @@ import Testing
       })
   }
 
-  @Test("what was done is read as before: results in either order, the task, the summary, the figures")
+  @Test("an ended batch returns the same statistics, results, tasks and summary after a restart")
   func ended() async throws {
     let before = Answers()
     @Sendable func ask(_ coordinator: TestCoordinator, _ path: String) async throws -> [String] {
@@ -108,7 +108,7 @@ import Testing
       })
   }
 
-  @Test("what was under way runs again where it may; else it ends unknown; what a reader saw stays")
+  @Test("after a restart, in-flight tasks run again if repeatable or else end as unknown, and earlier results stay")
   func underWay() async throws {
     let seen = Answers()
     try await Self.run(
@@ -136,7 +136,7 @@ import Testing
       })
   }
 
-  @Test("what a node holds still is taken up again: nothing runs twice, and what must not repeat is not unknown")
+  @Test("a restarted coordinator reattaches to a shard that a node holds, so no task runs twice or ends as unknown")
   func takenUp() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -168,7 +168,7 @@ import Testing
     }
   }
 
-  @Test("a shard of a batch that goes on without it is forgotten on its node")
+  @Test("a node is asked to discard a retained shard that no batch is waiting for")
   func stray() async throws {
     try await Self.run(
       { coordinator, _ in try await coordinator.submit(#"[{"task":"echo"}]"#) },
@@ -183,7 +183,7 @@ import Testing
       })
   }
 
-  @Test("a task that must not repeat waits for its node, which is not there yet; one that may goes elsewhere")
+  @Test("after a restart, a non-repeatable task waits for its undiscovered node, while a repeatable one runs elsewhere")
   func unseen() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -211,7 +211,7 @@ import Testing
     }
   }
 
-  @Test("a task that a node refused has not begun: after a restart it runs, though it must not repeat")
+  @Test("a non-repeatable task that a node refused runs after a restart, because it never started")
   func refused() async throws {
     try await Self.run(
       { coordinator, _ in
@@ -231,7 +231,7 @@ import Testing
       })
   }
 
-  @Test("an idempotency key is known again, and so is another body under it")
+  @Test("an idempotency key survives a restart, and reusing it with a different body is refused")
   func idempotency() async throws {
     let body = #"{"tasks":[{"task":"echo"}]}"#
     let headers: HTTPHeaders = ["Idempotency-Key": "k"]
@@ -250,7 +250,7 @@ import Testing
       })
   }
 
-  @Test("a batch that was cancelled or purged stays so")
+  @Test("a batch stays cancelled or purged after a restart")
   func cancelled() async throws {
     try await Self.run(
       { coordinator, _ in
@@ -271,7 +271,7 @@ import Testing
       })
   }
 
-  @Test("attempts that failed are counted and told after a restart")
+  @Test("failed attempts are still counted and reported after a restart")
   func attempts() async throws {
     try await Self.run(
       { coordinator, _ in
@@ -303,7 +303,7 @@ import Testing
       })
   }
 
-  @Test("a damaged batch says so, loses what is damaged and ends; another is not touched")
+  @Test("a corrupt batch reports the corruption, loses only the corrupt task and ends, and another batch is intact")
   func damaged() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

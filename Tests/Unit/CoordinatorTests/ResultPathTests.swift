@@ -60,7 +60,7 @@ import Testing
     }
   }
 
-  @Test("recent results are bounded, and never skip one that is not there")
+  @Test("the cache of recent results is bounded, and never skips over a missing result")
   func recent() {
     let (batch, other) = (WallClock.newIdentifier(), WallClock.newIdentifier())
     var recent = RecentResults(limit: 100)

@@ -18,7 +18,7 @@ import Testing
     return try #require(answer.headers["Location"])
   }
 
-  @Test("results resume behind a sequence number")
+  @Test("reading results resumes after a given sequence number")
   func after() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  @Test("results come in the order of index, by status, and as CSV")
+  @Test("results can be ordered by index, filtered by status, and formatted as CSV")
   func forms() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1") { shard in
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  @Test("a reader who follows sees results while the batch runs, and the end")
+  @Test("a follower receives results while the batch runs, and the stream ends with the batch")
   func follow() async throws {
     try await TestCoordinator.run { coordinator in
       var held: [FakeShard] = []
@@ -89,7 +89,7 @@ import Testing
     }
   }
 
-  @Test("a reader who stalls holds nobody up, costs little, and misses nothing once he reads on")
+  @Test("a stalled reader does not block the batch, uses little memory, and misses no results when it resumes")
   func stalledReader() async throws {
     try await TestCoordinator.run { coordinator in
       let padding = String(repeating: "z", count: 4_000)
@@ -118,7 +118,7 @@ import Testing
     }
   }
 
-  @Test("a submitter who goes away while following leaves his batch running")
+  @Test("a batch keeps running when its submitter disconnects while following it")
   func submitterGoes() async throws {
     try await TestCoordinator.run { coordinator in
       let peer = try await coordinator.connect()
@@ -135,7 +135,7 @@ import Testing
     }
   }
 
-  @Test("progress comes as server-sent events, the last of them when the batch has ended")
+  @Test("progress is streamed as server-sent events, with a final event when the batch ends")
   func events() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await batch(coordinator, 5)

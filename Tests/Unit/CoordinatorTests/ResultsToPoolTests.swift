@@ -17,7 +17,7 @@ import Testing
     return try #require(answer.headers["Location"])
   }
 
-  @Test("the values of what is ok go to the pool as they come, each once, and the pool is closed at the end")
+  @Test("each successful result's value is added to the pool once, and the pool closes when the batch ends")
   func life() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1") { shard in
@@ -43,7 +43,7 @@ import Testing
     }
   }
 
-  @Test("what was delivered before a restart is not delivered again, and the rest is")
+  @Test("after a restart, only the results that were not yet delivered are added to the pool")
   func restart() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -75,7 +75,7 @@ import Testing
       })
   }
 
-  @Test("a pool that two batches feed is closed with the later one, and by nobody else")
+  @Test("a pool that two batches feed closes when the later one ends, and clients cannot close it")
   func two() async throws {
     try await TestCoordinator.run { coordinator in
       let first = try await Self.feed(coordinator, 0..<3, to: "found")
@@ -98,7 +98,7 @@ import Testing
     }
   }
 
-  @Test("a day without a good result does not stop the next one, and a second try feeds the pool, too")
+  @Test("a pool that received no successful result can be fed again, also by a retry of the batch")
   func emptyDay() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -123,7 +123,7 @@ import Testing
       })
   }
 
-  @Test("a batch that would feed itself is refused, also over others; and so is what is no name")
+  @Test("a batch that would feed itself, directly or through other batches, is refused, and so is an invalid pool name")
   func circles() async throws {
     try await TestCoordinator.run { coordinator in
       func submit(_ take: String, _ to: String) async throws -> TestCoordinator.Answer {

@@ -18,7 +18,7 @@ import Testing
     }
   }
 
-  @Test("a node says which shards of the coordinator it holds; what is no such list is told as what it is")
+  @Test("a node lists the shards that it retains, and a malformed list or an unreachable node is an error")
   func list() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
@@ -60,7 +60,7 @@ import Testing
     }
   }
 
-  @Test("what waited for a node's next shard is said by itself, one after the other, and what is lost is let go")
+  @Test("acknowledgements that no shard request carries are sent separately, in order, and dropped if sending fails")
   func acknowledgements() async throws {
     try await TestCoordinator.run { coordinator in
       let script = try Script(coordinator.loop) { number, exchange in

@@ -4,7 +4,7 @@ import Testing
 @testable import Coordinator
 
 @Suite struct RetentionTests {
-  @Test("an age, a size, or one of each says how long batches are kept")
+  @Test("retention is parsed from an age, a size, or both")
   func said() throws {
     let size = Retention.standard.bytes
     #expect(try Retention("90m") == Retention(age: .seconds(5_400), bytes: size))
@@ -16,7 +16,7 @@ import Testing
     #expect(try Retention("1m,2m").age == .seconds(120))
   }
 
-  @Test("anything else is refused", arguments: ["", "7", "0d", "1m,"])
+  @Test("an invalid retention value is refused", arguments: ["", "7", "0d", "1m,"])
   func refused(_ text: String) {
     let error = #expect(throws: UsageError.self) { try Retention(text) }
     #expect(error.map { "\($0)".contains("or both") } == true)

@@ -38,7 +38,7 @@ import Testing
     #expect(groups.last?["host"]?.string == "shop.example" && groups.last?["nodes"]?.elements?.first?.string == "n1")
   }
 
-  @Test("failures are told in groups, alike ones together, and by the next coordinator too")
+  @Test("similar failures are reported as one group, also after a restart")
   func errors() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -52,7 +52,7 @@ import Testing
       })
   }
 
-  @Test("attempts that fail are shown before their task has a result")
+  @Test("failed attempts are reported before their task has a result")
   func failing() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -71,7 +71,7 @@ import Testing
       }, { _, path in path })
   }
 
-  @Test("what missed its deadline runs again by its code alone, though it ended as cancelled")
+  @Test("a task that its deadline cancelled is retried when the request names that error code, but not by default")
   func deadline() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -86,7 +86,7 @@ import Testing
       })
   }
 
-  @Test("a paused batch stays paused with the next coordinator, until it is let go on")
+  @Test("a paused batch stays paused after a restart until it is resumed")
   func paused() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -106,7 +106,7 @@ import Testing
       })
   }
 
-  @Test("what failed runs again in a batch of its own, all of it or what a code names")
+  @Test("a retry runs failed tasks in a new batch, optionally filtered by error code or host")
   func retry() async throws {
     try await RestartTests.run(
       { coordinator, _ in try await Self.fail(coordinator) },
@@ -133,7 +133,7 @@ import Testing
       })
   }
 
-  @Test("a task is found by its own name, whatever that is, and from where it is asked")
+  @Test("a task is found by its client-assigned ID, with any characters, starting from a given index")
   func names() async throws {
     try await TestCoordinator.run { coordinator in
       let ids = [#""a""#, #""b\u00e9 \"c\"""#, #""a""#]
@@ -147,7 +147,7 @@ import Testing
     }
   }
 
-  @Test("where only new ones are asked for, each failure runs again once, also when two ask at the same time")
+  @Test("a retry with new=true runs each failed task only once, even for concurrent requests")
   func onlyNew() async throws {
     try await RestartTests.run(
       { coordinator, _ in try await Self.fail(coordinator) },
@@ -165,7 +165,7 @@ import Testing
       })
   }
 
-  @Test("what runs again does so on the terms that the batch had last")
+  @Test("a retry inherits the latest priority and limits of the original batch")
   func terms() async throws {
     try await RestartTests.run(
       { coordinator, _ in

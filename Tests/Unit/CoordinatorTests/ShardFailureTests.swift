@@ -18,7 +18,7 @@ import Testing
     #expect(indices.sorted() == Array(0..<count))
   }
 
-  @Test("a node that drops its exchange in the middle costs repeatable tasks nothing, and others end unknown")
+  @Test("when a node drops the connection mid-shard, repeatable tasks run again and the others end as unknown")
   func dropped() async throws {
     @Sendable func addDroppingNode(to coordinator: TestCoordinator) throws {
       var drops = 0
@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  @Test("when a node is gone its exchanges are broken off and its tasks run elsewhere")
+  @Test("when a node is gone, its shard requests are aborted and its tasks run elsewhere")
   func nodeGone() async throws {
     try await TestCoordinator.run { coordinator in
       let first = try coordinator.node("n1") { $0.begin() }
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  @Test("a node that refuses took nothing: tasks that must not repeat run later or elsewhere")
+  @Test("non-repeatable tasks run later if a node refuses their shard, because none of them started")
   func refused() async throws {
     try await TestCoordinator.run { coordinator in
       for status in [503, 429, 500, 404] {
@@ -81,7 +81,7 @@ import Testing
     }
   }
 
-  @Test("a refusal whose connection breaks behind its head took nothing either")
+  @Test("a refusal still counts as a refusal if the connection breaks after the response head")
   func brokenRefusal() async throws {
     try await TestCoordinator.run { coordinator in
       var peers: [RawPeer] = []
@@ -105,7 +105,7 @@ import Testing
     }
   }
 
-  @Test("a released node that has never obeyed and knows a later epoch, from a clock that was ahead, gets a higher one")
+  @Test("the coordinator raises its epoch when an older-release node that has never accepted it reports a later epoch")
   func staleEpoch() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
@@ -133,7 +133,7 @@ import Testing
     }
   }
 
-  @Test("a task that no node can begin, for its own arguments are wrong, ends at the first one")
+  @Test("a task with invalid arguments fails on the first node and is not retried")
   func unfitTask() async throws {
     try await TestCoordinator.run { coordinator in
       for name in ["n1", "n2"] {
@@ -151,7 +151,7 @@ import Testing
     }
   }
 
-  @Test("a result that cannot be read fails its task alone")
+  @Test("an unparsable result fails only its own task")
   func unreadableResult() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1") { shard in
@@ -172,7 +172,7 @@ import Testing
     }
   }
 
-  @Test("a task whose node garbles every answer ends with the error internal")
+  @Test("a task fails with an internal error if its node garbles every response")
   func garbledForEver() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1") { $0.write("what?") }
@@ -183,7 +183,7 @@ import Testing
     }
   }
 
-  @Test("a node where nobody listens takes nothing, and the batch waits for another")
+  @Test("non-repeatable tasks run on another node if their node refuses connections")
   func nobodyListens() async throws {
     try await TestCoordinator.run { coordinator in
       let dead = try coordinator.node("n1", types: ["worker"])
@@ -195,7 +195,7 @@ import Testing
     }
   }
 
-  @Test("an answer that makes no sense ends its exchange, and doubled or foreign results change nothing")
+  @Test("a malformed response aborts its shard request, and duplicate or unknown results are ignored")
   func nonsense() async throws {
     try await TestCoordinator.run { coordinator in
       var shards = 0
@@ -216,7 +216,7 @@ import Testing
     }
   }
 
-  @Test("tasks too large for one exchange go in several")
+  @Test("tasks that are too large for one shard are split into several")
   func largeTasks() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
@@ -232,7 +232,7 @@ import Testing
     }
   }
 
-  @Test("results of any size come through")
+  @Test("results of several mebibytes are delivered in full")
   func largeResults() async throws {
     try await TestCoordinator.run { coordinator in
       let value = String(repeating: "y", count: 3 << 20)

@@ -47,7 +47,7 @@ import Testing
     }
   }
 
-  @Test("they are listed, read and deleted as before, also by the next coordinator")
+  @Test("evicted batches can be listed, read and deleted, also after a restart")
   func reading() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -74,7 +74,7 @@ import Testing
       })
   }
 
-  @Test("a key gives its batch while that is kept, and 410 for a day after its end, whoever is asked")
+  @Test("an idempotency key returns its evicted batch, or 410 for a day if that was purged, also after a restart")
   func keys() async throws {
     let again: @Sendable (TestCoordinator) async throws -> TestCoordinator.Answer = {
       try await $0.send("POST", "/batches", body: Self.body, headers: Self.key)
@@ -101,7 +101,7 @@ import Testing
       })
   }
 
-  @Test("they grow old by the time that coordinators worked, whatever the calendar says")
+  @Test("evicted batches age by accumulated coordinator uptime, not by the wall clock")
   func age() async throws {
     try await RestartTests.run(
       { coordinator, _ in
@@ -124,7 +124,7 @@ import Testing
       })
   }
 
-  @Test("one whose record cannot be read hides no other one, and can be deleted")
+  @Test("an evicted batch with an unreadable record does not hide other batches, and can be deleted")
   func unreadable() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -140,7 +140,7 @@ import Testing
     }
   }
 
-  @Test("a result that is damaged after its batch has ended is told, by the same coordinator too")
+  @Test("a result that is corrupted after its batch has ended is reported without a restart")
   func damage() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

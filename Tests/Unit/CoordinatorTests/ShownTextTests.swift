@@ -8,7 +8,7 @@ import Testing
 /// Tests that the coordinator sanitizes its output: formulas are escaped in CSV, and secrets are redacted from URLs.
 @Suite struct ShownTextTests {
   @Test(
-    "text that a spreadsheet would take for a formula is none in CSV; numbers and other text stay as they are",
+    "text that a spreadsheet would treat as a formula is escaped in CSV, and numbers and other text are unchanged",
     arguments: [
       ("=1+1", "'=1+1"), ("+1+1", "'+1+1"), ("-1+1", "'-1+1"), ("@SUM(1)", "'@SUM(1)"), ("\t=1", "'\t=1"),
       ("\r=1", "\"'\r=1\""), ("=A1,2", "\"'=A1,2\""), ("-5", "-5"), ("+5.5e3", "+5.5e3"), ("a=1", "a=1"), ("", ""),
@@ -26,7 +26,7 @@ import Testing
   }
 
   @Test(
-    "where commas part decimals, a number with one is no formula",
+    "a number with a decimal comma is not escaped as a formula in semicolon-delimited CSV",
     arguments: [("-1,5", "-1,5"), ("+1,5", "+1,5"), ("-1,5,6", "'-1,5,6"), ("-1,5+A1", "'-1,5+A1"), ("=1,5", "'=1,5")])
   func semicolons(text: String, field: String) {
     var bytes: [UInt8] = []
@@ -35,7 +35,7 @@ import Testing
   }
 
   @Test(
-    "a callback's URL that is refused is not repeated: it may hold a password or a token",
+    "the error for an invalid callback URL omits the URL, which may contain a password or a token",
     arguments: ["ftp://ann:S3CRET@a.example/?S3CRET", "http://ann:S3CRET@a:99999/", "ann:S3CRET@a", "http://a:S3CRET"])
   func refused(url: String) {
     do throws(Problem) {
@@ -48,7 +48,7 @@ import Testing
   }
 
   @Test(
-    "a callback's URL is shown without what may be secret in it",
+    "a callback URL is shown with its credentials, query and fragment redacted",
     arguments: [
       ("http://a.example/end", "http://a.example/end"), ("https://a.example", "https://a.example"),
       ("http://u:p@a.example:8080/end?token=t", "http://***@a.example:8080/end?***"),

@@ -15,7 +15,7 @@ import Testing
     #expect(coordinator.journal.byteCount == 0)
   }
 
-  @Test("a page of another site submits and cancels nothing")
+  @Test("cross-origin requests cannot submit or cancel batches")
   func foreignPage() async throws {
     try await TestCoordinator.run { coordinator in
       for method in ["POST", "DELETE"] {
@@ -29,7 +29,7 @@ import Testing
   }
 
   @Test(
-    "a bad JSON submission is refused with the place of what is wrong, and nothing is kept",
+    "an invalid JSON submission is refused with the location of the error, and nothing is stored",
     arguments: [
       ("{", nil, "line 1, column 2"), ("", nil, "ends"), ("[]", "", "an array"), ("{}", "/tasks", "missing"),
       (#"{"tasks":{}}"#, "/tasks", "array"), (#"{"tasks":[]}"#, "/tasks", "at least one"),
@@ -57,7 +57,7 @@ import Testing
     }
   }
 
-  @Test("of a list of millions that are no tasks the first ones are told")
+  @Test("only the first ten errors are reported for a list of millions of invalid tasks")
   func millions() async throws {
     try await TestCoordinator.run { coordinator in
       let body = #"{"tasks":["# + String(repeating: "1,", count: 3_000_000) + "1]}"
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test("a bad stream of lines is refused with its first ten faults by line and pointer, and nothing is kept")
+  @Test("an invalid NDJSON submission is refused with its first ten errors by line and pointer, and nothing is stored")
   func badLines() async throws {
     try await TestCoordinator.run { coordinator in
       var lines = Array(repeating: #"{"task":"echo"}"#, count: 40)
@@ -85,7 +85,7 @@ import Testing
   }
 
   @Test(
-    "a bad parameter of a submission is refused",
+    "a submission with an invalid query parameter is refused",
     arguments: [
       ("?follow=maybe", "follow"), ("?folow=true", "folow"), ("?attempts=many", "attempts"),
       ("?attempts=0", "attempts"),
@@ -100,7 +100,7 @@ import Testing
     }
   }
 
-  @Test("a task over a mebibyte is refused with 413, as JSON and as a line")
+  @Test("a task over 1 MiB is refused with 413, in JSON and in NDJSON")
   func largeTask() async throws {
     try await TestCoordinator.run { coordinator in
       let task = #"{"task":"echo","args":"\#(String(repeating: "x", count: 1 << 20))"}"#
@@ -115,7 +115,7 @@ import Testing
     }
   }
 
-  @Test("a JSON body over 64 MiB is refused with 413 and the way out")
+  @Test("a JSON body over 64 MiB is refused with 413 and a hint to use NDJSON")
   func largeBody() async throws {
     try await TestCoordinator.run { coordinator in
       let peer = try await coordinator.connect()
@@ -129,7 +129,7 @@ import Testing
     }
   }
 
-  @Test("another media type or content encoding is refused with 415")
+  @Test("an unsupported media type or content encoding is refused with 415")
   func mediaTypes() async throws {
     try await TestCoordinator.run { coordinator in
       for type in ["text/plain", "application/xml", nil] {
@@ -143,7 +143,7 @@ import Testing
     }
   }
 
-  @Test("a submitter that goes away in the middle of its lines leaves nothing behind")
+  @Test("nothing is stored if a submitter disconnects in the middle of an NDJSON body")
   func goneInTheMiddle() async throws {
     try await TestCoordinator.run { coordinator in
       let peer = try await coordinator.connect()
@@ -166,7 +166,7 @@ import Testing
     }
   }
 
-  @Test("the same key and body give the same batch, and another body is refused")
+  @Test("the same idempotency key and body return the same batch, and a different body is refused")
   func idempotency() async throws {
     try await TestCoordinator.run { coordinator in
       let (body, key) = (#"{"tasks":[{"task":"echo"}]}"#, HTTPHeaders(dictionaryLiteral: ("Idempotency-Key", "k1")))
@@ -187,7 +187,7 @@ import Testing
     }
   }
 
-  @Test("unknown paths and methods are answered as HTTP says")
+  @Test("unknown paths, unsupported methods and invalid queries get the standard HTTP error responses")
   func paths() async throws {
     try await TestCoordinator.run { coordinator in
       for path in [
@@ -213,7 +213,7 @@ import Testing
     }
   }
 
-  @Test("a drain waits for who reads the results of an ended batch")
+  @Test("a drain waits for a client that is reading the results of an ended batch")
   func drainingReader() async throws {
     try await TestCoordinator.run { coordinator in
       let padding = String(repeating: "z", count: 4_000)
@@ -244,7 +244,7 @@ import Testing
     }
   }
 
-  @Test("a coordinator ends at once when no node could run what waits, also while somebody follows it")
+  @Test("a drain ends at once when no node can run the queued tasks, even while a client follows their batch")
   func withoutNodes() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await coordinator.submit(#"[{"task":"echo"}]"#)
@@ -258,7 +258,7 @@ import Testing
     }
   }
 
-  @Test("a draining coordinator takes no batch, says so, and ends when the last one has")
+  @Test("a draining coordinator refuses new batches, is not ready, and finishes when its last batch ends")
   func draining() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await coordinator.submit(#"[{"task":"echo"}]"#)

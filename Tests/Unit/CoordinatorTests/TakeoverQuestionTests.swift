@@ -38,7 +38,7 @@ import Testing
     }
   }
 
-  @Test("a node that could not say what it holds is asked again: nothing is unknown, and nothing runs twice")
+  @Test("a node that fails to list its shards is asked again, so no task runs twice or ends as unknown")
   func askedAgain() async throws {
     try await Self.afterRestart { coordinator, path, batch, shard in
       let node = try coordinator.node("n1", held: [(shard, batch, [0, 1, 2])]) { _, exchange in
@@ -51,7 +51,7 @@ import Testing
     }
   }
 
-  @Test("what must not repeat and went to a node that cannot be asked in time is looked for there, not given up")
+  @Test("the coordinator reattaches to non-repeatable tasks even if their node does not list its shards in time")
   func notAskedInTime() async throws {
     try await Self.afterRestart { coordinator, path, batch, shard in
       let node = try coordinator.node("n1", held: [(shard, batch, [0, 1, 2])]) { id, exchange in
@@ -68,7 +68,7 @@ import Testing
     }
   }
 
-  @Test("shards of a later epoch, sent when the clock was ahead, are held all the same, and taken up under one later")
+  @Test("shards with a later epoch, from a clock that was ahead, are reattached under a still higher epoch")
   func laterEpoch() async throws {
     try await Self.afterRestart { coordinator, path, batch, shard in
       let node = try coordinator.node("n1", held: [(shard, batch, [0, 1, 2])]) { _, exchange in

@@ -35,7 +35,7 @@ import Testing
     return path
   }
 
-  @Test("items that cannot be read for a while are not lost, nor are those of another pool")
+  @Test("pool items that are temporarily unreadable are not lost, nor are the items of the batch's other pool")
   func items() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -58,7 +58,7 @@ import Testing
     }
   }
 
-  @Test("a task's own name is in its result, also when it could not be read at once")
+  @Test("a result includes its task's ID even if the task log was temporarily unreadable")
   func names() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -86,7 +86,7 @@ import Testing
     }
   }
 
-  @Test("of a log that cannot be read nothing is told as if it held nothing, and later all of it is told")
+  @Test("an unreadable log is never reported as empty, and is returned in full once it is readable")
   func readers() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -120,7 +120,7 @@ import Testing
     }
   }
 
-  @Test("a directory in the place of a log is an error, whatever size the file system gives it")
+  @Test("a directory at a log's path is an error, whatever size the file system reports for it")
   func directory() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -131,7 +131,7 @@ import Testing
     #expect(throws: FileError.self) { _ = try opening.folder.byteCount(of: log) }
   }
 
-  @Test("a task of a batch that has ended is found without reading its log in one piece, whatever becomes of the index")
+  @Test("looking up a task of an ended batch reads the log in bounded pieces, even if the index is discarded meanwhile")
   func bounded() async throws {
     let loop = try EventLoop.start(name: "journal")
     defer { loop.stop() }
@@ -158,7 +158,7 @@ import Testing
     }.value
   }
 
-  @Test("a read that begins on the disk and ends in memory is whole, whatever is let go of meanwhile")
+  @Test("a read that spans disk and memory is complete, even if the buffered part is flushed meanwhile")
   func acrossMemory() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

@@ -10,7 +10,7 @@ import Testing
   private static let three =
     #"[{"task":"echo","args":"first task","id":"a"},{"task":"worker","args":"second task"},{"task":"echo","args":3}]"#
 
-  @Test("a task whose record is damaged while the coordinator runs ends, and says so; the others of its shard run")
+  @Test("a task whose record is corrupted at run time fails and is reported, and the other tasks of its shard run")
   func damaged() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -27,7 +27,7 @@ import Testing
     }
   }
 
-  @Test("a batch whose only tasks are damaged ends")
+  @Test("a batch ends even if all of its tasks are corrupt")
   func allDamaged() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test("tasks that cannot be read for a while are told of and tried again, and their node serves the others meanwhile")
+  @Test("temporarily unreadable tasks are reported and tried again, while their node serves other batches")
   func unreadable() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

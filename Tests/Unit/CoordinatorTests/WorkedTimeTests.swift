@@ -14,7 +14,7 @@ import Testing
     try Directory.names(in: path).filter { $0.hasPrefix("worked") }
   }
 
-  @Test("how long coordinators have worked is on the disk when the last of them has closed the journal")
+  @Test("the latest worked time is on disk after the journal is closed")
   func closing() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -25,7 +25,7 @@ import Testing
     #expect(try Self.names(folder.path) == ["worked"])
   }
 
-  @Test("a coordinator that did not come up leaves batches as old as they are")
+  @Test("a coordinator that fails to start leaves the worked time unchanged")
   func failedStart() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -41,7 +41,7 @@ import Testing
     #expect(opening.folder.worked.workedTime == 5_000_000)
   }
 
-  @Test("a start removes half-written files of before, and no other ones")
+  @Test("startup removes leftover temporary files, and no other files")
   func leftovers() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
@@ -52,7 +52,7 @@ import Testing
     #expect(try Self.names(folder.path).sorted() == ["worked", "worked.copy-of-mine"])
   }
 
-  @Test("batches that are kept for seconds are looked for as often")
+  @Test("a retention of a few seconds is checked at an equally short interval")
   func interval() throws {
     #expect(try Retention("3s").interval == .seconds(3))
     #expect(Retention.standard.interval == .seconds(60))
@@ -66,7 +66,7 @@ import Testing
     ClockHistory.Reading(boot: boot, sinceBoot: sinceBoot, calendar: 100 * day + sinceBoot + ahead)
   }
 
-  @Test("a batch is as old as it is, whoever set the clock since, and however often")
+  @Test("a batch's age stays correct however often the wall clock is stepped")
   func setClocks() {
     var clock = ClockHistory()
     #expect(clock.note(Self.reading(1_000_000, ahead: 0)) == nil)
@@ -85,7 +85,7 @@ import Testing
     #expect(clock.age(of: now.calendar - 50 * Self.day, at: now) == 50 * Self.day, "older than the machine's start")
   }
 
-  @Test("after the machine has come up anew, the calendar alone tells how old a batch is")
+  @Test("after a reboot, a batch's age is computed from the wall clock alone")
   func reboot() {
     var clock = ClockHistory()
     clock.note(Self.reading(1_000_000, ahead: 0))
@@ -94,7 +94,7 @@ import Testing
     #expect(clock.age(of: Self.reading(900_000, ahead: 0).calendar, at: now) == 3 * Self.day - 890_000)
   }
 
-  @Test("a coordinator that starts under a clock ten days ahead takes its batches for as old as they are")
+  @Test("a coordinator that starts with its clock ten days ahead computes the true age of its batches")
   func wrongClock() async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

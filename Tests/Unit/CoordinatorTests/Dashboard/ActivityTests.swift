@@ -4,7 +4,7 @@ import Testing
 
 @testable import Coordinator
 
-@Suite("A batch's last quarter of an hour, and what its tasks turn to", .timeLimit(.minutes(2))) struct ActivityTests {
+@Suite("A batch's activity in the last 15 minutes, and its hosts", .timeLimit(.minutes(2))) struct ActivityTests {
   private static let refused =
     #"{"code":"http_status","message":"429","retryable":false,"http":{"url":"http://shop.example/0","status":429}}"#
 
@@ -31,7 +31,7 @@ import Testing
     }
   }
 
-  @Test("a batch's activity names its hosts, how its tasks ended, what runs longest and what was done to it")
+  @Test("a batch's activity lists its hosts, task outcomes, longest-running tasks and events such as a pause")
   func activity() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await Self.start(coordinator, Self.half)
@@ -51,7 +51,7 @@ import Testing
     }
   }
 
-  @Test("a host's row says what it is allowed, what it has, and how often it refused")
+  @Test("a host's row shows its limits, its running and waiting tasks, and its 429 responses")
   func hosts() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await Self.start(coordinator, Self.half)
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test("each key has a row though they share a host, over all batches, and stays for a minute when all has ended")
+  @Test("each rate limit key has one row across all batches, even on a shared host, and the row outlasts its tasks")
   func keys() async throws {
     try await TestCoordinator.run { coordinator in
       let tasks = ["one", "two", "two"].map {
@@ -88,7 +88,7 @@ import Testing
     }
   }
 
-  @Test("what an ended batch did stays, and its report holds all of it, with no end of an element inside")
+  @Test("an ended batch keeps its activity, and its HTML report embeds the data with closing tags escaped")
   func report() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")

@@ -4,10 +4,10 @@ import Testing
 @testable import Batch
 @testable import Coordinator
 
-@Suite("What the dashboard's figures are counted with") struct DashboardCountTests {
+@Suite("The counters for the dashboard's statistics") struct DashboardCountTests {
   private static func second(_ number: Int) -> Instant { Instant(nanoseconds: Int64(number) * 1_000_000_000) }
 
-  @Test("a value is kept for as many slots as there are, and then forgotten")
+  @Test("a value expires once its time slot leaves the window")
   func slots() {
     var slots = RecentSlots(3, of: 0)
     slots.update(at: Self.second(100)) { $0 += 1 }
@@ -21,7 +21,7 @@ import Testing
     #expect(slots.list(at: Self.second(100_001)) == [0, 0, 7])
   }
 
-  @Test("a failure is frequent when it is more than a hundredth of the last minute's results")
+  @Test("a failure is frequent when it exceeds 1% of the last minute's results")
   func failures() {
     var tally = ResultTally(since: Self.second(0))
     let (rare, many) = (ErrorSource(code: "dns", host: nil), ErrorSource(code: "timeout", host: "a.example"))
@@ -44,7 +44,7 @@ import Testing
     #expect(found.map(\.source) == [ErrorSource(code: "dns")] && found.map(\.count) == [999])
   }
 
-  @Test("a failure names the batch or queue that has most of it, and none otherwise")
+  @Test("a failure is attributed to a batch or queue only if that accounts for most occurrences")
   func attribution() {
     var random = SplitMix64(seed: 1)
     let ids = (0..<3).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &random) }
@@ -60,7 +60,7 @@ import Testing
     #expect(tally.frequentFailures(at: Self.second(32)).map(\.batch?.id) == [nil])
   }
 
-  @Test("kinds of failures are bounded, and those that are over make room")
+  @Test("the number of failure kinds is bounded, and expired kinds free their capacity")
   func bound() {
     var tally = ResultTally(since: Self.second(0))
     for number in 0..<300 { tally.note(ErrorSource(code: "c\(number)", host: nil), at: Self.second(1)) }
@@ -69,7 +69,7 @@ import Testing
     #expect(tally.frequentFailures(at: Self.second(90)).map(\.source.code) == ["new"])
   }
 
-  @Test("beyond their room the oldest batches' pictures go first, and some more at once")
+  @Test("the oldest batches' activity charts are evicted first, until usage is well below the memory budget")
   func activity() {
     var generator = SplitMix64(seed: 1)
     let ids = (0..<6).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &generator) }
@@ -80,7 +80,7 @@ import Testing
     #expect(room.add(ids[5], 50).isEmpty && room.total == 100)
   }
 
-  @Test("only what has changed is told, states first, and what does not fit has its turn in the next frame")
+  @Test("only changed rows are sent, state changes first, and rows that do not fit are sent in the next frame")
   func rows() {
     typealias Row = ToldRows<Int>.Row
     func row(_ state: Int, _ text: String) -> Row { Row(state: state, json: Array(text.utf8)) }

@@ -6,7 +6,7 @@ import Testing
 @testable import Coordinator
 
 @Suite("The dashboard's stream", .timeLimit(.minutes(2))) struct DashboardFeedTests {
-  @Test("the first frame has everything, and later ones what has changed")
+  @Test("the first frame has the full state, and later frames have only changes")
   func frames() async throws {
     try await TestCoordinator.run { coordinator in
       coordinator.service.feed.period = .milliseconds(5)
@@ -30,7 +30,7 @@ import Testing
     }
   }
 
-  @Test("who comes later gets everything at once, and a batch that is purged is gone from the list")
+  @Test("a viewer that connects later gets the full state at once, and a purged batch is removed from the list")
   func viewers() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1")
@@ -52,7 +52,7 @@ import Testing
     }
   }
 
-  @Test("what lasts is told with its beginning: a key at its limit after ten seconds, silence after a minute")
+  @Test("a key at its limit is reported after ten seconds, and a lack of results after a minute")
   func lasting() async throws {
     try await TestCoordinator.run { coordinator in
       try coordinator.node("n1") { $0.begin() }

@@ -5,7 +5,7 @@ import Testing
 @testable import Coordinator
 
 @Suite("The dashboard's page", .timeLimit(.minutes(2))) struct DashboardPageTests {
-  @Test("a browser gets the page at each address that it shows, and programs get JSON there")
+  @Test("a browser gets the HTML page at each dashboard URL, while API clients get JSON")
   func addresses() async throws {
     try await TestCoordinator.run { coordinator in
       let batch = try await coordinator.submit(#"[{"task":"rare"}]"#)

@@ -29,7 +29,7 @@ import Testing
     return NodesReport(members: members, loads: Dictionary(uniqueKeysWithValues: loads))
   }
 
-  @Test("the first frame of a thousand nodes has at most 100 KB and later ones 8 KB, and each node has its turn")
+  @Test("with 1,000 nodes, the first frame is at most 100 KB, later ones at most 8 KB, and every node is updated")
   func thousand() async throws {
     try await TestCoordinator.run { coordinator in
       let service = coordinator.service

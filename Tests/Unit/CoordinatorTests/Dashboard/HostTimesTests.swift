@@ -4,13 +4,13 @@ import Testing
 
 @testable import Coordinator
 
-@Suite("A batch's times by host") struct HostTimesTests {
+@Suite("A batch's latencies by host") struct HostTimesTests {
   private static func bucket(_ microseconds: UInt64) -> Int {
     RoughTimes.bucket(ofFine: Histogram.bucket(of: microseconds))
   }
 
   @Test(
-    "a quantile is near what was recorded, from a tenth of a millisecond to minutes",
+    "a quantile is close to the recorded value, from 0.1 ms to minutes",
     arguments: [
       100, 1_000, 18_400, 250_000, 30_000_000, 200_000_000,
     ] as [UInt64])
@@ -25,7 +25,7 @@ import Testing
     #expect(Self.bucket(0) == 0 && Self.bucket(.max) == RoughTimes.bucketCount - 1)
   }
 
-  @Test("a column that is over keeps its quantiles and failures for a quarter of an hour")
+  @Test("a completed time column keeps its quantiles and failures for 15 minutes")
   func columns() throws {
     var hosts = HostTimes()
     hosts.turn(to: 30)
@@ -42,7 +42,7 @@ import Testing
     #expect(hosts.busiest.first?.cells.map(\.column) == [31])
   }
 
-  @Test("of many hosts the busy ones get a row, and every attempt is counted")
+  @Test("among many hosts the busiest get their own rows, and every attempt is counted")
   func many() {
     var hosts = HostTimes()
     hosts.turn(to: 1)

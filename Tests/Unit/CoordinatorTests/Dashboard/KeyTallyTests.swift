@@ -5,7 +5,7 @@ import Testing
 @testable import Batch
 @testable import Coordinator
 
-@Suite("How hosts and keys have answered of late") struct KeyTallyTests {
+@Suite("Recent response statistics by host and key") struct KeyTallyTests {
   private static func second(_ number: Int) -> Instant { Instant(nanoseconds: Int64(number) * 1_000_000_000) }
 
   private static let batch: UUIDv7 = {
@@ -19,7 +19,7 @@ import Testing
       durationMilliseconds: milliseconds, target: TaskTarget(key: key, host: nil))
   }
 
-  @Test("attempts of two half minutes and failures of one minute count, and what is older does not")
+  @Test("attempts count for two 30-second windows and failures for one minute, and older ones expire")
   func window() throws {
     let shop = TaskKey("shop".utf8)
     var tally = KeyTally()
@@ -38,7 +38,7 @@ import Testing
     #expect(Array(tally.keys(at: Self.second(390))).isEmpty)
   }
 
-  @Test("what a key's tasks take is its own: others of the batch are no measure for those that wait")
+  @Test("a key's usual task duration is independent of the batch's other keys")
   func usualTime() throws {
     let (slow, quick) = (TaskKey("slow".utf8), TaskKey("quick".utf8))
     var tally = KeyTally()
@@ -49,7 +49,7 @@ import Testing
     #expect(tally.usualTime(of: TaskKey("new".utf8), at: Self.second(310)) == nil)
   }
 
-  @Test("of very many keys the busy ones have figures, and there is always room for new ones soon")
+  @Test("with very many keys, the busy ones keep their statistics and capacity for new ones is soon freed")
   func many() {
     func key(_ number: Int) -> TaskKey { TaskKey("k\(number)".utf8) }
     var tally = KeyTally()

@@ -12,11 +12,11 @@ import Testing
 
 /// Sends real requests and validates the responses against the OpenAPI description. `TestCoordinator.send` does the
 /// same validation in every other test.
-@Suite("A coordinator's answers as they are described", .timeLimit(.minutes(2)))
+@Suite("A coordinator's responses conform to its OpenAPI description", .timeLimit(.minutes(2)))
 struct DescribedAnswerTests {
   private static let ndjson = "application/x-ndjson"
 
-  @Test("the coordinator gives its description as JSON")
+  @Test("the coordinator serves its OpenAPI description as JSON")
   func document() async throws {
     try await TestCoordinator.run { coordinator in
       let answer = try await coordinator.get("/openapi.json")
@@ -30,7 +30,7 @@ struct DescribedAnswerTests {
     }
   }
 
-  @Test("each answer that a path of its own has is really given")
+  @Test("the coordinator really returns every route-specific status that is described")
   func given() async throws {
     var seen = try await TestCoordinator.run { coordinator async throws in
       let asker = Asker(coordinator)
@@ -72,7 +72,7 @@ struct DescribedAnswerTests {
     }
   }
 
-  @Test("results and events are described while a batch runs too, and its tasks while they wait")
+  @Test("the results, events and waiting tasks of a running batch conform to the description")
   func running() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await coordinator.submit(#"[{"task":"rare","id":"a"},{"task":"echo"}]"#)
@@ -93,7 +93,7 @@ struct DescribedAnswerTests {
     }
   }
 
-  @Test("a coordinator that drains and one whose name is another's answer 503 as it is described")
+  @Test("a coordinator that is draining or whose name is taken responds with 503 as described")
   func unavailable() async throws {
     try await TestCoordinator.run { coordinator in
       coordinator.unready = .nameTaken("the name is taken by a live member at 10.0.0.7:7946")

@@ -7,13 +7,13 @@ import Testing
 
 @testable import Coordinator
 
-@Suite("The description of a coordinator's API", .timeLimit(.minutes(2)))
+@Suite("The coordinator's OpenAPI description", .timeLimit(.minutes(2)))
 struct OpenAPITests {
   private static let id = "0197a000-0000-7000-8000-000000000000"
 
   private let api = DescribedAPI.coordinator
 
-  @Test("it has exactly the paths of the coordinator, and of each exactly its methods and parameters")
+  @Test("the description has exactly the coordinator's paths, each with exactly its methods and parameters")
   func routes() {
     #expect(api.routeFlaws(CoordinatorRoute.Template.allCases.map { ($0.path, $0.methods) }) == [])
     for template in CoordinatorRoute.Template.allCases {
@@ -22,19 +22,19 @@ struct OpenAPITests {
     }
   }
 
-  @Test("every operation has a name of its own, a summary, and an answer for when all goes well")
+  @Test("every operation has a unique ID, a summary and a success response")
   func whole() { #expect(api.operationFlaws == []) }
 
-  @Test("every reference leads somewhere")
+  @Test("every reference resolves")
   func references() { #expect(api.referenceFlaws == []) }
 
-  @Test("every example is as its schema says")
+  @Test("every example conforms to its schema")
   func examples() {
     let (seen, flaws) = api.exampleFlaws
     #expect(seen > 12 && flaws == [], "\(flaws)")
   }
 
-  @Test("the fields of a task may all stand in the query of a submission")
+  @Test("every task field that can have a default is described as a query parameter of submissions")
   func defaults() {
     for path in ["/batches", "/batches/{id}/tasks", "/queues/{name}/tasks"] {
       let pointers = api.items[path]?["post"]?["parameters"]?.elements?.compactMap { $0["$ref"]?.string } ?? []
@@ -46,14 +46,14 @@ struct OpenAPITests {
     #expect(Set(fields) == Set(TaskFields.names))
   }
 
-  @Test("the codes that a task may fail with are the contract's")
+  @Test("the described error codes are exactly those that a task can fail with")
   func codes() {
     let described = api.schemas["ErrorCode"]?["enum"]?.elements?.compactMap(\.string) ?? []
     #expect(Set(described) == Set(ErrorCode.allCases.map(\.rawValue)))
   }
 
   @Test(
-    "what its schema refuses the coordinator refuses too",
+    "the coordinator refuses submissions that the schema rejects",
     arguments: [
       "7", #"{"tasks":{}}"#, #"{"tasks":[7]}"#, #"{"tasks":[{"task":"echo","odd":1}]}"#, #"{"tasks":[],"odd":1}"#,
       #"{"tasks":[{"task":"echo","attempts":0}]}"#, #"{"tasks":[{"task":"echo","priority":101}]}"#,
@@ -71,7 +71,7 @@ struct OpenAPITests {
   }
 
   @Test(
-    "an answer that is not as it is described is found out, line by line and event by event",
+    "a response that violates the description is detected, also in NDJSON lines and server-sent events",
     arguments: [
       ("GET", "/batches/\(id)/results", 200, "application/x-ndjson", "{\"seq\":1}\n"),
       ("GET", "/batches/\(id)/events", 200, "text/event-stream", "event: end\ndata: {\"id\":7}\n\n"),
@@ -85,7 +85,7 @@ struct OpenAPITests {
     #expect(api.faults(of: answer) != [])
   }
 
-  @Test("a request that was taken and is not described is found out")
+  @Test("an accepted request that violates the description is detected")
   func taken() {
     func faults(_ path: String, _ body: String, _ type: String, status: Int = 202) -> [String] {
       let answer = DescribedAPI.Answer(method: "POST", path: path, status: status, headers: [:], body: [])

@@ -18,7 +18,7 @@ import Testing
     return position
   }
 
-  @Test("a cache on the database's history continues")
+  @Test("a cache whose commits are all in the database's history stays usable")
   func continues() {
     #expect(Self.position(20, by: "c").standing(at: Self.head(seq: 20)) == .current)
     #expect(Self.position(20, part: 3, by: "c").standing(at: Self.head(seq: 20)) == .behind)
@@ -32,7 +32,7 @@ import Testing
     #expect(Self.position(5, by: "a").standing(at: Self.head(seq: 20, identity: "other")) == .diverged)
   }
 
-  @Test("a cache that may have missed drops is rebuilt, and the rebuild is not taken for such a one")
+  @Test("a cache that may have missed deletions is outdated, but a cache that is being rebuilt is not")
   func outdated() {
     let far = Self.head(seq: 2 * DatabaseLimits.horizon)
     #expect(Self.position(20, by: "c").standing(at: far) == .outdated)
@@ -42,7 +42,7 @@ import Testing
     #expect(rebuilt.standing(at: far) == .behind)
   }
 
-  @Test("a position survives its file, and a torn file is no position")
+  @Test("a position round-trips through its text form, and truncated text is rejected")
   func text() {
     for position in [Self.position(7, part: 2, by: "a"), CachePosition(startingAt: Self.head(seq: 9))] {
       #expect(CachePosition(position.text) == position)

@@ -34,7 +34,7 @@ import Testing
     return hosts[0]
   }
 
-  @Test("the history that contains the other wins, and of equal ones the group's or else the promoted one")
+  @Test("the history that contains the other wins, and a tie goes to the leased host, or else to the promoted one")
   func containment() {
     #expect(choose(report(old, "aa"), report(new, "aab"), current: old) == new)
     #expect(choose(report(old, "aaa"), report(new, "aa")) == old)
@@ -43,7 +43,7 @@ import Testing
     #expect(choose(report(old, "aa", isLeased: true), report(new, "aat"), current: old, cache: "aa") == old)
   }
 
-  @Test("between diverged histories a coordinator stays or joins its group, and never guesses")
+  @Test("with diverged histories, a coordinator stays on its host or follows the lease, and never guesses")
   func divergence() {
     #expect(choose(report(old, "aaa", isLeased: true), report(new, "ab"), cache: "ab") == new)
     #expect(choose(report(old, "aaa"), report(new, "ab", isLeased: true)) == new)

@@ -5,7 +5,7 @@ import Testing
 @testable import Coordinator
 
 @Suite struct LostKeysTests {
-  @Test("a lost key is refused for its own client and route, until its last record expires")
+  @Test("a lost idempotency key is refused for its own client and route, until its last record expires")
   func lifetime() throws {
     var lost = LostKeys()
     let key = ScopedKey("may", owner: "billing")

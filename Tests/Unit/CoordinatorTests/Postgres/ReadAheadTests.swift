@@ -61,7 +61,7 @@ import Testing
     }.value
   }
 
-  @Test("a takeover continues where the standby has read to, also in a log of several steps")
+  @Test("a takeover resumes from the standby's read position, also in a log that takes several reads")
   func continues() async throws {
     let first = Self.sent([1, 8_999])
     let late = Self.sent([7], at: try #require(first.write).byteCount)
@@ -69,7 +69,7 @@ import Testing
     #expect(try await Self.follow(early: [Self.submission(of: 9), Self.sent([2])], []) == (9, [2]))
   }
 
-  @Test("what was rewritten or dropped is forgotten")
+  @Test("records that were read ahead are discarded when their log is rewritten or dropped")
   func rewritten() async throws {
     let early = [Self.submission(of: 9), Self.sent([2])]
     #expect(try await Self.follow(early: early, [Self.sent([3])]) == (9, [3]))

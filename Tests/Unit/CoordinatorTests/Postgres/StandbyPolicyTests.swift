@@ -42,7 +42,7 @@ import Testing
     #expect(!policy.hasFencedPredecessor(head))
   }
 
-  @Test("only a coordinator that reaches neither the database nor a node steps down for its network")
+  @Test("a coordinator steps down as isolated only if it reaches neither the database nor a node")
   func isolated() {
     var policy = StepDownPolicy()
     let alone = StepDownPolicy.Health(leaseEnd: at(0), reachesNode: false)
@@ -79,7 +79,7 @@ import Testing
       [true, false].map { ClaimPolicy().mayClaim(yielded, as: "own", acceptsOffer: $0, at: at(0)) } == [true, false])
   }
 
-  @Test("a failing commit gets more time and a pause, but a renewal stays well within the lease")
+  @Test("a failing commit gets a longer timeout and a backoff, but a renewal's timeout stays well within the lease")
   func retries() {
     var pacing = CommitPacing()
     let first = pacing.timeout(isRenewal: false)
@@ -95,7 +95,7 @@ import Testing
     #expect(!pacing.isFailing && pacing.timeout(isRenewal: false) == first)
   }
 
-  @Test("groups shrink while commits are slow, and grow again")
+  @Test("commit groups shrink while commits are slow, and grow again when commits are fast")
   func groups() {
     var pacing = CommitPacing()
     for _ in 0..<10 { pacing.record(duration: .seconds(2)) }

@@ -28,7 +28,7 @@ import Testing
       .map { "\($0.cause.kind) \($0.severity.name) \($0.subject.text)" }.sorted()
   }
 
-  @Test("a dead node is an error, a suspect one a warning, and one that has left nothing")
+  @Test("a dead node is an error, a suspect node is a warning, and a node that has left is not reported")
   func states() {
     let found = Self.problems(
       Self.member("a"), Self.member("b", .node, .dead), Self.member("c", .node, .suspect),
@@ -36,7 +36,7 @@ import Testing
     #expect(found == ["node error b", "node warning c"])
   }
 
-  @Test("a standby is missed only with PostgreSQL, after a coordinator has died, and while none is alive")
+  @Test("a missing standby is reported only with PostgreSQL, after a coordinator has died, and while none is alive")
   func standby() {
     let dead = Self.member("old", .coordinator, .dead)
     #expect(Self.problems(dead, hasDatabase: true) == ["no_standby warning old"])
@@ -47,7 +47,7 @@ import Testing
     #expect(Self.problems(deadStandby, hasDatabase: true) == ["no_standby warning new"])
   }
 
-  @Test("a certificate is a warning within 30 days and an error within 7, and the common CA is listed once")
+  @Test("a certificate is a warning within 30 days of expiry and an error within 7, and a shared CA is listed once")
   func certificates() {
     let found = Self.problems(
       Self.member("a", days: [.member: 31, .ca: 20]), Self.member("b", days: [.member: 29, .ca: 20]),

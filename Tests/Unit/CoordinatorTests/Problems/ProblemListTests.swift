@@ -32,7 +32,7 @@ import Testing
     #expect(severity(at: 758, acceptedAt: nil) == .warning)
   }
 
-  @Test("a beginning is logged once, and a look logs only so many")
+  @Test("a new problem is logged once, and each update logs at most 100 problems")
   func logging() {
     var list = ProblemList()
     let found = [Self.full(acceptedAt: nil), Self.problem(.taskType, .error)]
@@ -43,7 +43,7 @@ import Testing
     #expect(list.look(found, at: 200).count == 1)
   }
 
-  @Test("a short list has errors first and every cause, while the counts have all problems")
+  @Test("a truncated list has errors first and includes every cause, while the counts cover all problems")
   func worst() {
     var list = ProblemList()
     let many = (0..<300).map { Self.problem(.paused, $0 < 200 ? .error : .warning, "q\($0)", tasks: $0) }
@@ -60,7 +60,7 @@ import Testing
     #expect(warnings["queue_full"] == 0 && warnings["limit"] == nil)
   }
 
-  @Test("equal problems keep their order, however they are found")
+  @Test("equally ranked problems keep their order, regardless of the order in which they are found")
   func stableOrder() {
     var list = ProblemList()
     let found = (0..<20).map { Self.problem(.paused, .warning, "q\($0)") }
@@ -70,7 +70,7 @@ import Testing
     #expect(list.entries.map(\.problem.id) == first)
   }
 
-  @Test("a message has no credentials")
+  @Test("credentials are redacted from a problem's message")
   func redaction() {
     let problem = ClusterProblem(.journal, .error, of: .cluster, message: "postgres://me:hunter22@db/j is down")
     #expect(!problem.message.contains("hunter22") && problem.message.hasSuffix("is down"))
