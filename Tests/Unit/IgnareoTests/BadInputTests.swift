@@ -86,7 +86,7 @@ struct BadInputTests {
       #expect(answer.status == 413)
       #expect(answer.json["type"]?.string == "urn:ignareo:problem:too_large")
       #expect(answer.json["line"]?.int == 2)
-      // Only what stood before it in the stream is there.
+      // Only the task that precedes the oversized line is registered.
       #expect(answer.json["registered"]?.int == 1)
       #expect(node.pool.table.running + node.pool.table.kept == 1)
     }
@@ -144,7 +144,7 @@ struct BadInputTests {
   func longArray() async throws {
     try await withNode(capacity: 2) { node async throws in
       let tasks = Array(repeating: #"{"task":"echo"}"#, count: 5_000).joined(separator: ",")
-      // Whoever reads on finds that this is no JSON.
+      // The array ends in a syntax error, so parsing all of it would give 400 instead of 503.
       #expect(try await node.ask("POST", "/tasks", "[\(tasks),x").status == 503)
       #expect(node.pool.table.running + node.pool.table.kept == 0)
     }

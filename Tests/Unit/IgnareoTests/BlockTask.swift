@@ -5,14 +5,14 @@ import Loop
 
 let mebibyte = 1 << 20
 
-/// So many tasks as a list, each with a value of so many bytes.
+/// Returns a JSON array of `count` tasks of type `block`, each of which produces a string of `bytes` bytes.
 func blocks(_ count: Int, of bytes: Int) -> String {
   "[\(Array(repeating: "{\"task\":\"block\",\"args\":\(bytes)}", count: count).joined(separator: ","))]"
 }
 
 extension TaskTypes {
-  /// The built-in types, and `block`, whose value is a string of so many bytes: all values of one size share their
-  /// memory.
+  /// The built-in types plus `block`, which returns a string whose length in bytes is the task's argument. All results
+  /// of the same size share their storage.
   static var withBlocks: TaskTypes {
     let values = Lock<[Int: JSONValue]>([:])
     var types = TaskTypes.builtIn

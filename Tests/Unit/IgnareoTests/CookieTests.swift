@@ -7,8 +7,8 @@ import Testing
 
 @Suite("Cookies of a session", .timeLimit(.minutes(2)))
 struct CookieTests {
-  /// Runs a test as a task beside a website that sets what `set-cookie` of the target asks for, and answers with the
-  /// cookies that it is sent.
+  /// Runs `body` as a task, with a test server that sets one cookie for each `set` query parameter and echoes the
+  /// request's `Cookie` header in the response body.
   private func withSite(_ body: @escaping @Sendable (TaskContext, Website) async throws -> Void) async throws {
     try await TaskContext.run { context in
       let site = try Website(context.runner.loop) { _, exchange in
@@ -33,7 +33,7 @@ struct CookieTests {
       let cookies = Dictionary(uniqueKeysWithValues: session.cookies.map { ($0.name, $0) })
       #expect(cookies["id"] == Cookie("id", "42", domain: "127.0.0.1", path: "/a", isHTTPOnly: true))
       let empty = try #require(cookies["empty"])
-      // The path is the request's own, up to its last slash.
+      // The default path is the request's path up to its last slash.
       #expect(empty.value.isEmpty && empty.path.hasPrefix("/a") && empty.expiresAtUnixSeconds ?? 0 > 1_700_000_000)
       #expect(cookies.count == 2)
       #expect(try await session.get("/a/c").text.split(separator: "; ").sorted() == ["empty=", "id=42"])
@@ -52,7 +52,7 @@ struct CookieTests {
       try second.setCookies(try kept.decode())
       #expect(Set(second.cookies) == Set(first.cookies) && second.cookies.count == 2)
       #expect(try await second.get(site.url("/")).text.split(separator: "; ").sorted() == ["b=\"x,y\"", "id=42"])
-      // The same name, domain and path: the other's place. An expiry in the past: gone.
+      // A cookie with the same name, domain and path replaces the old one. An expiry in the past deletes it.
       try second.setCookies([Cookie("id", "43", domain: "127.0.0.1")])
       try second.setCookies([Cookie("b", "", domain: "127.0.0.1", expiresAtUnixSeconds: 0)])
       #expect(try await second.get(site.url("/")).text == "id=43")
@@ -74,7 +74,7 @@ struct CookieTests {
       ]
       try session.setCookies(cookies)
       #expect(Set(session.cookies) == Set(cookies))
-      // The website answers for every host, as a proxy.
+      // The test server acts as a proxy, so it responds for every host.
       session.options.proxy = "http://\(site.authority)"
       #expect(try await session.get("http://www.shop.example/").text == "all=1")
       #expect(try await session.get("http://shop.example/").text.split(separator: "; ").sorted() == ["all=1", "one=1"])

@@ -5,10 +5,11 @@ import Testing
 
 @testable import Ignareo
 
-/// A user's task type that is not repeatable is never run again once it may have acted, whatever it failed with.
+/// A custom task that is not repeatable is never retried once it may have had a side effect, whatever its error.
 @Suite("What a task has done before it fails", .timeLimit(.minutes(2)))
 struct EffectTests {
-  /// Runs a task that makes its requests and then cannot connect, and tells how often it was begun.
+  /// Runs a task that calls `body` and then fails with a connection error. Returns the number of attempts started (at
+  /// most 2) and the final failure.
   private func attempts(
     repeatable: Bool = false, _ body: @escaping @Sendable (Session, TaskContext) async throws -> Void
   ) async throws -> (begun: Int, failure: TaskFailure?) {
@@ -42,7 +43,7 @@ struct EffectTests {
       let once = try await attempts { session, _ in _ = try await session.post(url) }
       #expect(once.begun == 1)
       #expect(once.failure?.code == .connect && once.failure?.mayHaveTakenEffect == true)
-      // Also by a task inside it.
+      // The same holds if a child task sends the request.
       let inside = try await attempts { session, context in
         try await context.spawn { _ in _ = try await session.put(url) }.value
       }
@@ -67,7 +68,7 @@ struct EffectTests {
 
   @Test("one whose order surely never left is tried again")
   func neverLeft() async throws {
-    // Port 1 is nobody's.
+    // Nothing listens on port 1.
     let refused = try await attempts { session, _ in _ = try await session.post("http://127.0.0.1:1/") }
     #expect(refused.begun == 2 && refused.failure?.mayHaveTakenEffect == false)
   }

@@ -1,13 +1,15 @@
 import Testing
 
-/// Metrics in Prometheus' text format, read back: what a rule of the format or of its naming forbids is an issue.
+/// Parses metrics in the Prometheus text format. Records a test issue for each violation of the format or of its naming
+/// conventions.
 struct Exposition {
-  /// A sample's name with its labels, as it is written, to its value.
+  /// Sample values, keyed by the sample's name and labels as written in the text.
   private(set) var samples: [String: Double] = [:]
-  /// The type of each family.
+  /// The type of each metric family, by name.
   private(set) var types: [String: String] = [:]
+  /// The names of the families that have a `# HELP` line.
   private var helps: Set<String> = []
-  // A literal is compiled each time that it is evaluated.
+  // The regexes are stored because a regex literal is compiled each time it is evaluated.
   private let familyName = /[a-z][a-z0-9_]*/
   private let label = #/[a-z_]+="(?:[^"\\\n]|\\["\\n])*"/#
   private let pattern = #/(?<name>[a-z_]+)(?:\{(?<labels>.*)\})? (?<value>\S+)/#
@@ -63,7 +65,7 @@ struct Exposition {
     if samples.updateValue(value, forKey: key) != nil { bad(line, "a second sample of this name") }
   }
 
-  /// The family that a sample of that name belongs to: a histogram's has several names.
+  /// Returns the metric family of the sample called `name`. A histogram's samples add a suffix to the family's name.
   private func family(of name: String) -> String? {
     if types[name] != nil { return name }
     return ["_bucket", "_sum", "_count"].lazy.filter { name.hasSuffix($0) }.map { String(name.dropLast($0.count)) }
@@ -72,7 +74,7 @@ struct Exposition {
 
   private func bad(_ line: Substring, _ why: String) { Issue.record("\(why): \(line)") }
 
-  /// The counters, histograms' parts included, that are lower than they were, or gone.
+  /// Returns the counter and histogram samples that have decreased or disappeared since `earlier`.
   func fallen(since earlier: Exposition) -> [String] {
     earlier.samples.filter { sample, value in
       guard let family = earlier.family(of: String(sample.prefix { $0 != "{" })) else { return false }

@@ -7,12 +7,13 @@ import Testing
 
 @testable import Ignareo
 
-/// A shop as a flow meets it: a login that gives a cookie and a token, an item that is on sale after some looks at it,
-/// and orders that want the cookie and its token.
+/// A mock online shop for flow tests. Logging in returns a cookie and a token, an item becomes available after it has
+/// been polled a few times, and an order requires the cookie and the matching token.
 private final class Shop: @unchecked Sendable {
   // Guarded by: the thread of the node's first loop.
   private(set) var site: Website!
   private(set) var orders: [String] = []
+  /// The number of times that each session has requested the item.
   private var looks: [String: Int] = [:]
   private var sessions = 0
 
@@ -41,7 +42,7 @@ private final class Shop: @unchecked Sendable {
     }
   }
 
-  /// The example of the contract, with this shop as its base.
+  /// Returns the arguments of an example flow that logs in to this shop, polls the item and orders it.
   func flow(every seconds: Double = 0.01) -> String {
     #"""
     {"vars":{"base":"http://\#(site.authority)"},
@@ -57,7 +58,7 @@ private final class Shop: @unchecked Sendable {
   }
 }
 
-/// Runs one flow on a node and gives its task object.
+/// Runs one flow on a node and returns the finished task as JSON.
 private func run(_ node: NodeBench, _ args: String, extra: String = "") async throws -> JSONValue {
   let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"flow","args":\#(args)\#(extra)}"#)
   #expect(answer.status == 200, "\(answer.json)")
@@ -173,7 +174,7 @@ struct FlowTaskTests {
       #expect(task["error"]?["code"]?.string == "lost", "\(task)")
       #expect(task["error"]?["retryable"]?.bool == true)
       #expect(task["error"]?["message"]?.string?.hasPrefix("/args/steps/1 (post): \(site.authority)") == true)
-      // The order may have been heeded: it is not placed a second time.
+      // The server may have processed the POST, so the flow is not retried.
       #expect(task["attempts"]?.int == 1)
     }
   }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Ignareo
 
-/// Runs one flow on a node and gives its task object.
+/// Runs one flow on a node and returns the finished task as JSON.
 private func run(_ node: NodeBench, _ steps: String, returning value: String = "null") async throws -> JSONValue {
   let task = #"{"task":"flow","args":{"vars":{"q":"R&B #1 50%"},"steps":[\#(steps)],"return":\#(value)}}"#
   let answer = try await node.ask("POST", "/tasks?wait=30", task)

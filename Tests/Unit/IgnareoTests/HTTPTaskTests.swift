@@ -7,7 +7,7 @@ import Testing
 
 @testable import Ignareo
 
-/// Runs one `http` task on a node and gives its task object.
+/// Runs one `http` task on a node and returns the finished task as JSON.
 private func run(_ node: NodeBench, _ args: String, extra: String = "") async throws -> JSONValue {
   let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"http","args":\#(args)\#(extra)}"#)
   #expect(answer.status == 200)
@@ -243,7 +243,7 @@ struct HTTPTaskTests {
         #expect(task["error"]?["code"]?.string == code)
         #expect(task["error"]?["message"]?.string?.contains(host) == true, "\(task)")
       }
-      // Who wants no body has no use for a limit on it.
+      // `max_body_bytes` does not apply when the body is not requested.
       for want in [#"["bytes"]"#, #"["status"]"#] {
         let value = try await run(node, #"{"url":"\#(site.url("/large"))","max_body_bytes":10,"want":\#(want)}"#)[
           "value"]
@@ -262,7 +262,7 @@ struct HTTPTaskTests {
         var requests = 0
         site = try Website(node.loop) { _, exchange in
           requests += 1
-          // The second one is this server's last.
+          // The server shuts down when it receives the second request.
           if requests == 1 { exchange.respond(status: 200) } else { site?.close() }
         }
         let url = try #require(site).url()

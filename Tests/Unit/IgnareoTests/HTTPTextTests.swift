@@ -6,7 +6,7 @@ import Testing
 
 @testable import Ignareo
 
-/// Answers with the bytes of a page for each path.
+/// Starts a test server that responds to each path with the content type and body given in `pages`.
 private func site(_ loop: EventLoop, _ pages: [String: (type: String?, body: [UInt8])]) throws -> Website {
   try Website(loop) { _, exchange in
     let page = pages[exchange.request.path] ?? (nil, [])

@@ -6,7 +6,8 @@ import Testing
 
 private struct SoldOut: Error {}
 
-/// Tasks that end one after the other in this order of their places.
+/// Spawns tasks that finish one after another. `order` lists their indexes in the order in which they finish, and each
+/// task returns its own index.
 private func chain(_ order: [Int], in context: TaskContext) -> [TaskHandle<Int>] {
   var handles = [TaskHandle<Int>?](repeating: nil, count: order.count)
   for (position, place) in order.enumerated() {
@@ -19,7 +20,7 @@ private func chain(_ order: [Int], in context: TaskContext) -> [TaskHandle<Int>]
   return handles.compactMap { $0 }
 }
 
-/// A task that only its cancellation ends.
+/// Spawns a task that runs until it is cancelled.
 private func parked(in context: TaskContext) -> TaskHandle<Int> {
   context.spawn { child in
     try await child.sleep(.seconds(3600))
@@ -141,7 +142,7 @@ struct JoinTests {
         do { #expect(try ended.value == ended.index) } catch { failures += 1 }
       }
       #expect(places == order + [5] && failures == 1)
-      // Now that all have ended, the order of the list is all that is known.
+      // Tasks that had already finished are yielded in list order.
       var again: [Int] = []
       for try await ended in context.joinAsCompleted(handles + [handles[0]]) { again.append(ended.index) }
       #expect(again == [0, 1, 2, 3, 4, 5])
@@ -175,7 +176,7 @@ struct JoinTests {
         while !forever.isAwaited { try await context.sleep(.milliseconds(1)) }
         waiting.cancel()
         await #expect(throws: CancellationError.self) { try await waiting.value }
-        // A child of the user's own making, which ends with its scope.
+        // This time the wait runs in a plain Swift task group, and only the group is cancelled.
         let alone = await withTaskGroup(of: Bool.self) { group in
           group.addTask {
             do { try await wait(context) } catch { return error is CancellationError }; return false

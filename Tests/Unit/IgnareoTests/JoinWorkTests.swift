@@ -3,7 +3,7 @@ import Testing
 
 @testable import Ignareo
 
-/// Counts how often it is asked whether it is over.
+/// A wait that counts how often `isOver` is read.
 private final class CountingWait: AnyTaskWait {
   var isEnded = false
   var timesAsked = 0
@@ -14,7 +14,7 @@ private final class CountingWait: AnyTaskWait {
   }
 }
 
-/// Of which each notes that it is there.
+/// An object that counts its live instances in a shared `Counter`.
 private final class Parcel: Sendable {
   private let counter: Counter
   init(_ counter: Counter) {
@@ -29,10 +29,11 @@ private final class Parcel: Sendable {
   }
 }
 
-/// What waiting costs: in jobs on the loop, in steps, in what is kept. Never in time.
+/// Measures the cost of waiting for tasks in enqueued jobs, steps and retained objects, never in elapsed time.
 @Suite("The work of waiting", .timeLimit(.minutes(2)))
 struct JoinWorkTests {
-  /// Enqueues on the loop.
+  /// Returns the number of jobs enqueued on the event loop while `body` runs, and expects none of them to come from
+  /// another thread.
   private static func enqueues(
     _ context: TaskContext, _ body: () async throws -> Void
   ) async throws -> Int {
@@ -70,7 +71,7 @@ struct JoinWorkTests {
           if next < handles.count { loop.execute { handles[following].cancel() } }
         }
       }
-      // One resumes the task that is cancelled, one who waits for it.
+      // Each task costs two enqueues: one to resume the cancelled task and one to resume the waiter.
       #expect(waited == 2 * handles.count)
       let taken = try await Self.enqueues(context) { () async throws in
         for try await _ in context.joinAsCompleted(handles) {}
@@ -89,7 +90,7 @@ struct JoinWorkTests {
         for try await _ in context.joinAsCompleted(handles) { count += 1 }
         #expect(count == 100)
       }
-      // One for each task that is cancelled. The first of them that ends has the waiter resumed behind the last.
+      // Each cancelled task costs one enqueue. The first to finish enqueues the waiter, which runs after the last.
       #expect(enqueues == handles.count + 1)
     }
   }
@@ -112,7 +113,7 @@ struct JoinWorkTests {
       let spawned = try await Self.enqueues(context) { () async throws in
         for number in 0..<100 { _ = try await context.spawn { _ in number }.value }
       }
-      // One has it carried, one resumes whoever waits for it.
+      // Each task costs two enqueues: one to start the task and one to resume the waiter.
       #expect(spawned == 2 * 100 && limited == 2 * 100)
       let tried = try await Self.enqueues(context) { () async throws in
         for number in 0..<100 { #expect(try await context.retry(Retry(tries: 3)) { number } == number) }
@@ -128,7 +129,7 @@ struct JoinWorkTests {
       let loop = context.runner.loop
       let handles = (0..<count).map { number in
         context.spawn { child in
-          // Half of them end later than the others, in another order.
+          // Half of the tasks finish later than the others, and out of order.
           if number % 2 == 0 { try await child.sleep(.microseconds(number * 37 % 1000)) }
           return number
         }
@@ -141,7 +142,8 @@ struct JoinWorkTests {
         seen[ended.index] = true
       }
       #expect(!seen.contains(false))
-      // Each task costs one to be carried and half of them one to wake up; each element costs one at most.
+      // Starting a task costs one enqueue, waking it costs one (half of the tasks sleep), and yielding it costs at most
+      // one.
       #expect(loop.enqueueCounts.all - before <= 3 * count)
     }
   }
@@ -186,13 +188,13 @@ struct JoinWorkTests {
       for try await ended in context.joinAsCompleted(parcels(100)) {
         _ = try ended.value
         taken += 1
-        // The list itself was given away: only what has not been taken is still there.
+        // The caller keeps no reference to the array of handles, so the values consumed earlier have been freed.
         #expect(there.value <= 101 - taken)
         if taken == 100 { break }
       }
       for try await _ in context.joinAsCompleted(parcels(100)) { break }
       #expect(there.value == 0)
-      // Of the waits for the one that still runs, nothing is held on to but their place.
+      // The task that is still running retains only the entries of waits that have ended.
       #expect(try #require(stopped.task.waits).waits.allSatisfy { $0.wait.isOver })
     }
   }

@@ -17,7 +17,8 @@ private struct Receipt: Codable, Sendable {
   let polls: Int
 }
 
-/// The task of the library's first example: poll until there is something to buy, then buy it.
+/// Returns the built-in types plus the task from the library's first example, which polls until an item is in stock and
+/// then orders it.
 private func shopping() -> TaskTypes {
   var tasks = TaskTypes.builtIn
   tasks.register("order", repeatable: false, summary: "waits until a product is on sale, then orders it") {
@@ -36,7 +37,8 @@ private func shopping() -> TaskTypes {
   return tasks
 }
 
-/// Sells from the third look of each visitor on, whom it knows by his cookie.
+/// A mock shop that identifies each visitor by a cookie and reports the item as in stock on the visitor's third
+/// request.
 private final class Shop: @unchecked Sendable {
   // Guarded by: the loop's thread.
   private var looks: [String: Int] = [:]
@@ -122,7 +124,8 @@ struct LibraryTests {
   func sessionFailures() async throws {
     var types = TaskTypes()
     types.register("visit", repeatable: true, summary: "goes nowhere") { (url: String, context) in
-      // Only what waits for an answer is to run out of time, however busy the machine is.
+      // Only the request that waits for a response gets a short timeout, so the other case cannot time out on a busy
+      // machine.
       let timeout = Duration.milliseconds(url.hasPrefix("http:") ? 50 : 60_000)
       return try await context.session().get(url, timeout: timeout).status
     }

@@ -8,7 +8,7 @@ import Testing
 @testable import Ignareo
 
 extension NodeBench {
-  /// `GET /metrics`, read back.
+  /// Fetches and parses `GET /metrics`.
   func metrics() async throws -> Exposition {
     let answer = try await client.fetch(HTTPClientRequest(url + "/metrics"))
     #expect(answer.status == 200)
@@ -74,7 +74,7 @@ struct MetricsTests {
       let busy = try await node.metrics()
       #expect(busy[#"ignareo_tasks{state="running"}"#] == 2 && busy[#"ignareo_tasks{state="queued"}"#] == 1)
       #expect(busy["ignareo_tasks_held_bytes"] ?? 0 > 0)
-      // One that never began, and one that did.
+      // Cancels one queued task and one running task.
       for path in [paths[2], paths[0]] { _ = try await node.ask("DELETE", path) }
       gate.open()
       _ = try await node.ask("GET", paths[1] + "?wait=60")
@@ -125,7 +125,7 @@ struct MetricsTests {
           #"[{"task":"echo"},{"task":"fail"},{"task":"http","args":{"url":"\#(site.url())"}}]"#)
         try await scrape()
         _ = try await node.ask("DELETE", sleeper)
-        // Everything that is kept is too old an hour later.
+        // Evicts all retained tasks by pretending that an hour has passed.
         if round == 10 { node.pool.forgetOld(node.loop.now + Duration.seconds(3600)) }
         try await scrape()
       }

@@ -9,16 +9,17 @@ import Testing
 
 @testable import Ignareo
 
-/// A node without a cluster on loops of its own, and a client for it; everything runs on the first loop.
+/// A test fixture: a standalone node on its own event loops, and an HTTP client for it. The test and the client run on
+/// the first loop.
 final class NodeBench: @unchecked Sendable {
   // Guarded by: the first loop's thread.
   let service: NodeService
   let client: HTTPClient
   let url: String
-  /// What its answers are held against.
+  /// The OpenAPI description that requests and responses are validated against.
   let described: DescribedAPI
   private(set) var drainRequests = 0
-  /// Why it may get no work although it runs.
+  /// The reason why the running node is not ready for work, or nil if it is ready.
   var unready: String?
 
   var loop: EventLoop { service.loop }
@@ -50,7 +51,7 @@ final class NodeBench: @unchecked Sendable {
     let json: JSONValue
   }
 
-  /// One request and its JSON answer, which must be as `/openapi.json` says.
+  /// Sends a request and returns its JSON response. Validates both against `/openapi.json`.
   func ask(
     _ method: String = "GET", _ path: String, _ body: String? = nil, type: String? = "application/json",
     sourceLocation: SourceLocation = #_sourceLocation
@@ -71,7 +72,7 @@ final class NodeBench: @unchecked Sendable {
     return Answer(status: response.status, headers: response.headers, json: json)
   }
 
-  /// Registers one task and gives its path.
+  /// Submits one task and returns its URL path.
   func add(_ task: String) async throws -> String {
     let answer = try await ask("POST", "/tasks", task)
     #expect(answer.status == 202)
@@ -79,7 +80,7 @@ final class NodeBench: @unchecked Sendable {
   }
 }
 
-/// A member of that name as `GET /nodes/{name}` shows it.
+/// Returns a `GET /nodes/{name}` response body for a member called `name`.
 private func member(_ name: String) -> [UInt8] {
   var writer = JSONWriter()
   writer.object {
@@ -92,9 +93,9 @@ private func member(_ name: String) -> [UInt8] {
   return writer.bytes
 }
 
-/// Runs a test beside a node.
+/// Starts a node, runs `body` on the node's first event loop, and shuts the node down.
 ///
-/// - Parameter serves: false leaves the node in its start.
+/// - Parameter serves: if false, the node stays in its startup phase and is not ready.
 func withNode(
   loops: Int = 1, capacity: Int = 100, types: TaskTypes = .builtIn, serves: Bool = true,
   shards: ShardShelf.Bounds = ShardShelf.Bounds(),
@@ -113,7 +114,8 @@ func withNode(
   }.value
 }
 
-/// A web server for tasks to talk to: answers what the test says, and notes who leaves early.
+/// A mock web server for tasks to call. It responds through the test's closure, records each request, and counts
+/// aborted exchanges.
 final class Website: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private var server: HTTPServer!

@@ -7,11 +7,11 @@ import Testing
 
 @testable import Ignareo
 
-/// An attempt begins when it has all that it waits for, its connection among that: a site that does not answer keeps
-/// all of a node's connections to it.
+/// An attempt begins only when it has every resource that it needs, including a connection. These tests use a server
+/// that withholds its responses to tie up all of a node's connections to that server.
 @Suite("When an attempt begins", .timeLimit(.minutes(2)))
 struct PlaceTests {
-  /// What a node has under way to one host.
+  /// A node's maximum number of concurrent connections to one host.
   private static let connections = 256
 
   private final class HeldAnswers: @unchecked Sendable {
@@ -27,7 +27,8 @@ struct PlaceTests {
       }, query: "&batch=b&coordinator=c&epoch=1\(query)")
   }
 
-  /// A shard takes all of a node's connections to a site that does not answer, and so many of its tasks wait.
+  /// Sends a shard that occupies all of a node's connections to a server that withholds its responses. The shard has
+  /// `waiting` more tasks than there are connections.
   private func withFullSite(
     waiting: Int, capacity: Int, _ body: @escaping @Sendable (NodeBench, HeldAnswers, Shard) async throws -> Void
   ) async throws {
@@ -49,7 +50,7 @@ struct PlaceTests {
       try await eventually(node.loop, "the last one is asked") { held.exchanges.count > Self.connections }
       held.exchanges[Self.connections].respond(status: 200)
       try await eventually(node.loop, "all have ended") { shard.isComplete }
-      // The last one began when a connection was free, and not when its loop had time for it.
+      // The last attempt began when a connection became free, not when the event loop first picked it up.
       #expect(shard.lines.compactMap { $0["held_ms"]?.double }.max() ?? 0 >= 30)
     }
   }
@@ -99,12 +100,12 @@ struct PlaceTests {
       let held = HeldAnswers()
       let site = try Website(node.loop) { _, exchange in held.exchanges.append(exchange) }
       defer { site.close() }
-      // Two wait for a connection, and two more for a place.
+      // Two tasks wait for a connection, and two more wait for a slot in the node's pool.
       let shard = shard(of: Self.connections + 4, node, site)
       try await eventually(node.loop, "all connections are taken") { held.exchanges.count == Self.connections }
       node.pool.drain {}
       try await eventually(node.loop, "four come back") { shard.indexes.count == 4 }
-      // Its load is told each second, too.
+      // The stream also has a load report every second. Only result lines have an index.
       for line in shard.lines where line["index"] != nil {
         #expect(line["begun"]?.bool == false && line["error"]?["code"]?.string == "rejected")
         #expect(line["error"]?["effect"]?.bool == false)
@@ -118,7 +119,7 @@ struct PlaceTests {
   @Test("what a coordinator has a place for elsewhere is given back, unless it has begun")
   func handBack() async throws {
     try await withFullSite(waiting: 4, capacity: Self.connections + 2) { node, held, shard async throws in
-      // One runs, one waits for a connection, and one for a place.
+      // Of the three recalled tasks, one is running, one waits for a connection, and one waits for a slot in the pool.
       let last = Self.connections + 3
       let wanted = "index=0&index=\(Self.connections)&index=\(last)"
       let answer = try await node.ask("DELETE", "/shards/\(shard.id)?keep=true&unbegun=true&\(wanted)")

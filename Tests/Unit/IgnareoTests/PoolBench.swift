@@ -5,7 +5,7 @@ import Testing
 
 @testable import Ignareo
 
-/// A pool on loops of its own, without an API; the body runs on the pool's loop.
+/// Runs `body` with a task pool that has its own event loops and no HTTP API. `body` runs on the pool's loop.
 func withPool(
   loops: Int = 1, capacity: Int = 100, types: TaskTypes = .builtIn, patience: Duration = .seconds(5),
   _ body: @escaping @Sendable (TaskPool) async throws -> Void
@@ -22,7 +22,7 @@ func withPool(
   }.value
 }
 
-/// Runs one task of a type of its own and gives its outcome.
+/// Runs `body` as a task of a temporary task type and returns the task's outcome.
 func outcome<Value: Encodable & Sendable>(
   timeout: String = "60", _ body: @escaping @Sendable (TaskContext) async throws -> Value
 ) async throws -> TaskOutcome {
@@ -36,14 +36,14 @@ func outcome<Value: Encodable & Sendable>(
 }
 
 extension TaskPool {
-  /// Registers a task that is written as its JSON text.
+  /// Registers a task from its JSON text.
   func add(_ json: String) throws -> TaskRecord {
     let draft = try CheckedTask(try JSONValue.parse(json), types: types)
     try checkRoom(tasks: 1, bytes: draft.bytes)
     return register([draft])[0]
   }
 
-  /// Waits for a task's end; two minutes are for ever here, with a sanitizer too.
+  /// Waits for a task to finish. The test fails after two minutes, which is enough even under a sanitizer.
   func end(of record: TaskRecord, sourceLocation: SourceLocation = #_sourceLocation) async throws -> TaskOutcome {
     let ended = await withUnsafeContinuation { (continuation: UnsafeContinuation<Bool, Never>) in
       _ = Join([record], for: .seconds(120), on: loop) { continuation.resume(returning: $0) }
@@ -62,7 +62,7 @@ extension TaskOutcome {
   var isCancelled: Bool { if case .cancelled = self { true } else { false } }
 }
 
-/// Waits until something holds that the loop's events bring about; half a minute is for ever here.
+/// Polls `holds` on the event loop until it returns true. The test fails after 30 seconds.
 func eventually(
   _ loop: EventLoop, _ what: Comment, sourceLocation: SourceLocation = #_sourceLocation, _ holds: () -> Bool
 ) async throws {
@@ -73,7 +73,7 @@ func eventually(
   }
 }
 
-/// What tests note down from tasks on any loop.
+/// Collects messages from tasks on any event loop, for a test to check.
 actor Notebook {
   private(set) var lines: [String] = []
   func note(_ line: String) { lines.append(line) }

@@ -89,7 +89,7 @@ struct PoolTests {
   @Test("a task that waits for its next attempt can be cancelled")
   func cancelInBackoff() async throws {
     try await withPool { pool in
-      // The third pause may last almost a second; the task is cancelled in one of the pauses.
+      // The third backoff can last almost a second. The task is cancelled during one of the backoffs.
       let record = try pool.add(#"{"task":"fail","attempts":1000}"#)
       try await eventually(pool.loop, "a pause between attempts") { record.place == .backingOff }
       pool.cancel(record)
@@ -168,7 +168,7 @@ struct PoolTests {
       try await eventually(pool.loop, "all have ended") { records.allSatisfy(\.hasEnded) }
       let elapsed = MonotonicClock.now - start
       let results = records.compactMap { if case .ended(let result) = $0.state { result } else { nil } }
-      // One loop runs one body at a time, so that their durations cannot add up to more than what has passed.
+      // A loop runs one task body at a time, so the durations cannot add up to more than the elapsed time.
       #expect(results.map(\.duration).reduce(.zero, +) <= elapsed)
     }
   }
@@ -230,7 +230,7 @@ struct PoolTests {
   }
 }
 
-/// Holds tasks that heed no cancellation until it opens.
+/// Suspends callers of `wait()` until `open()` is called, even if they are cancelled.
 actor Gate {
   private var isOpen = false
   private var waiting: [CheckedContinuation<Void, Never>] = []

@@ -10,8 +10,8 @@ import Testing
 
 @testable import Ignareo
 
-/// Runs a role on a thread of its own, which it blocks until its end. That is awaited on a loop: the thread sanitizer
-/// does not see a continuation go from one thread to another.
+/// Runs a role (the blocking main function of a node) on a dedicated thread and returns its exit status. The result is
+/// awaited on an event loop, because Thread Sanitizer cannot track a continuation that passes between threads.
 private func runRole(_ body: @escaping @Sendable () -> Int32) async throws -> Int32 {
   let (thread, waiting) = (try EventLoop.start(name: "role-test"), try EventLoop.start(name: "role-end"))
   defer { for loop in [thread, waiting] { loop.stop() } }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Ignareo
 
-/// Runs a test as a task, beside a website on its loop.
+/// Runs `body` as a task, with a test server on the same event loop.
 private func withSite(
   _ answer: @escaping @Sendable (Website, HTTPExchange) -> Void,
   _ body: @escaping @Sendable (TaskContext, Website) async throws -> Void
@@ -19,7 +19,7 @@ private func withSite(
   }
 }
 
-/// Answers with what it was asked: method, target, header fields, body.
+/// Echoes the request's method, target, headers and body as JSON.
 @Sendable private func mirror(_ site: Website, _ exchange: HTTPExchange) {
   let request = exchange.request
   exchange.collectBody(upTo: 1 << 20) { body in

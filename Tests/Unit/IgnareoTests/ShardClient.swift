@@ -8,19 +8,22 @@ import Testing
 
 @testable import Ignareo
 
-/// One shard's exchange, as a coordinator holds it.
+/// A test client that plays the coordinator for one shard: it sends the request and collects the streamed response
+/// lines.
 final class Shard: @unchecked Sendable {
   // Guarded by: the loop's thread.
   let id: String
   private(set) var status: Int?
-  /// Behind how many lines the answer begins, where it is not as it was asked for.
+  /// The `Ignareo-After` header: the number of lines that the response skips. Nil if the response starts at the
+  /// requested line.
   private(set) var start: Int?
   private(set) var lines: [JSONValue] = []
   private(set) var end: Result<HTTPClientTiming, HTTPClientError>?
+  /// Received bytes that do not yet form a complete line.
   private var rest: [UInt8] = []
   private(set) var transfer: HTTPTransfer!
 
-  /// Hands a shard over.
+  /// Sends a new shard to the node.
   convenience init(_ node: NodeBench, _ tasks: [String], query: String = "&batch=b&coordinator=c&epoch=1") {
     let id = WallClock.newIdentifier().text
     var request = HTTPClientRequest(node.url + "/shards?id=\(id)\(query)", method: "POST")
@@ -29,7 +32,7 @@ final class Shard: @unchecked Sendable {
     self.init(node, id, request)
   }
 
-  /// Takes up a shard that the node has.
+  /// Reattaches to a shard that the node already has, skipping the first `after` lines.
   convenience init(again id: String, _ node: NodeBench, after: Int, epoch: Int = 1) {
     let query = "after=\(after)&coordinator=c&epoch=\(epoch)"
     self.init(node, id, HTTPClientRequest(node.url + "/shards/\(id)?\(query)"))
@@ -55,9 +58,9 @@ final class Shard: @unchecked Sendable {
       }, onEnd: { [self] in end = $0 })
   }
 
-  /// The line of a task, once it is there.
+  /// The result line of the task at `index`, or nil if it has not arrived.
   subscript(index: Int) -> JSONValue? { lines.first { $0["index"]?.int == index } }
   var isComplete: Bool { lines.last?["end"]?.bool == true }
-  /// Of the results, in the order in which they came.
+  /// The task indexes of the results, in order of arrival.
   var indexes: [Int] { lines.compactMap { $0["index"]?.int } }
 }

@@ -13,7 +13,7 @@ struct ShardReattachTests {
 
   private func gated(_ indexes: Range<Int>) -> [String] { indexes.map { #"{"index":\#($0),"task":"gated"}"# } }
 
-  /// What `GET /shards` says of the shard.
+  /// Returns the shard's entry in `GET /shards`, or nil if the node does not have the shard.
   private func held(_ id: String, _ node: NodeBench) async throws -> JSONValue? {
     try await node.ask("GET", "/shards?coordinator=c").json["shards"]?.elements?.first { $0["id"]?.string == id }
   }
@@ -45,7 +45,7 @@ struct ShardReattachTests {
       try await eventually(node.loop, "the end") { third.end != nil }
       #expect(third.isComplete && third.indexes.sorted() == [1, 2, 3])
       #expect(node.pool.meter.done == 4)
-      // What was told to its end is still there for one whose connection broke behind it.
+      // A fully sent shard remains available, in case the connection broke before the coordinator received everything.
       let fourth = Shard(again: first.id, node, after: 2)
       try await eventually(node.loop, "the end") { fourth.end != nil }
       #expect(fourth.isComplete && fourth.indexes == Array(third.indexes.dropFirst()))
@@ -166,7 +166,8 @@ struct ShardReattachTests {
   @Test(
     "a node that forgot a shard by itself knows none of those before; one that its coordinator let go does not count")
   func knowledge() async throws {
-    // Each on a node of its own: one that forgets soon would do so before its coordinator lets go.
+    // Each case uses its own node, because a node with a short retention would evict the shard before the coordinator
+    // deletes it.
     try await withNode { node async throws in
       let before = MonotonicClock.now
       let shard = Shard(node, [#"{"index":0,"task":"echo"}"#])
@@ -175,13 +176,13 @@ struct ShardReattachTests {
       #expect(try await known(node) >= Int((MonotonicClock.now - before).inMilliseconds) - 1_000)
     }
     try await withNode(shards: ShardShelf.Bounds(keptFor: .milliseconds(30))) { node async throws in
-      // So that what it knows since its start is longer than since the shard.
+      // Makes the node's uptime measurably longer than the time since the shard was sent.
       try await node.loop.sleep(for: .milliseconds(20))
       let taken = MonotonicClock.now
       let forgotten = Shard(node, [#"{"index":0,"task":"echo"}"#])
       try await eventually(node.loop, "the end") { forgotten.end != nil }
       while try await held(forgotten.id, node) != nil { try await node.loop.sleep(for: .milliseconds(2)) }
-      // It cannot have been taken before it was sent.
+      // The node cannot have accepted the shard before the test sent it.
       #expect(try await known(node) <= Int((MonotonicClock.now - taken).inMilliseconds))
     }
   }
@@ -221,7 +222,7 @@ struct ShardReattachTests {
     }
   }
 
-  /// For how many milliseconds a node has known every shard that it took.
+  /// Returns the `Ignareo-Knows-Ms` header: how many milliseconds back the node remembers every shard that it accepted.
   private func known(_ node: NodeBench) async throws -> Int {
     let answer = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
     return try #require(answer.headers["Ignareo-Knows-Ms"].flatMap { Int($0) })

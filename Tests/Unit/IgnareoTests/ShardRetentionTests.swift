@@ -9,7 +9,7 @@ import Testing
 
 @Suite("What a node keeps of shards", .timeLimit(.minutes(2)))
 struct ShardRetentionTests {
-  /// As much as fills a piece of its own.
+  /// A result large enough to fill one chunk of a shard's retained lines by itself.
   private static let value = AnyJSON(.string(String(repeating: "x", count: Limits.shardPieceBytes)))
 
   private static let largeTypes: TaskTypes = {
@@ -20,7 +20,7 @@ struct ShardRetentionTests {
 
   private func large(_ count: Int) -> [String] { (0..<count).map { #"{"index":\#($0),"task":"large"}"# } }
 
-  /// A shard that has been read to its end.
+  /// Sends a shard and reads its response to the end.
   private func ended(_ node: NodeBench, _ tasks: [String] = [#"{"index":0,"task":"echo"}"#]) async throws -> Shard {
     let shard = Shard(node, tasks)
     try await eventually(node.loop, "the end") { shard.end != nil }
@@ -38,7 +38,7 @@ struct ShardRetentionTests {
       let shards = [try await ended(node), try await ended(node), try await ended(node)]
       #expect(try await heldIDs(node).sorted() == shards.map(\.id).sorted())
       #expect(try await node.metrics()["ignareo_shards_held_bytes"] ?? 0 > 0)
-      // Another coordinator's word does not count, and an unknown shard is none of the node's business.
+      // The node ignores `done` from another coordinator, and ignores unknown shard IDs.
       let stranger = Shard(node, [], query: "&coordinator=d&done=\(shards[0].id)")
       try await eventually(node.loop, "the end") { stranger.end != nil }
       #expect(try await heldIDs(node).count == 3)
@@ -87,7 +87,7 @@ struct ShardRetentionTests {
       #expect(try await node.metrics()["ignareo_shards_held_bytes"] == before)
       #expect(try await node.ask("PATCH", "/shards?durable=\(shard.id).4&coordinator=c&epoch=1").status == 204)
       #expect(try await node.metrics()["ignareo_shards_held_bytes"] ?? before < before / 3)
-      // A restarted coordinator gets the rest, and does not wait for the task that was handed back.
+      // A restarted coordinator gets the unacknowledged lines, and does not wait for the task that was handed back.
       let kept = try await node.ask("GET", "/shards").json["shards"]?.elements?.first
       #expect(kept?["indexes"]?.text == "[0,1,2,3]" && kept?["ended"]?.int == 4)
       let rest = Shard(again: shard.id, node, after: 0)
@@ -137,14 +137,14 @@ struct ShardRetentionTests {
       let old = try await ended(node, large(2))
       let middle = try await ended(node, large(2))
       #expect(try await heldIDs(node).count == 2)
-      // Read again, it comes to rest last.
+      // Reading the oldest shard again moves it to the end of the eviction order.
       let again = Shard(again: old.id, node, after: 0)
       try await eventually(node.loop, "the end") { again.end != nil }
       #expect(again.isComplete && again.indexes.count == 2)
       let new = try await ended(node, large(2))
       #expect(try await heldIDs(node).sorted() == [old.id, new.id].sorted())
       #expect(!(try await heldIDs(node)).contains(middle.id))
-      // Its own results may be more than is kept: while it runs, the oldest of them go once they are sent.
+      // A single shard's results can exceed the limit. While the shard runs, its oldest results are dropped once sent.
       let huge = try await ended(node, large(40))
       #expect(huge.indexes.count == 40)
       #expect(try await heldIDs(node) == [huge.id])
@@ -244,7 +244,7 @@ struct KeptLinesTests {
     ArraySlice(numbers.map { "\($0)\n" }.joined().utf8)
   }
 
-  /// All lines behind that one.
+  /// Returns all retained lines after line `number`.
   private func all(_ kept: KeptLines, after number: Int) -> String {
     var (text, number) = ("", number)
     while let next = kept.next(after: number) {
