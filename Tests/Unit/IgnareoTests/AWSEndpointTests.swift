@@ -11,7 +11,7 @@ import Testing
   }
 
   @Test(
-    "a bucket's URL follows its name and the profile",
+    "a bucket's URL depends on its name and the profile",
     arguments: [
       ("bkt", "", "https://bkt.s3.eu-west-1.amazonaws.com"),
       ("a.b", "", "https://s3.eu-west-1.amazonaws.com/a.b"),

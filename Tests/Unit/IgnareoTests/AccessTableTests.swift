@@ -3,8 +3,8 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("What each route of a locked node takes") struct AccessTableTests {
-  @Test("three are open; tasks take the role submit, and what only coordinators say the role operate")
+@Suite("Roles that the routes of a secured node require") struct AccessTableTests {
+  @Test("three routes are public, task routes need the submit role, and coordinator routes need the operate role")
   func table() {
     let open = NodeRoute.Template.allCases.filter { $0.role(isSafe: true) == nil }.map(\.path)
     #expect(Set(open) == ["/healthz", "/readyz", "/login"])

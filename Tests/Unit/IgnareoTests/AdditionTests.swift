@@ -39,7 +39,7 @@ struct AdditionTests {
     line?["add"].flatMap(TaskAdditions.init(json:))?.children.compactMap { $0.json["args"]?.string }
   }
 
-  @Test("only a successful attempt's line has additions, and each key once")
+  @Test("only the result line of a successful attempt has additions, and they are deduplicated by key")
   func results() async throws {
     try await withNode(types: Self.types) { node async throws in
       let shard = try await ended(
@@ -67,7 +67,7 @@ struct AdditionTests {
     }
   }
 
-  @Test("large additions arrive whole, and too large ones fail their task")
+  @Test("large additions arrive intact, and oversized additions fail their task")
   func large() async throws {
     try await withNode(types: Self.types) { node async throws in
       let shard = try await ended(
@@ -77,7 +77,7 @@ struct AdditionTests {
     }
   }
 
-  @Test("a context is decoded once for all shards that repeat it, before or after the secrets")
+  @Test("a batch context is decoded once for all shards that carry it, whether it precedes or follows the secrets")
   func context() async throws {
     try await withNode(types: Self.types) { node async throws in
       let (secrets, context) = (#"{"secrets":{"A":"s3cret"}}"#, #"{"context":10}"#)

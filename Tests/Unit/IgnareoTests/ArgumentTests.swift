@@ -17,7 +17,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "arguments of http that fit are taken",
+    "valid arguments of an http task are accepted",
     arguments: [
       #"{"url":"http://h"}"#, #"{"url":"https://user:secret@h:8443/p?q#f"}"#, #"{"url":"http://[::1]:80/"}"#,
       #"{"url":"http://h","method":"patch","json":null}"#, #"{"url":"http://h","form":{"a":[1,"b"],"c":true}}"#,
@@ -35,7 +35,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "arguments of http that do not fit are refused with their place",
+    "invalid arguments of an http task are rejected with a JSON pointer",
     arguments: [
       ("[]", ""), ("{}", "/url"), (#"{"url":1}"#, "/url"), (#"{"url":"ftp://h"}"#, "/url"), (#"{"url":"h/p"}"#, "/url"),
       (#"{"url":"http://"}"#, "/url"), (#"{"url":"http://h h"}"#, "/url"), (#"{"url":"http://h:99999"}"#, "/url"),
@@ -77,7 +77,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "arguments of the other built-in types that do not fit are refused with their place",
+    "invalid arguments of the other built-in types are rejected with a JSON pointer",
     arguments: [
       ("sleep", "{}", "/seconds"), ("sleep", #"{"seconds":-1}"#, "/seconds"),
       ("sleep", #"{"seconds":1e99}"#, "/seconds"),
@@ -89,7 +89,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "expected statuses take in what they say",
+    "an expected status matches exactly the codes and ranges that it specifies",
     arguments: [
       (#""<400""#, [100, 399], [400]), ("200", [200], [199, 201]), (#""200-299""#, [200, 299], [300]),
       (#"["204",">=500"]"#, [204, 500, 599], [200]), (#"">299""#, [300], [299]), (#""<=299""#, [299], [300]),
@@ -100,7 +100,7 @@ struct ArgumentTests {
     for status in outside { #expect(!expected.contains(status)) }
   }
 
-  @Test("a password in a URL does not get into the host that messages name")
+  @Test("the host shown in messages omits the URL's credentials")
   func secret() throws {
     let arguments = try FetchCompiler(urls: .client).plan(try JSONValue.parse(#"{"url":"http://me:pw@h:81/"}"#))
     #expect(arguments.request.host == "h:81")
@@ -113,7 +113,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "a misspelt name is told with the one that was meant",
+    "the error for a misspelled field suggests the closest known field",
     arguments: [
       ("qurey", "query"), ("header", "headers"), ("max_body", "max_body_bytes"), ("timeout", "timeout_s"),
       ("URL2", nil), ("session", nil), ("formdata", nil),
@@ -126,7 +126,7 @@ struct ArgumentTests {
   }
 
   @Test(
-    "a task object that is not as it must be is refused with its place",
+    "an invalid task object is rejected with a JSON pointer",
     arguments: [
       ("1", "", TaskFailure.Code.badArguments), ("{}", "/task", .badArguments),
       (#"{"task":"nope"}"#, "/task", .unknownTask),
@@ -153,7 +153,7 @@ struct ArgumentTests {
     }
   }
 
-  @Test("a task's own fields win over what its type and arguments suggest")
+  @Test("a task's own fields override the defaults derived from its type and arguments")
   func draftFields() throws {
     let post = #"{"task":"http","args":{"url":"http://h","method":"POST"}"#
     let plain = try CheckedTask(try JSONValue.parse(post + "}"), types: .builtIn)

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Bad input to a node", .timeLimit(.minutes(2)))
 struct BadInputTests {
-  @Test("a document that is not JSON is refused with the place")
+  @Test("a document that is not JSON is rejected with the line number of the error")
   func notJSON() async throws {
     try await withNode { node async throws in
       for (body, line) in [("{\"task\":\n\"echo\",}", 2), ("", 1), ("[{\"task\":\"echo\"}", 1)] {
@@ -22,7 +22,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("a long document is read as a short one is")
+  @Test("a long document is parsed like a short one")
   func longDocuments() async throws {
     try await withNode { node async throws in
       let blanks = String(repeating: " \n", count: 100_000)
@@ -38,7 +38,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("one bad task refuses all, with its pointer")
+  @Test("one invalid task causes the whole array to be rejected, with a JSON pointer to the error")
   func badTask() async throws {
     try await withNode { node async throws in
       let answer = try await node.ask(
@@ -55,7 +55,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("of many bad lines the first ten are named, and nothing is registered but what stands before them")
+  @Test("only the first ten invalid lines are reported, and only the tasks before the first one are registered")
   func badLines() async throws {
     try await withNode { node async throws in
       let lines = ["{\"task\":\"echo\"}"] + (0..<50).map { $0 % 2 == 0 ? "{" : "{\"task\":\"echo\",\"attempts\":0}" }
@@ -102,7 +102,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("what is neither JSON nor NDJSON is refused with 415, which says what is taken")
+  @Test("a content type other than JSON or NDJSON gets a 415 that names the accepted types")
   func mediaType() async throws {
     try await withNode { node async throws in
       let types = ["application/x-www-form-urlencoded", "text/plain", "multipart/form-data; boundary=x", "odd"]
@@ -114,7 +114,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("what curl sends by itself is refused with the header to add, and no type at all is taken as JSON")
+  @Test("curl's default content type is rejected with the header to add, and a missing content type means JSON")
   func curl() async throws {
     try await withNode { node async throws in
       let form = try await node.ask(
@@ -124,7 +124,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("a page of another site registers, cancels and drains nothing")
+  @Test("a cross-origin request cannot submit, cancel or drain")
   func foreignPage() async throws {
     try await withNode { node async throws in
       let task = try await node.add(#"{"task":"sleep","args":{"seconds":60}}"#)
@@ -140,7 +140,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("an array of more tasks than there is room for is refused before it was read to its end")
+  @Test("an array with more tasks than the node has capacity for is rejected before it is fully parsed")
   func longArray() async throws {
     try await withNode(capacity: 2) { node async throws in
       let tasks = Array(repeating: #"{"task":"echo"}"#, count: 5_000).joined(separator: ",")
@@ -150,7 +150,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("an array of several slices is registered as one, and its faults are at their places")
+  @Test("an array that is parsed in several slices is registered atomically, and its errors have the correct positions")
   func slices() async throws {
     try await withNode(capacity: 5_000) { node async throws in
       var tasks = (0..<2_500).map { #"{"task":"echo","args":\#($0)}"# }
@@ -166,7 +166,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("an unknown path is 404, a known path with another method 405 with what it allows")
+  @Test("an unknown path gets 404, and an unsupported method gets 405 with an Allow header")
   func routes() async throws {
     try await withNode { node async throws in
       for path in ["/", "/nothing", "/tasks/a/b", "/tasks/not-an-id", "/tasks/0197a000-0000-7000-8000-000000000000"] {
@@ -185,7 +185,7 @@ struct BadInputTests {
     }
   }
 
-  @Test("a wait that is no number of seconds is refused")
+  @Test("a wait parameter that is not a valid number of seconds is rejected")
   func badWait() async throws {
     try await withNode { node async throws in
       for wait in ["x", "-1", "nan", "inf", ""] {

@@ -3,7 +3,7 @@ import Testing
 @testable import Ignareo
 
 @Suite struct BodyValidationTests {
-  @Test("UTF-8 is told from what is not, wherever a character lies among words of eight bytes")
+  @Test("valid and invalid UTF-8 are distinguished at every alignment relative to 8-byte words")
   func offsets() {
     let (letter, type) = (Array("😀".utf8), Array("text/plain".utf8)[...])
     for (before, after) in (0..<20).flatMap({ before in (0..<20).map { (before, $0) } }) {

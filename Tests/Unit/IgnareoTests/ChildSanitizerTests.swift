@@ -18,7 +18,7 @@ struct ChildSanitizerTests {
   }
 
   @Test(
-    "a value in args becomes the placeholder that restores it",
+    "a secret's value in args is replaced by a placeholder that expands back to that value",
     arguments: [
       (#""?k=s3cret/key&l=s3cret\/key+more""#, #""?k={{$secret.KEY}}&l={{$secret.LONG}}""#),
       (#"{"a":["s3cret%2Fkey"]}"#, #"{"a":["{{$secret.KEY|url}}"]}"#), (#""a secret""#, #""a {{$secret.WORD}}""#),
@@ -29,12 +29,12 @@ struct ChildSanitizerTests {
     #expect(try secrets.fill(child) == JSONValue.parse(arguments))
   }
 
-  @Test("a flow's escaped spelling becomes a placeholder, too")
+  @Test("a secret that is escaped for a flow template is also replaced by a placeholder")
   func escaped() throws {
     #expect(try sanitized(#"{"args":"ab\\{{cd"}"#).children.first?.json.text == #"{"args":"{{$secret.ODD}}"}"#)
   }
 
-  @Test("other spellings, other fields, tokens and the context are masked")
+  @Test("other encodings of a secret, secrets outside args, tokens and the batch context are masked")
   func masked() throws {
     let task = #"{"id":"s3cret/key","meta":{"s3cret/key":1},"args":["s3cret%2fkey","t0ken"]}"#
     let additions = try sanitized(task, context: .string("s3cret/key"))
@@ -43,7 +43,7 @@ struct ChildSanitizerTests {
   }
 
   @Test(
-    "a placeholder that is already there is never filled in",
+    "a placeholder that the added task already contains is never expanded",
     arguments: [#""{{$secret.KEY}}""#, #""\u007b{$secret.KEY}}""#, #""{{$secret.\u0301""#, #""\u0600{{$secret.KEY}}""#])
   func disarmed(text: String) throws {
     let additions = TaskAdditions(children: [

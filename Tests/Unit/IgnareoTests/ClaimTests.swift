@@ -8,7 +8,7 @@ import Testing
   private let batch = "0197a000-0000-7000-8000-000000000001"
   private let first = "coordinator=c&epoch=5&term=a"
 
-  @Test("a node reports the progress that shards and receipts name, and obeys only the process that claims it last")
+  @Test("a node reports a coordinator's journal progress and obeys only the process that claimed the node last")
   func claim() async throws {
     try await withNode { node async throws in
       let shard = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&\(first)&batch=\(batch)&durable_bytes=70")

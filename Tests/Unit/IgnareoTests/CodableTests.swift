@@ -19,7 +19,7 @@ private struct Order: Codable, Sendable {
 
 @Suite("Codable task types")
 struct CodableTests {
-  @Test("a schema is learned from the type")
+  @Test("a schema is derived from the type")
   func schema() {
     let schema = ArgumentSchema.of(Order.self)
     let line =
@@ -34,14 +34,14 @@ struct CodableTests {
     #expect(ArgumentSchema.of([String].self).text == #"{"type":"array","items":{"type":"string"}}"#)
   }
 
-  @Test("a type that holds itself has a schema too")
+  @Test("a recursive type has a schema")
   func recursive() {
     struct Tree: Decodable { var children: [Tree] }
     #expect(ArgumentSchema.of(Tree.self)["type"]?.string == "object")
   }
 
   @Test(
-    "arguments that do not fit are refused with their place",
+    "arguments that cannot be decoded are rejected with a JSON pointer",
     arguments: [
       (#"{"lines":[{"sku":"a","count":"x"}],"size":"small","weights":{}}"#, "/lines/0/count"),
       (#"{"lines":[],"weights":{}}"#, "/size"), (#"{"lines":[],"size":"huge","weights":{}}"#, "/size"), ("[]", ""),
@@ -58,7 +58,7 @@ struct CodableTests {
     }
   }
 
-  @Test("any JSON goes through Codable types as it is")
+  @Test("AnyJSON round-trips through a Codable type unchanged")
   func anyJSON() throws {
     struct Envelope: Codable { var payload: AnyJSON }
     let envelope = try JSONValue.parse(#"{"payload":{"b":1e400,"a":[null]}}"#).decode(Envelope.self)

@@ -4,9 +4,9 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Computing in turns", .timeLimit(.minutes(1)))
+@Suite("Sharing an event loop among CPU-bound tasks", .timeLimit(.minutes(1)))
 struct ComputingTurnsTests {
-  @Test("of many who compute at length, each has a turn of the loop to itself")
+  @Test("each long computation runs in its own event loop iteration")
   func turns() async throws {
     let turns = try await TaskContext.run { context in
       let computing = context.runner.computing
@@ -25,7 +25,7 @@ struct ComputingTurnsTests {
     #expect(Set(turns).count == turns.count)
   }
 
-  @Test("who is quick takes nothing from the next")
+  @Test("a short computation does not exhaust the CPU budget of the event loop iteration")
   func quick() async throws {
     #expect(
       try await TaskContext.run { context in

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Tasks inside a task", .timeLimit(.minutes(2)))
 struct ContextTests {
-  @Test("spawned functions run at once and their values come in order")
+  @Test("spawned functions run concurrently, and join returns their values in order")
   func join() async throws {
     let value = try await outcome { context in
       let handles = (0..<100).map { number in
@@ -20,7 +20,7 @@ struct ContextTests {
     #expect(value == .writing { $0.array { for number in 0..<100 { $0.int(number) } } })
   }
 
-  @Test("what is started in a task that is over is cancelled at once, however long that task's context was kept")
+  @Test("a function spawned from the retained context of a finished task is cancelled immediately")
   func startedTooLate() async throws {
     let value = try await outcome { context in
       let kept = try await context.spawn { child in child }.value
@@ -39,13 +39,13 @@ struct ContextTests {
     #expect(value?["a"]?.int == 1)
   }
 
-  @Test("spawning an unknown type, or with bad arguments, fails in the handle")
+  @Test("spawning an unknown type or passing bad arguments throws when the handle is awaited")
   func spawnBad() async throws {
     #expect(try await outcome { try await $0.spawn("nothing", 1).value }.failure?.code == .unknownTask)
     #expect(try await outcome { try await $0.spawn("sleep", ["seconds": "x"]).value }.failure?.code == .badArguments)
   }
 
-  @Test("leaving a task cancels what it left behind, whose clean-up runs before the result is told")
+  @Test("a task that returns cancels its remaining children, whose cleanup runs before the result is reported")
   func leave() async throws {
     let notebook = Notebook()
     let value = try await outcome { context in
@@ -62,7 +62,7 @@ struct ContextTests {
     #expect(await notebook.lines == ["true"])
   }
 
-  @Test("a task's time-out cancels its children's children too")
+  @Test("a task's timeout also cancels its grandchildren")
   func timeoutReachesGrandchildren() async throws {
     let notebook = Notebook()
     let outcome = try await outcome(timeout: "0.02") { context in
@@ -80,7 +80,7 @@ struct ContextTests {
     #expect(await notebook.lines == ["stopped"])
   }
 
-  @Test("a child can be cancelled alone")
+  @Test("a child can be cancelled without cancelling its parent")
   func cancelChild() async throws {
     let value = try await outcome { context in
       let child = context.spawn { try await $0.sleep(.seconds(60)) }
@@ -91,7 +91,7 @@ struct ContextTests {
     #expect(value?.bool == true)
   }
 
-  @Test("a failure that nobody waits for harms nobody")
+  @Test("the failure of a child that is never awaited does not affect its parent")
   func unobservedFailure() async throws {
     struct Odd: Error {}
     let value = try await outcome { context in
@@ -102,7 +102,7 @@ struct ContextTests {
     #expect(value?.int == 1)
   }
 
-  @Test("an error of the user's own is told as internal, a TaskFailure as itself")
+  @Test("a custom error is reported as internal, and a TaskFailure is reported unchanged")
   func errors() async throws {
     struct SoldOut: Error {}
     let odd = try await outcome { _ -> Int in throw SoldOut() }.failure

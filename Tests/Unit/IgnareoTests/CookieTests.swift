@@ -22,7 +22,7 @@ struct CookieTests {
     }
   }
 
-  @Test("what a server sets can be read, part by part, and is sent again by that session alone")
+  @Test("a cookie that a server sets exposes its attributes and is sent back only by the same session")
   func read() async throws {
     try await withSite { context, site async throws in
       let session = context.session(Session.Options(baseURL: site.url()))
@@ -42,7 +42,7 @@ struct CookieTests {
     }
   }
 
-  @Test("cookies are carried from one session to another, through JSON too, and taken out again")
+  @Test("cookies can be copied to another session through JSON, replaced and removed")
   func carry() async throws {
     try await withSite { context, site async throws in
       let first = context.session()
@@ -63,7 +63,7 @@ struct CookieTests {
     }
   }
 
-  @Test("a cookie for a domain counts for the hosts below it, if it says so")
+  @Test("a cookie is sent to subdomains only if includesSubdomains is set")
   func subdomains() async throws {
     try await withSite { context, site async throws in
       let session = context.session()
@@ -82,7 +82,7 @@ struct CookieTests {
     }
   }
 
-  @Test("a host may be an address or have letters of any language; what a session has, another one takes")
+  @Test("a cookie whose domain is an IP address or an internationalized name can be copied to another session")
   func hosts() async throws {
     try await TaskContext.run { context in
       let (first, second) = (context.session(), context.session())
@@ -97,7 +97,7 @@ struct CookieTests {
   }
 
   @Test(
-    "what no cookie can be is refused with its name, and nothing is set",
+    "an invalid cookie is rejected with an error that names it, and no cookie is set",
     arguments: [
       Cookie("a\tb", "1", domain: "a.example"), Cookie("", "1", domain: "a.example"),
       Cookie("a=b", "1", domain: "a.example"), Cookie("a", "1\r\nSet-Cookie: b=2", domain: "a.example"),

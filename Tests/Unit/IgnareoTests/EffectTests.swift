@@ -6,7 +6,7 @@ import Testing
 @testable import Ignareo
 
 /// A custom task that is not repeatable is never retried once it may have had a side effect, whatever its error.
-@Suite("What a task has done before it fails", .timeLimit(.minutes(2)))
+@Suite("Side effects of a task before it fails", .timeLimit(.minutes(2)))
 struct EffectTests {
   /// Runs a task that calls `body` and then fails with a connection error. Returns the number of attempts started (at
   /// most 2) and the final failure.
@@ -56,7 +56,7 @@ struct EffectTests {
     }
   }
 
-  @Test("one that has only read is tried again")
+  @Test("a task that sent only GET requests is retried")
   func onlyRead() async throws {
     try await withShop { url async throws in
       let read = try await attempts { session, _ in _ = try await session.get(url) }
@@ -66,7 +66,7 @@ struct EffectTests {
     }
   }
 
-  @Test("one whose order surely never left is tried again")
+  @Test("a task whose POST was certainly never sent is retried")
   func neverLeft() async throws {
     // Nothing listens on port 1.
     let refused = try await attempts { session, _ in _ = try await session.post("http://127.0.0.1:1/") }

@@ -67,7 +67,7 @@ private func run(_ node: NodeBench, _ args: String, extra: String = "") async th
 
 @Suite("The flow task")
 struct FlowTaskTests {
-  @Test("the contract's example logs in, waits for the item, and orders it with its cookie and token")
+  @Test("the example flow logs in, waits for the item, and orders it with its cookie and token")
   func example() async throws {
     try await withNode { node async throws in
       let shop = try Shop(node.loop)
@@ -79,7 +79,7 @@ struct FlowTaskTests {
     }
   }
 
-  @Test("a hundred flows at once on two loops keep their cookies apart")
+  @Test("a hundred concurrent flows on two loops do not share cookies")
   func many() async throws {
     try await withNode(loops: 2, capacity: 100) { node async throws in
       let shop = try Shop(node.loop)
@@ -93,7 +93,7 @@ struct FlowTaskTests {
     }
   }
 
-  @Test("what is wrong with a flow is told with the step's pointer, before anything is sent")
+  @Test("an invalid flow is rejected with the step's JSON pointer before any request is sent")
   func refused() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in exchange.respond(status: 200) }
@@ -123,7 +123,7 @@ struct FlowTaskTests {
     }
   }
 
-  @Test("a failed request ends the flow with its code, at its step")
+  @Test("a failed request ends the flow with the request's error code and the step's JSON pointer")
   func failures() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -162,7 +162,7 @@ struct FlowTaskTests {
   }
 
   @Test(
-    "a server that breaks off when it has the request has lost it: the flow says so, and that it may be tried again")
+    "a flow fails with the retryable error lost if the server disconnects after receiving the request")
   func lost() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { site, exchange in
@@ -196,7 +196,7 @@ struct FlowTaskTests {
     }
   }
 
-  @Test("cancelling a flow ends its transfer in flight")
+  @Test("cancelling a flow aborts its in-flight request")
   func cancel() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, _ in }
@@ -208,7 +208,7 @@ struct FlowTaskTests {
     }
   }
 
-  @Test("an attempt's time-out names the step that it ended")
+  @Test("an attempt's timeout error names the step that was interrupted")
   func attemptTimeout() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, _ in }
@@ -222,7 +222,7 @@ struct FlowTaskTests {
     }
   }
 
-  @Test("its schema is told, its time-out is an hour, and it may run again if all its requests may")
+  @Test("the flow type has a schema and a one-hour timeout, and a flow is repeatable if all its requests are")
   func type() throws {
     let type = try #require(TaskTypes.builtIn["flow"])
     #expect(type.timeout == .seconds(3600))

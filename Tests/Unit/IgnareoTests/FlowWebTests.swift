@@ -15,9 +15,9 @@ private func run(_ node: NodeBench, _ steps: String, returning value: String = "
   return try #require(answer.json.at(pointer: "/tasks/0"))
 }
 
-@Suite("A flow meets the web as it is")
+@Suite("Flows against real-world server behavior")
 struct FlowWebTests {
-  @Test("a poll goes on over all that may be better soon: busy servers, broken connections, silence, another page")
+  @Test("a poll continues after transient failures: busy servers, broken connections, timeouts and unexpected pages")
   func hiccups() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { site, exchange in
@@ -44,7 +44,7 @@ struct FlowWebTests {
     }
   }
 
-  @Test("what a poll saw last is told when its time is over, and a page that is not there ends it at once")
+  @Test("a poll that times out reports its last failure, and a 404 ends a poll immediately")
   func ends() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -64,7 +64,7 @@ struct FlowWebTests {
     }
   }
 
-  @Test("a value of a query arrives whole")
+  @Test("a variable in a query is percent-encoded, so its value arrives intact")
   func query() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in exchange.respond(status: 200) }
@@ -79,7 +79,7 @@ struct FlowWebTests {
     }
   }
 
-  @Test("a page is text in its own charset, to look into and to send on")
+  @Test("a page is decoded from its own charset before it is searched or forwarded")
   func charset() async throws {
     try await withNode { node async throws in
       let bodies = Lock<[String]>([])
@@ -101,7 +101,7 @@ struct FlowWebTests {
     }
   }
 
-  @Test("a page that nobody looks into may be as large as it likes")
+  @Test("the size limit does not apply to a response body that the flow never reads")
   func large() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -113,7 +113,7 @@ struct FlowWebTests {
     }
   }
 
-  @Test("a login page where JSON was expected is told as what it is")
+  @Test("the error describes an HTML login page that arrives where JSON was expected")
   func page() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -130,7 +130,7 @@ struct FlowWebTests {
     }
   }
 
-  @Test("$uuid and $now are this moment's, and no two flows have the same")
+  @Test("$now is the current time, and $uuid is different in every flow")
   func drawn() async throws {
     try await withNode { node async throws in
       var ids: Set<String> = []

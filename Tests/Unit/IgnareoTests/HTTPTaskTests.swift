@@ -16,7 +16,7 @@ private func run(_ node: NodeBench, _ args: String, extra: String = "") async th
 
 @Suite("The http task", .timeLimit(.minutes(2)))
 struct HTTPTaskTests {
-  @Test("the value has status and body, or what is wanted")
+  @Test("the result has the status and body by default, or the fields listed in want")
   func value() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -43,7 +43,7 @@ struct HTTPTaskTests {
   }
 
   @Test(
-    "a busy answer is worth another attempt, but only for a request that may be sent twice", arguments: [408, 425, 529])
+    "a transient error status is retried only for an idempotent request", arguments: [408, 425, 529])
   func busy(status: Int) async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { site, exchange in
@@ -60,7 +60,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("JSON that is nested too deep for a value fails its task, and says so", arguments: [246, 248, 300])
+  @Test("JSON that is nested too deeply fails its task with an error that names the limit", arguments: [246, 248, 300])
   func deepJSON(depth: Int) async throws {
     try await withNode { node async throws in
       let body = String(repeating: "[", count: depth) + String(repeating: "]", count: depth)
@@ -76,7 +76,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("method, headers and body arrive as they were given")
+  @Test("the method, headers and body reach the server unchanged")
   func request() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -102,7 +102,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("a body that is not UTF-8 comes as base64")
+  @Test("a body that is not UTF-8 is returned as base64")
   func binary() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in exchange.respond(status: 200, body: [0xff, 0x00, 0x01]) }
@@ -113,7 +113,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("an unexpected status is http_status, worth another attempt when the server says so")
+  @Test("an unexpected status fails with http_status and is retried only if the status is transient")
   func status() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -135,7 +135,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("a failure names what was asked for without its secrets, where that led to, and the way out")
+  @Test("an error message names the URL without its secrets, the redirect target and a suggested fix")
   func messages() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -157,7 +157,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("an unexpected answer is told with its address, its status, its first words, and who it wants to know")
+  @Test("the error for an unexpected response has the URL, the status, a body excerpt and an authentication hint")
   func unexpected() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -176,7 +176,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("a redirect to where no request can go has had its effect, and its answer is to be had")
+  @Test("a redirect to an unsupported scheme fails with http_status and suggests disabling follow_redirects")
   func elsewhere() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -189,7 +189,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("where JSON was expected, a message says what came instead")
+  @Test("the error describes the response that arrived where JSON was expected")
   func noJSON() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in exchange.respond(status: 204) }
@@ -199,7 +199,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("redirects are followed within their limit, or not at all")
+  @Test("redirects are followed up to max_redirects, and not at all if follow_redirects is false")
   func redirects() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in
@@ -253,7 +253,7 @@ struct HTTPTaskTests {
   }
 
   @Test(
-    "a task that must not run twice is not sent twice either, on a kept-alive connection that dies",
+    "a non-repeatable request is not resent when its keep-alive connection dies",
     arguments: ["GET", "PUT", "DELETE"])
   func notSentTwice(method: String) async throws {
     try await withNode { node async throws in
@@ -274,7 +274,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("an attempt's own time-out names the host too")
+  @Test("an attempt's timeout error also names the host")
   func attemptTimeout() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, _ in }
@@ -285,7 +285,7 @@ struct HTTPTaskTests {
     }
   }
 
-  @Test("two thousand requests run at once on two loops over kept-alive connections")
+  @Test("two thousand requests run concurrently on two loops over keep-alive connections")
   func many() async throws {
     try await withNode(loops: 2, capacity: 2000) { node async throws in
       let site = try Website(node.loop) { _, exchange in exchange.respond(status: 200, body: Array("hello".utf8)) }

@@ -14,7 +14,7 @@ private func site(_ loop: EventLoop, _ pages: [String: (type: String?, body: [UI
   }
 }
 
-@Suite("Answers as text, from the server to the task's value", .timeLimit(.minutes(2)))
+@Suite("Decoding responses as text", .timeLimit(.minutes(2)))
 struct HTTPTextTests {
   private func value(_ node: NodeBench, _ args: String) async throws -> JSONValue {
     let answer = try await node.ask("POST", "/tasks?wait=30", #"{"task":"http","args":\#(args)}"#)
@@ -22,7 +22,7 @@ struct HTTPTextTests {
     return try #require(task["value"], "\(task)")
   }
 
-  @Test("a task's value has the text of a page in any charset, and the bytes of what is no text")
+  @Test("a task's result has the decoded text of a page in any charset, and base64 for a binary body")
   func bodies() async throws {
     try await withNode { node async throws in
       let chinese: [UInt8] = [0xd6, 0xd0, 0xce, 0xc4]
@@ -46,7 +46,7 @@ struct HTTPTextTests {
     }
   }
 
-  @Test("what is read beside the loop has the same value")
+  @Test("a large response that is decoded off the event loop gives the same result as a small one")
   func beside() async throws {
     try await withNode { node async throws in
       let letters = Limits.answerReadAtOnce + 1
@@ -68,7 +68,7 @@ struct HTTPTextTests {
     }
   }
 
-  @Test("a long text is read in pieces, between which its loop does other things")
+  @Test("a long text that is decoded in chunks arrives intact")
   func long() async throws {
     try await withNode { node async throws in
       let count = 600_001
@@ -79,7 +79,7 @@ struct HTTPTextTests {
     }
   }
 
-  @Test("a session's answer is text and JSON in its charset, too, and its headers keep their letters")
+  @Test("a session decodes text and JSON using the response's charset")
   func session() async throws {
     try await TaskContext.run { context in
       let site = try site(
@@ -96,7 +96,7 @@ struct HTTPTextTests {
     }
   }
 
-  @Test("a header keeps its letters, in whatever charset a server writes them")
+  @Test("non-ASCII characters in a header value are preserved when the server sends Latin-1")
   func headers() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { _, exchange in

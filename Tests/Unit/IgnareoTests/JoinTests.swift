@@ -34,14 +34,14 @@ extension TaskHandle {
 
 @Suite("Waiting for tasks", .timeLimit(.minutes(2)))
 struct JoinTests {
-  @Test("a program that runs its tasks again and again takes no other thread than the first time")
+  @Test("repeated calls of TaskContext.run reuse the same thread")
   func again() async throws {
     func run() async throws -> UInt { try await TaskContext.run { _ in UInt(pthread_self()) } }
     let first = try await run()
     for _ in 0..<3 { #expect(try await run() == first) }
   }
 
-  @Test("the first one that ends is told with its place, its handle and its value; the others go on")
+  @Test("joinFirst returns the index, handle and value of the first task to finish, and the others keep running")
   func first() async throws {
     try await TaskContext.run { context in
       let handles = [parked(in: context)] + chain([1, 0], in: context)
@@ -54,7 +54,7 @@ struct JoinTests {
     }
   }
 
-  @Test("the first one may have failed: its failure is in it")
+  @Test("joinFirst also returns a task that failed, with its error")
   func firstFails() async throws {
     try await TaskContext.run { context in
       let handles = [parked(in: context), context.spawn { _ in throw SoldOut() }]
@@ -65,7 +65,7 @@ struct JoinTests {
     }
   }
 
-  @Test("of those that have ended already, the first of the list is told, and nobody is waited for")
+  @Test("joinFirst returns the earliest finished task in the list without suspending")
   func firstHasEnded() async throws {
     try await TaskContext.run { context in
       let ended = chain([2, 1, 0], in: context)
@@ -78,7 +78,7 @@ struct JoinTests {
     }
   }
 
-  @Test("the first success leaves the failures before it out")
+  @Test("joinFirstSuccess skips tasks that failed")
   func firstSuccess() async throws {
     try await TaskContext.run { context in
       let failing: TaskHandle<Int> = context.spawn { _ in throw SoldOut() }
@@ -93,7 +93,7 @@ struct JoinTests {
     }
   }
 
-  @Test("when none succeeds, the failure counts them, and may be retried as soon as one of them may")
+  @Test("if no task succeeds, the error counts the tasks and is retryable if any of their errors is")
   func noSuccess() async throws {
     try await TaskContext.run { context in
       let first: TaskHandle<Int> = context.spawn { _ in throw TaskFailure(.dns, "no such shop") }
@@ -114,7 +114,7 @@ struct JoinTests {
     }
   }
 
-  @Test("without any handle there is a failure instead of a wait without end")
+  @Test("waiting for the first task of an empty list fails instead of hanging")
   func none() async throws {
     try await TaskContext.run { context in
       let handles: [TaskHandle<Int>] = []
@@ -126,7 +126,7 @@ struct JoinTests {
     }
   }
 
-  @Test("as completed gives each task once, in the order of the ends, failures among them")
+  @Test("joinAsCompleted yields each task once in completion order, including failed tasks")
   func asCompleted() async throws {
     try await TaskContext.run { context in
       let order = [3, 1, 4, 0, 2]
@@ -149,7 +149,7 @@ struct JoinTests {
     }
   }
 
-  @Test("tasks that end while the loop's body is busy are kept in their order")
+  @Test("tasks that finish while the body of the for loop is suspended are yielded in completion order")
   func asCompletedMeanwhile() async throws {
     try await TaskContext.run { context in
       let order = [1, 2, 0]
@@ -163,7 +163,7 @@ struct JoinTests {
     }
   }
 
-  @Test("whoever waits is cancelled at once, with its task or alone")
+  @Test("a wait ends immediately when its task or its Swift task group is cancelled")
   func cancel() async throws {
     try await TaskContext.run { context in
       let forever = parked(in: context)
@@ -190,7 +190,7 @@ struct JoinTests {
     }
   }
 
-  @Test("tasks of another loop are waited for as those of one's own")
+  @Test("tasks on another event loop are joined like tasks on the same loop")
   func otherLoop() async throws {
     try await TaskContext.run { there in
       let handles = chain([1, 0], in: there)
@@ -207,7 +207,7 @@ struct JoinTests {
     }
   }
 
-  @Test("a cancelled task gets no further element, though some have ended")
+  @Test("a cancelled task gets no more elements from joinAsCompleted, even if some are ready")
   func cancelledBetweenElements() async throws {
     let seen = Lock(0)
     try await TaskContext.run { context in

@@ -30,7 +30,7 @@ private final class Parcel: Sendable {
 }
 
 /// Measures the cost of waiting for tasks in enqueued jobs, steps and retained objects, never in elapsed time.
-@Suite("The work of waiting", .timeLimit(.minutes(2)))
+@Suite("The cost of waiting for tasks", .timeLimit(.minutes(2)))
 struct JoinWorkTests {
   /// Returns the number of jobs enqueued on the event loop while `body` runs, and expects none of them to come from
   /// another thread.
@@ -56,7 +56,7 @@ struct JoinWorkTests {
     return handles
   }
 
-  @Test("a wait that is resumed costs one enqueue, and an element that has ended already none")
+  @Test("resuming a wait costs one enqueue, and yielding a task that has already finished costs none")
   func enqueues() async throws {
     try await TaskContext.run { context in
       let loop = context.runner.loop
@@ -80,7 +80,7 @@ struct JoinWorkTests {
     }
   }
 
-  @Test("many that end together resume whoever waits for them once")
+  @Test("many tasks that finish together resume their waiter only once")
   func together() async throws {
     try await TaskContext.run { context in
       let handles = try await Self.parked(100, in: context)
@@ -95,7 +95,7 @@ struct JoinWorkTests {
     }
   }
 
-  @Test("the first to end costs one enqueue, and so does the end of a task, within a limit or not")
+  @Test("joinFirst costs one enqueue, and so does awaiting a task, with or without a timeout")
   func single() async throws {
     try await TaskContext.run { context in
       let loop = context.runner.loop
@@ -122,7 +122,7 @@ struct JoinWorkTests {
     }
   }
 
-  @Test("a hundred thousand are joined as completed with work in proportion to their number")
+  @Test("joinAsCompleted handles a hundred thousand tasks with a linear number of enqueues")
   func many() async throws {
     let count = 100_000
     try await TaskContext.run { context in
@@ -148,7 +148,7 @@ struct JoinWorkTests {
     }
   }
 
-  @Test("adding a wait looks at the others about once for each that was added")
+  @Test("adding a wait checks an amortized constant number of existing waits")
   func adding() {
     for areOver in [true, false] {
       let waits = TaskWaits()
@@ -160,7 +160,7 @@ struct JoinWorkTests {
     }
   }
 
-  @Test("a task that outlives many waits keeps few of them")
+  @Test("a task that outlives many waits retains only a few of them")
   func outlivesMany() async throws {
     try await TaskContext.run { context in
       let long = try await Self.parked(1, in: context)[0]
@@ -172,7 +172,7 @@ struct JoinWorkTests {
     }
   }
 
-  @Test("what was given is freed when its taker lets it go, and leaving half-way frees the rest")
+  @Test("a yielded value is freed when the consumer releases it, and leaving the loop early frees the remaining values")
   func freed() async throws {
     let there = Parcel.Counter()
     try await TaskContext.run { context in

@@ -66,7 +66,7 @@ private final class Shop: @unchecked Sendable {
 
 @Suite("The library", .timeLimit(.minutes(2)))
 struct LibraryTests {
-  @Test("a user's own Codable task type runs on a node, with a session of its own for each task")
+  @Test("a custom Codable task type runs on a node, with a separate session for each task")
   func order() async throws {
     try await withNode(loops: 2, types: shopping()) { node async throws in
       let shop = Shop()
@@ -82,7 +82,7 @@ struct LibraryTests {
     }
   }
 
-  @Test("its arguments are checked before it is registered, and their schema is shown")
+  @Test("a custom type's arguments are validated before the task is registered, and their schema is published")
   func arguments() async throws {
     try await withNode(types: shopping()) { node async throws in
       let answer = try await node.ask(
@@ -98,7 +98,7 @@ struct LibraryTests {
     }
   }
 
-  @Test("cancelling it runs its clean-up and ends its transfer")
+  @Test("cancelling a custom task runs its cleanup and aborts its request")
   func cleanUp() async throws {
     let notebook = Notebook()
     var types = TaskTypes()

@@ -19,7 +19,7 @@ extension NodeBench {
 
 @Suite("A node's metrics", .timeLimit(.minutes(2)))
 struct MetricsTests {
-  @Test("every family of the node is there before anything has happened, with its type")
+  @Test("a new node already exposes every metric family, with its type")
   func families() async throws {
     var types = TaskTypes.builtIn
     types.registerWorker("w", command: "cat", processes: 1)
@@ -62,7 +62,7 @@ struct MetricsTests {
     }
   }
 
-  @Test("tasks are counted by type and by how they end, with their attempts, durations and errors")
+  @Test("tasks are counted by type and outcome, with their attempts, durations and errors")
   func tasks() async throws {
     let gate = TaskGate()
     try await withNode(loops: 2, capacity: 2, types: gate.types) { node async throws in
@@ -104,7 +104,7 @@ struct MetricsTests {
     }
   }
 
-  @Test("no counter ever falls while tasks end in every way, are forgotten, and the node drains")
+  @Test("no counter decreases while tasks finish with every outcome, old tasks are evicted and the node drains")
   func counters() async throws {
     try await withNode(loops: 2, capacity: 50) { node async throws in
       let site = try Website(node.loop) { _, exchange in exchange.respond(status: 200) }
@@ -144,7 +144,7 @@ struct MetricsTests {
     }
   }
 
-  @Test("requests are counted by route and class of status, connections and sockets while they are open")
+  @Test("requests are counted by route and status class, and gauges track open connections and sockets")
   func requests() async throws {
     try await withNode { node async throws in
       let task = try await node.add(#"{"task":"echo"}"#)
@@ -169,7 +169,7 @@ struct MetricsTests {
     }
   }
 
-  @Test("what other loops' tasks fetch is counted within a second, and the engines' connections with it")
+  @Test("the metrics include the outgoing requests and connections of all event loops")
   func client() async throws {
     try await withNode(loops: 3) { node async throws in
       // Prompt responses would let the tasks share any number of connections.
@@ -197,7 +197,7 @@ struct MetricsTests {
     }
   }
 
-  @Test("HEAD has the length alone, and a task of a shard that cannot begin here is counted by its error")
+  @Test("HEAD returns the length without a body, and a shard task that the node cannot run is counted by error code")
   func others() async throws {
     try await withNode { node async throws in
       let head = try await node.client.fetch(HTTPClientRequest(node.url + "/metrics", method: "HEAD"))

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("What a node says of itself", .timeLimit(.minutes(2)))
+@Suite("A node's status endpoints", .timeLimit(.minutes(2)))
 struct NodeStateTests {
   @Test("task types are listed with their arguments' schemas")
   func taskTypes() async throws {
@@ -20,7 +20,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("a node whose loop stands still says at once that it is slow, to be gossiped")
+  @Test("a node whose event loop stalls immediately reports that it is slow, so that gossip can spread the state")
   func slowness() async throws {
     try await withNode { node async throws in
       let told = await withUnsafeContinuation { (continuation: UnsafeContinuation<Bool, Never>) in
@@ -35,7 +35,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("the status counts the tasks themselves and tells of loops and memory")
+  @Test("the status reports task counts, event loops and memory")
   func status() async throws {
     try await withNode(loops: 2, capacity: 1) { node async throws in
       for _ in 0..<2 { _ = try await node.add(#"{"task":"sleep","args":{"seconds":60}}"#) }
@@ -54,7 +54,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("finished tasks are counted by how they ended, and as a rate")
+  @Test("finished tasks are counted by outcome and as a rate")
   func rate() async throws {
     try await withNode { node async throws in
       _ = try await node.ask("POST", "/tasks?wait=9", #"[{"task":"echo"},{"task":"echo"},{"task":"fail"}]"#)
@@ -65,7 +65,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("a node that starts is alive but not ready")
+  @Test("a starting node is alive but not ready")
   func starting() async throws {
     try await withNode(serves: false) { node async throws in
       #expect(try await node.ask("/healthz").status == 200)
@@ -74,7 +74,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("a draining node is alive, not ready, takes nothing and finishes what it has")
+  @Test("a draining node is alive but not ready, rejects new tasks and finishes its current ones")
   func draining() async throws {
     try await withNode { node async throws in
       #expect(try await node.ask("/readyz").status == 200)
@@ -94,7 +94,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("a drain can be asked for")
+  @Test("POST /drain requests a drain")
   func drainRequest() async throws {
     try await withNode { node async throws in
       #expect(try await node.ask("POST", "/drain").status == 202)
@@ -102,7 +102,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("the cluster's view is asked with the name decoded")
+  @Test("the member name in a /nodes path is percent-decoded")
   func nodes() async throws {
     try await withNode { node async throws in
       #expect(try await node.ask("/nodes").json["nodes"] != nil)
@@ -110,7 +110,7 @@ struct NodeStateTests {
     }
   }
 
-  @Test("HEAD is answered as GET, without a body")
+  @Test("HEAD is handled like GET, without a body")
   func head() async throws {
     try await withNode { node async throws in
       for path in ["/tasks", "/status", "/healthz"] {

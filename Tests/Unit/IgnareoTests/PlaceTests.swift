@@ -42,7 +42,7 @@ struct PlaceTests {
     }
   }
 
-  @Test("the wait for a connection is none of its time")
+  @Test("time spent waiting for a connection does not count as part of the attempt")
   func connection() async throws {
     try await withFullSite(waiting: 1, capacity: 1000) { node, held, shard async throws in
       try await node.loop.sleep(for: .milliseconds(30))
@@ -55,7 +55,7 @@ struct PlaceTests {
     }
   }
 
-  @Test("what has not begun when a deadline is over goes back, though no coordinator says so", arguments: [0, 20])
+  @Test("the node itself hands back tasks that have not begun by the shard's deadline", arguments: [0, 20])
   func deadline(milliseconds: Int) async throws {
     try await withNode(capacity: 1000) { node async throws in
       let held = HeldAnswers()
@@ -69,7 +69,7 @@ struct PlaceTests {
     }
   }
 
-  @Test("what is cancelled with others does not take the connections that these leave")
+  @Test("tasks that are cancelled together do not start on the connections that the cancellation frees")
   func cancelledTogether() async throws {
     try await withFullSite(waiting: 40, capacity: 1000) { node, held, shard async throws in
       let host = held.exchanges[0].request.headers["Host"] ?? ""
@@ -82,7 +82,7 @@ struct PlaceTests {
     }
   }
 
-  @Test("after a Retry-After what waits with the same key is not sent, and others get the connection")
+  @Test("after a Retry-After, waiting tasks with the same key are delayed and other tasks get the connection")
   func retryAfter() async throws {
     try await withFullSite(waiting: 1, capacity: 1000) { node, held, _ async throws in
       let (refused, host) = (node.loop.now, held.exchanges[0].request.headers["Host"] ?? "")
@@ -94,7 +94,7 @@ struct PlaceTests {
     }
   }
 
-  @Test("a node that drains gives back at once what it has not begun, and finishes the rest")
+  @Test("a draining node immediately hands back tasks that have not begun, and finishes the others")
   func drain() async throws {
     try await withNode(capacity: Self.connections + 2) { node async throws in
       let held = HeldAnswers()
@@ -116,7 +116,7 @@ struct PlaceTests {
     }
   }
 
-  @Test("what a coordinator has a place for elsewhere is given back, unless it has begun")
+  @Test("a node hands back the tasks that a coordinator recalls, unless they have begun")
   func handBack() async throws {
     try await withFullSite(waiting: 4, capacity: Self.connections + 2) { node, held, shard async throws in
       // Of the three recalled tasks, one is running, one waits for a connection, and one waits for a slot in the pool.
@@ -135,7 +135,7 @@ struct PlaceTests {
     }
   }
 
-  @Test("a coordinator that understands it is told which tasks wait for a connection, and when none does any more")
+  @Test("a node reports which tasks wait for a connection, if the coordinator's message version supports that")
   func held() async throws {
     try await withNode(capacity: 1000) { node async throws in
       let held = HeldAnswers()

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("The pool", .timeLimit(.minutes(2)))
 struct PoolTests {
-  @Test("a task runs and its result is kept")
+  @Test("a task runs and its result is retained")
   func runs() async throws {
     try await withPool { pool in
       let record = try pool.add(#"{"task":"echo","args":{"a":[1,2]}}"#)
@@ -18,7 +18,7 @@ struct PoolTests {
     }
   }
 
-  @Test("as many run as there are places, as many again wait, and more are refused")
+  @Test("the pool runs tasks up to its capacity, queues the same number, and rejects any more")
   func capacity() async throws {
     try await withPool(capacity: 3) { pool in
       let records = try (0..<6).map { _ in try pool.add(#"{"task":"sleep","args":{"seconds":60}}"#) }
@@ -33,7 +33,7 @@ struct PoolTests {
     }
   }
 
-  @Test("tasks are spread over the loops, each on the one with the fewest")
+  @Test("each task is assigned to the event loop with the fewest tasks")
   func spread() async throws {
     var types = TaskTypes()
     let notebook = Notebook()
@@ -61,7 +61,7 @@ struct PoolTests {
     }
   }
 
-  @Test("a task that fails is tried again until it succeeds or its attempts are made")
+  @Test("a failing task is retried until it succeeds or runs out of attempts")
   func attempts() async throws {
     try await withPool { pool in
       let record = try pool.add(#"{"task":"fail","args":{"times":2},"attempts":3}"#)
@@ -73,7 +73,7 @@ struct PoolTests {
     }
   }
 
-  @Test("what may have taken effect is tried again only if it is repeatable")
+  @Test("a task that may have had a side effect is retried only if it is repeatable")
   func repeatable() async throws {
     try await withPool { pool in
       let once = try pool.add(
@@ -98,7 +98,7 @@ struct PoolTests {
     }
   }
 
-  @Test("a task that ignores its cancellation gives its place back only when it ends")
+  @Test("a task that ignores cancellation releases its slot only when it finishes")
   func ignoresCancellation() async throws {
     var types = TaskTypes()
     let gate = Gate()
@@ -120,7 +120,7 @@ struct PoolTests {
     }
   }
 
-  @Test("a draining pool takes nothing new and is idle when all has ended")
+  @Test("a draining pool rejects new tasks and becomes idle when all tasks have finished")
   func drain() async throws {
     try await withPool { pool in
       let record = try pool.add(#"{"task":"sleep","args":{"seconds":0.02}}"#)
@@ -132,7 +132,7 @@ struct PoolTests {
     }
   }
 
-  @Test("a drain is over when the last task that waits is cancelled")
+  @Test("a drain completes when the last waiting task is cancelled")
   func cancelWhileDraining() async throws {
     try await withPool { pool in
       let record = try pool.add(#"{"task":"fail","attempts":1000}"#)
@@ -145,7 +145,7 @@ struct PoolTests {
     }
   }
 
-  @Test("a task that is cancelled before its loop came to it never begins")
+  @Test("a task that is cancelled before its event loop picks it up never begins")
   func cancelBeforeBegin() async throws {
     try await withPool(capacity: 1_000) { pool in
       let draft = try CheckedTask(try JSONValue.parse(#"{"task":"sleep","args":{"seconds":60}}"#), types: pool.types)
@@ -159,7 +159,7 @@ struct PoolTests {
     }
   }
 
-  @Test("an attempt's duration is that of its body: the wait for a busy loop counts as queued")
+  @Test("an attempt's duration covers only its body, and waiting for a busy loop counts as queue time")
   func duration() async throws {
     try await withPool(capacity: 2_000) { pool in
       let draft = try CheckedTask(try JSONValue.parse(#"{"task":"echo","args":1}"#), types: pool.types)
@@ -173,7 +173,7 @@ struct PoolTests {
     }
   }
 
-  @Test("a loop that has much to start serves others in between")
+  @Test("an event loop with many tasks to start runs other work in between")
   func slices() async throws {
     var types = TaskTypes()
     nonisolated(unsafe) var begun = 0
@@ -194,7 +194,7 @@ struct PoolTests {
     }
   }
 
-  @Test("a value that is too large for a line fails its task, and a failure's text is cut")
+  @Test("a value that is too large for a result line fails its task, and a long error message is truncated")
   func largeResults() async throws {
     var types = TaskTypes()
     let large = JSONValue(trusted: [UInt8](repeating: UInt8(ascii: "1"), count: Limits.valueBytes + 1)[...])
@@ -214,7 +214,7 @@ struct PoolTests {
     }
   }
 
-  @Test("the newest finished tasks are kept")
+  @Test("only the most recently finished tasks are retained")
   func forgets() async throws {
     try await withPool(capacity: 60_000) { pool in
       let first = try pool.add(#"{"task":"echo"}"#)

@@ -20,10 +20,10 @@ private func body(_ request: HTTPClientRequest) -> String {
   return String(decoding: bytes, as: UTF8.self)
 }
 
-@Suite("What the arguments of http make of a request")
+@Suite("Building a request from the arguments of an http task")
 struct RequestArgumentTests {
   @Test(
-    "a query is added to the URL's own, its names and values encoded whole",
+    "query parameters are appended to the URL's query, with names and values fully percent-encoded",
     arguments: [
       (#"http://h/p","query":{"q":"R&B #1 50%+é"}"#, "http://h/p?q=R%26B%20%231%2050%25%2B%C3%A9"),
       (#"http://h/p?a=1","query":{"a":2,"b":[true,"x"]}"#, "http://h/p?a=1&a=2&b=true&b=x"),
@@ -34,16 +34,16 @@ struct RequestArgumentTests {
     #expect(try arguments(#"{"url":"\#(fields)}"#).request.url == url)
   }
 
-  @Test("null sends no header field, and a part of an answer is asked for as it is")
+  @Test("a null header is not sent, and a Range request does not accept compression")
   func fields() throws {
     let request = try arguments(#"{"url":"http://h","headers":{"X-A":null,"Range":"bytes=0-9"}}"#).request
     #expect(request.headers.all.map(\.name) == ["Range"] && !request.headers.acceptCompression)
   }
 
-  @Test("an address that lacks its host leads to no other one")
+  @Test("a URL with an empty host is rejected")
   func emptyHost() { #expect(throws: ArgumentError.self) { try arguments(#"{"url":"http:///orders/7"}"#) } }
 
-  @Test("who asks is a header field, or left to the client where the server asks first")
+  @Test("basic and bearer auth set the Authorization header, and digest auth is left to the HTTP client")
   func authorization() throws {
     let basic = try arguments(#"{"url":"http://h","auth":{"basic":["añn","p:w"]}}"#).request
     #expect(basic.headers["Authorization"] == "Basic \(Base64.encode(Array("añn:p:w".utf8)))")
@@ -56,7 +56,7 @@ struct RequestArgumentTests {
   }
 
   @Test(
-    "no message shows what an argument keeps secret",
+    "no error message reveals a secret argument",
     arguments: [
       #""auth":{"bearer":"s3cret\n"}"#, #""auth":{"basic":["s3cret"]}"#, #""auth":{"basic":["s3:cret","s3cret"]}"#,
       #""auth":{"digest":"s3cret"}"#, #""client_cert":"s3cret""#, #""ca":"-----BEGIN CERTIFICATE-----\ns3cret""#,
@@ -67,7 +67,7 @@ struct RequestArgumentTests {
     #expect(failure?.message.contains("cret") == false)
   }
 
-  @Test("files go with a form as a browser sends them")
+  @Test("files and form fields are encoded as multipart/form-data, as a browser would send them")
   func multipart() throws {
     let request = try arguments(
       #"""
@@ -89,7 +89,7 @@ struct RequestArgumentTests {
     #expect(body(request) == parts + "--\(boundary)--\r\n")
   }
 
-  @Test("a multipart media type that was set by hand gets its boundary, or gives it")
+  @Test("an explicit multipart content type keeps its boundary, or gets one if it has none")
   func boundary() throws {
     func request(_ type: String) throws -> HTTPClientRequest {
       try arguments(#"{"url":"http://h","headers":{"Content-Type":"\#(type)"},"files":[{"name":"f","text":"x"}]}"#)
@@ -103,7 +103,7 @@ struct RequestArgumentTests {
     #expect(failure?.pointer == "/headers")
   }
 
-  @Test("a body of bytes is taken as people have its Base64")
+  @Test("body_base64 accepts line breaks, the URL-safe alphabet and missing padding")
   func base64() throws {
     for text in ["aGk/Pj4=", "aGk/\\nPj4=\\r\\n", "aGk_Pj4", "aGk/Pj4"] {
       #expect(body(try arguments(#"{"url":"http://h","body_base64":"\#(text)"}"#).request) == "hi?>>")
@@ -111,7 +111,7 @@ struct RequestArgumentTests {
   }
 
   @Test(
-    "an answer is unpacked unless the request asks for none that is packed",
+    "a response is decompressed unless Accept-Encoding rules out compression",
     arguments: [
       (nil, true), ("gzip, deflate, br, zstd", true), ("br;q=1.0, gzip;q=0.8, *;q=0.1", true), ("br", true),
       ("*", true),
@@ -123,7 +123,7 @@ struct RequestArgumentTests {
     #expect(try arguments(#"{"url":"http://h"\#(headers)}"#).request.headers.acceptCompression == isUnpacked)
   }
 
-  @Test("a version is the client's choice, or the one that is asked for")
+  @Test("the HTTP version is chosen automatically unless http_version is set")
   func versions() throws {
     for (version, policy) in [
       ("null", HTTPClientRequest.VersionPolicy.automatic), (#""1.1""#, .http1), (#""2""#, .http2),
@@ -132,7 +132,7 @@ struct RequestArgumentTests {
     }
   }
 
-  @Test("a body is kept, counted or dropped as it is wanted")
+  @Test("a response body is kept, counted or dropped, depending on want")
   func bodyUse() throws {
     for (want, use) in [
       (#"["status"]"#, HTTPClientRequest.BodyUse.dropped), (#"["headers","timing"]"#, .dropped),

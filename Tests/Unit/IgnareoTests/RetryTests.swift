@@ -4,8 +4,8 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("The pauses between tries") struct BackoffTests {
-  @Test("without jitter they grow by the factor up to the longest, and stay there for a thousand tries")
+@Suite("Backoff between tries") struct BackoffTests {
+  @Test("without jitter, delays grow by the factor up to the maximum and stay there for a thousand tries")
   func growth() {
     let retry = Retry(tries: 1000, delay: .milliseconds(200), maxDelay: .seconds(30), factor: 3, jitter: .none)
     var generator = SplitMix64(seed: 1)
@@ -14,7 +14,7 @@ import Testing
     #expect(pauses.dropFirst(5).allSatisfy { $0 == .seconds(30) })
   }
 
-  @Test("jitter shortens them to anything between its bounds, and comes near both", arguments: Retry.Jitter.allCases)
+  @Test("jittered delays stay within their bounds and come close to both", arguments: Retry.Jitter.allCases)
   func jitter(_ jitter: Retry.Jitter) {
     let retry = Retry(tries: 10, delay: .seconds(1), maxDelay: .seconds(60), jitter: jitter)
     var generator = SplitMix64(seed: 7)
@@ -30,7 +30,7 @@ import Testing
     }
   }
 
-  @Test("the same generator gives the same pauses")
+  @Test("the same seed gives the same delays")
   func repeated() {
     let retry = Retry(tries: 20)
     func pauses() -> [Duration] {
@@ -41,7 +41,7 @@ import Testing
   }
 
   @Test(
-    "no number that cannot be meant makes one that cannot be",
+    "nonsensical settings never produce a delay that is negative or above the maximum",
     arguments: [0, 0.5, -1, 1, 2, 1e300, .infinity, -.infinity, .nan] as [Double])
   func extremes(_ factor: Double) {
     let delays: [Duration] = [
@@ -62,11 +62,11 @@ import Testing
 
 private struct SoldOut: Error, Equatable {}
 
-@Suite("Trying again", .timeLimit(.minutes(2)))
+@Suite("Retries", .timeLimit(.minutes(2)))
 struct RetryTests {
   private static let quick = Retry(tries: 4, delay: .milliseconds(1))
 
-  @Test("what may end better is tried again with the next number, until it succeeds")
+  @Test("a retryable failure is retried with the next try number until the operation succeeds")
   func succeeds() async throws {
     try await TaskContext.run { context in
       var numbers: [Int] = []
@@ -80,7 +80,7 @@ struct RetryTests {
     }
   }
 
-  @Test("the last failure is told with the number of tries; one try alone says nothing of tries")
+  @Test("the last failure reports the number of tries, unless there was only one")
   func exhausted() async throws {
     try await TaskContext.run { context in
       var tries = 0
@@ -101,7 +101,7 @@ struct RetryTests {
   }
 
   @Test(
-    "what would fail in the same way, is nobody's to judge, or is a cancellation, is not tried again",
+    "a non-retryable failure, a custom error or a cancellation is not retried",
     arguments: [
       TaskFailure(.assertion, "sold out"), TaskFailure(.timeout, "for good", isRetryable: false), SoldOut(),
       CancellationError(),
@@ -119,7 +119,7 @@ struct RetryTests {
     }
   }
 
-  @Test("which errors are worth another try is the caller's to say, but for cancellation")
+  @Test("the caller's predicate decides which errors are retried, but a cancellation is never retried")
   func predicate() async throws {
     try await TaskContext.run { context in
       for (error, expected) in [(SoldOut(), 3), (TaskFailure(.dns, "x"), 1), (CancellationError(), 1)]
@@ -136,7 +136,7 @@ struct RetryTests {
     }
   }
 
-  @Test("what is not repeatable is tried again only when it surely had no effect")
+  @Test("a non-repeatable operation is retried only if it certainly had no side effect")
   func effect() async throws {
     try await TaskContext.run { context in
       let once = Retry(tries: 3, delay: .zero, repeatable: false) { _ in true }
@@ -153,7 +153,7 @@ struct RetryTests {
     }
   }
 
-  @Test("a pause that would outlast the time left is not begun, and the failure says so")
+  @Test("a backoff that would exceed the time limit is not started, and the error says so")
   func deadline() async throws {
     try await TaskContext.run { context in
       var failures: [TaskFailure] = []
@@ -176,7 +176,7 @@ struct RetryTests {
     }
   }
 
-  @Test("whoever is cancelled in a pause tries nothing more")
+  @Test("a task that is cancelled during a backoff makes no more tries")
   func cancelled() async throws {
     let tries = Lock(0)
     try await TaskContext.run { context in

@@ -37,7 +37,7 @@ private func configuration() -> NodeConfiguration {
 
 @Suite("A node's process", .timeLimit(.minutes(2)))
 struct RoleTests {
-  @Test("a node starts, says who it is, and ends well once it has drained")
+  @Test("a node starts, reports its name and address, and exits with status 0 after draining")
   func startAndDrain() async throws {
     let seen = Lock<[String]>([])
     let status = try await runRole { [configuration = configuration()] in
@@ -53,7 +53,7 @@ struct RoleTests {
     #expect(seen.withLock { $0.last?.hasPrefix("127.0.0.1:") } == true)
   }
 
-  @Test("a whole node answers what it sees of its cluster as it is described, and ends when it is asked to drain")
+  @Test("a full node's cluster endpoints match the OpenAPI description, and the node exits when asked to drain")
   func described() async throws {
     let loop = try EventLoop.start(name: "role-client")
     defer { loop.stop() }
@@ -92,7 +92,7 @@ struct RoleTests {
     #expect(try await status == 0)
   }
 
-  @Test("a port that is taken ends the node with status 1")
+  @Test("a node exits with status 1 if its port is in use")
   func portTaken() async throws {
     let loop = try EventLoop.start(name: "port-holder")
     defer { loop.stop() }
@@ -105,7 +105,7 @@ struct RoleTests {
   }
 
   @Test(
-    "flags that cannot be meant are named",
+    "the error for an invalid flag names the flag",
     arguments: [
       (["--loops", "0"], "--loops"), (["--capacity", "x"], "--capacity"), (["--tag", "odd"], "--tag"),
       (["--worker", "a="], "--worker"), (["--tag", "k=" + String(repeating: "v", count: 600)], "--tag"),
@@ -120,7 +120,7 @@ struct RoleTests {
     }
   }
 
-  @Test("flags are read, and the capacity follows the loops")
+  @Test("flags are parsed, and the default capacity scales with the number of loops")
   func goodFlags() throws {
     let configuration = try NodeConfiguration.parse([
       "--loops", "3", "--memory", "1GiB", "--tag", "zone=a", "--tag", "disk=ssd",
@@ -131,7 +131,7 @@ struct RoleTests {
     #expect(try NodeConfiguration.parse(["--capacity", "7"]).capacity == 7)
   }
 
-  @Test("what is left when a node closes is cancelled, its clean-up runs, and who waits is told")
+  @Test("closing a node cancels its remaining tasks, runs their cleanup and notifies waiting clients")
   func closing() async throws {
     let notebook = Notebook()
     var types = TaskTypes()

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("A node inside a program of a user's own", .serialized) struct RoleThreadTests {
+@Suite("A node embedded in a user's program", .serialized) struct RoleThreadTests {
   private static func handler(of number: Int32) -> UInt {
     var action = sigaction()
     sigaction(number, nil, &action)
@@ -11,7 +11,7 @@ import Testing
   }
 
   @Test(
-    "while it runs, its thread gets the program's signals; then they do again what they did before",
+    "a node handles the program's signals while it runs, and restores the previous handlers afterward",
     arguments: [false, true])
   func signals(ignoresInterrupt: Bool) async {
     var inherited = sigaction()

@@ -58,7 +58,7 @@ struct SessionTests {
     }
   }
 
-  @Test("no key and no secret follows a redirect to another origin")
+  @Test("API keys and secrets are not forwarded on a cross-origin redirect")
   func credentialScope() async throws {
     try await withSite(mirror) { context, other async throws in
       let location = other.url("/")
@@ -98,7 +98,7 @@ struct SessionTests {
     }
   }
 
-  @Test("the session's headers are sent with every request, and a request's own take their place")
+  @Test("the session's headers are sent with every request, and a request's headers override them")
   func headers() async throws {
     try await withSite(mirror) { context, site async throws in
       let session = context.session(Session.Options(baseURL: site.url(), headers: ["X-A": "1", "User-Agent": "me"]))
@@ -111,7 +111,7 @@ struct SessionTests {
   }
 
   @Test(
-    "a header field that HTTP cannot carry, or that is the client's own, is refused before anything is sent",
+    "a header that is invalid or reserved for the HTTP client is rejected before anything is sent",
     arguments: [("X-A", "1\r\nX-B: 2"), ("X A", "1"), ("", "1"), ("X-A\r\nX-B", "1"), ("Content-Length", "7")])
   func badHeader(_ name: String, _ value: String) async throws {
     try await withSite(mirror) { context, site async throws in
@@ -126,7 +126,7 @@ struct SessionTests {
     }
   }
 
-  @Test("redirects are followed or not, as the session or the request says")
+  @Test("the session's options control whether redirects are followed, and a request can override them")
   func redirects() async throws {
     let redirecting: @Sendable (Website, HTTPExchange) -> Void = { site, exchange in
       let number = Int(exchange.request.target.dropFirst()) ?? 0
@@ -148,7 +148,7 @@ struct SessionTests {
     }
   }
 
-  @Test("the session's limits on time and size hold, and a request's own time takes the place of the first")
+  @Test("the session's timeout and body size limit are enforced, and a request can override the timeout")
   func limits() async throws {
     let slow: @Sendable (Website, HTTPExchange) -> Void = { site, exchange in
       if exchange.request.target == "/large" { exchange.respond(status: 200, body: Array(repeating: 0x78, count: 101)) }
@@ -168,7 +168,7 @@ struct SessionTests {
     }
   }
 
-  @Test("a proxy is asked instead of the host; what the options say of TLS and dialling reaches the client")
+  @Test("requests go through the session's proxy, and its TLS and connect options are passed to the client")
   func wayOut() async throws {
     try await withSite(mirror) { context, site async throws in
       let session = context.session()
@@ -187,7 +187,7 @@ struct SessionTests {
     #expect(!request.verifiesTLS && request.connectTimeout == .seconds(3))
   }
 
-  @Test("a status from 400 on is refused where an answer is checked, and may be retried if the server is only busy")
+  @Test("checked() throws for a status of 400 or above, and the error is retryable if the status is transient")
   func checked() async throws {
     let teller: @Sendable (Website, HTTPExchange) -> Void = { _, exchange in
       let status = Int(exchange.request.target.dropFirst().prefix { $0 != "?" }) ?? 0

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("Shards that are taken up again", .timeLimit(.minutes(2)))
+@Suite("Reattaching to shards", .timeLimit(.minutes(2)))
 struct ShardReattachTests {
   private let gate = TaskGate()
 
@@ -26,7 +26,7 @@ struct ShardReattachTests {
     throw TaskFailure(.assertion, "shard \(id) is not detached")
   }
 
-  @Test("a shard whose exchange broke goes on, and gives what the coordinator lacks, however often that breaks")
+  @Test("a shard keeps running after each disconnect, and a reattached coordinator gets the results that it missed")
   func again() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
       let echo = #"{"index":0,"task":"echo"}"#
@@ -52,7 +52,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("results of a time when nobody read are there, one by one behind any of them")
+  @Test("results produced while a shard is detached can be read starting after any line")
   func behindAny() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
       let shard = Shard(node, gated(0..<5))
@@ -73,7 +73,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("whoever comes later takes the shard over from the one who reads it")
+  @Test("a new reader takes a shard over from its current reader")
   func takenOver() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
       let first = Shard(node, gated(0..<2))
@@ -88,7 +88,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("the list says of each shard whose it is, which tasks it has, and how far it is")
+  @Test("the shard list shows each shard's owner, tasks and progress")
   func list() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
       let mine = Shard(node, [#"{"index":9,"task":"echo"}"#] + gated(3..<5))
@@ -104,7 +104,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("a coordinator that was replaced takes nothing up, and one that takes something up is the newest")
+  @Test("a coordinator with a stale epoch cannot reattach, and reattaching with a newer epoch fences the older one")
   func epochs() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
       let shard = Shard(node, gated(0..<1), query: "&coordinator=c&epoch=5")
@@ -123,7 +123,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("what no coordinator would ask is refused, and changes nothing")
+  @Test("invalid shard requests are rejected and change nothing")
   func refused() async throws {
     try await withNode(types: gate.types) { [gate] node async throws in
       let shard = Shard(node, [#"{"index":0,"task":"echo"}"#] + gated(1..<2))
@@ -149,7 +149,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("who asks for a shard that never came learns since when the node would know it, and it does not come any more")
+  @Test("a request for an unknown shard gets 404 with Ignareo-Knows-Ms, and that shard is rejected if it arrives later")
   func neverCame() async throws {
     try await withNode { node async throws in
       let id = WallClock.newIdentifier().text
@@ -164,7 +164,7 @@ struct ShardReattachTests {
   }
 
   @Test(
-    "a node that forgot a shard by itself knows none of those before; one that its coordinator let go does not count")
+    "evicting a shard resets Ignareo-Knows-Ms, but a deletion by the shard's coordinator does not")
   func knowledge() async throws {
     // Each case uses its own node, because a node with a short retention would evict the shard before the coordinator
     // deletes it.
@@ -187,7 +187,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("a node proves that it never took a shard, but not for one that it dropped after an acknowledgement")
+  @Test("a node proves that it never accepted a shard, but not for a shard that it dropped after an acknowledgment")
   func proof() async throws {
     try await withNode { node async throws in
       func proof(_ id: String) async throws -> String? {
@@ -209,7 +209,7 @@ struct ShardReattachTests {
     }
   }
 
-  @Test("a shard that names a history is taken only by the process that has it")
+  @Test("a shard that names a history ID is accepted only by the node process with that ID")
   func otherProcess() async throws {
     try await withNode { node async throws in
       let missing = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
@@ -229,9 +229,9 @@ struct ShardReattachTests {
   }
 }
 
-@Suite("Shards that did not come")
+@Suite("Shards that never arrived")
 struct DeniedShardTests {
-  @Test("of too many the oldest is forgotten")
+  @Test("the oldest denied shard ID is evicted when the limit is exceeded")
   func bound() {
     let shelf = ShardShelf(ShardShelf.Bounds())
     let ids = (0...Limits.deniedShards).map { _ in WallClock.newIdentifier() }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Ignareo
 
-@Suite("What a node keeps of shards", .timeLimit(.minutes(2)))
+@Suite("Retention of shards on a node", .timeLimit(.minutes(2)))
 struct ShardRetentionTests {
   /// A result large enough to fill one chunk of a shard's retained lines by itself.
   private static let value = AnyJSON(.string(String(repeating: "x", count: Limits.shardPieceBytes)))
@@ -32,7 +32,7 @@ struct ShardRetentionTests {
     try await node.ask("GET", "/shards").json["shards"]?.elements?.compactMap { $0["id"]?.string } ?? []
   }
 
-  @Test("a shard whose results are durable is forgotten with its coordinator's next one, and so is what it held")
+  @Test("a shard and its results are freed when the coordinator's next shard lists it as done")
   func done() async throws {
     try await withNode { node async throws in
       let shards = [try await ended(node), try await ended(node), try await ended(node)]
@@ -58,7 +58,7 @@ struct ShardRetentionTests {
   }
 
   @Test(
-    "a shard that runs is not forgotten, whatever its coordinator says; and one that has ended not by a cancellation")
+    "listing a running shard as done does not remove it, and cancelling a finished shard's tasks does not either")
   func notDone() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -76,7 +76,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("a receipt from the shard's own coordinator frees its lines")
+  @Test("an acknowledgment from the shard's own coordinator frees the retained lines")
   func receipt() async throws {
     try await withNode(types: Self.largeTypes) { node async throws in
       let shard = try await ended(node, [#"{"index":9,"task":"missing"}"#] + large(4))
@@ -96,7 +96,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("the window opens with a receipt, when one is overdue, and when its shard is gone")
+  @Test("a full result window reopens on an acknowledgment, on an acknowledgment timeout, or when its shard is freed")
   func window() {
     let window = ResultWindow(limit: 100)
     var share: ResultWindow.Share? = ResultWindow.Share(of: window)
@@ -113,7 +113,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("an id that is held is not taken a second time")
+  @Test("a shard is rejected if the node already has one with the same ID")
   func twice() async throws {
     try await withNode { node async throws in
       let shard = try await ended(node)
@@ -122,7 +122,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("what its coordinator never asks for again is forgotten after a while")
+  @Test("a finished shard that its coordinator never requests again expires")
   func old() async throws {
     try await withNode(shards: ShardShelf.Bounds(keptFor: .milliseconds(20))) { node async throws in
       let shard = try await ended(node)
@@ -131,7 +131,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("of too much the shards go first that ended first, but never the newest")
+  @Test("over the size limit, the shards that finished first are evicted first, but never the newest")
   func tooMuch() async throws {
     try await withNode(types: Self.largeTypes, shards: ShardShelf.Bounds(bytes: 5 << 16)) { node async throws in
       let old = try await ended(node, large(2))
@@ -171,7 +171,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("while nobody reads, a shard with much to tell begins nothing more, and goes on when it is taken up")
+  @Test("a detached shard with a large backlog of results starts no more tasks until a coordinator reattaches")
   func backlog() async throws {
     let gate = TaskGate()
     var types = gate.types
@@ -198,7 +198,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("a drain waits for a coordinator whose exchange broke, and lets it take up what it lacks")
+  @Test("a drain waits for a disconnected coordinator to reattach and read the results that it missed")
   func drain() async throws {
     let gate = TaskGate()
     try await withNode(types: gate.types) { node async throws in
@@ -225,7 +225,7 @@ struct ShardRetentionTests {
     }
   }
 
-  @Test("a drain does not wait any longer than a shard's coordinator has to come back")
+  @Test("a drain waits for a disconnected coordinator no longer than the grace period")
   func drainAlone() async throws {
     let (gate, bounds) = (TaskGate(), ShardShelf.Bounds(grace: .milliseconds(20)))
     try await withNode(types: gate.types, shards: bounds) { node async throws in
@@ -238,7 +238,7 @@ struct ShardRetentionTests {
   }
 }
 
-@Suite("Lines that are kept")
+@Suite("Retained result lines")
 struct KeptLinesTests {
   private func lines(_ numbers: ClosedRange<Int>) -> ArraySlice<UInt8> {
     ArraySlice(numbers.map { "\($0)\n" }.joined().utf8)
@@ -254,7 +254,7 @@ struct KeptLinesTests {
     return text
   }
 
-  @Test("the lines behind any of them are found, in whatever pieces they came, until they are let go")
+  @Test("the lines after any given line can be read until they are released, however they were chunked")
   func behind() {
     var kept = KeptLines()
     #expect(kept.next(after: 0) == nil && kept.forgotten == 0)
