@@ -3,7 +3,7 @@ import JSON
 import Pattern
 import Testing
 
-/// The present of a `ModelCrawl` is 2026. A month is its number since the year 0.
+/// A `ModelCrawl` runs in the year 2026. These tests represent a month as the number of months since the year 0.
 struct CalendarTests {
   private var crawl = ModelCrawl()
 
@@ -25,7 +25,7 @@ struct CalendarTests {
     crawl.revision = revision
     try crawl.run(from: path(2026 * 12)) { .links([-1, 1].map { [month = months[$0] ?? 0] in path(month + $0) }) }
     #expect(crawl.paths.count == (2031 - 1989) * 12 && crawl.skipped == [.calendar: 2])
-    // A released node refuses a longer step.
+    // Nodes from earlier releases reject a longer `CrawlStep` list, so the first revision must stay within 8 elements.
     #expect(revision == .second || crawl.tasks.allSatisfy { $0["args"]?["crawl"]?.elements?.count ?? 9 <= 8 })
   }
 

@@ -17,7 +17,8 @@ import Testing
     (#"{"id":"\#(origin + path)","status":"error","error":\#(error)}"#, "{}")
   }
 
-  /// The verdict of each link, or `fine`. It must not depend on the order of the results.
+  /// Returns each link's verdict, or `fine` if the link has no finding. Also checks that the verdicts do not depend on
+  /// the order of the results.
   private func verdicts(of links: [String], after results: [(String, String)], isComplete: Bool = true) throws
     -> [String]
   {

@@ -26,7 +26,7 @@ import Testing
   ])
   func otherCookies(path: String, cookie: String) throws { #expect(try !isChoice(path, cookie)) }
 
-  /// The filter of a page that has set `store=ca` and `lang=fr`.
+  /// Returns the link filter for a page that has set the locale cookies ("choices") `store=ca` and `lang=fr`.
   private func filter() throws -> LinkFilter {
     let crawl = ModelCrawl()
     let plan = CrawlPlan(
@@ -38,6 +38,7 @@ import Testing
     return filter
   }
 
+  /// Returns the children's distinct `meta.choice` values ("marks"), which hold the locale cookies that they inherit.
   private func marks(of children: CrawlChildren) -> Set<String?> {
     Set(children.tasks.map { $0.json["meta"]?["choice"]?.string })
   }

@@ -4,13 +4,15 @@ import JSON
 import Messages
 import Testing
 
-/// A crawl of a site that is a function, with a batch's handling of `once`, and nothing else of it.
+/// Simulates a crawl in memory. The site is a function from a path to a response. The only batch behavior that is
+/// modeled is deduplication: the batch accepts one task for each `once` key (a hash of the normalized URL).
 struct ModelCrawl {
   enum Response {
     case links([String])
     case html(String)
     case redirect(String)
-    /// A page of a crawl with `follow`, which selects only the link to the next one.
+    /// A page in a crawl whose `follow` argument selects only the link to the next page. `others` are the page's
+    /// remaining links, and `itemsHash` is a hash of the items extracted from the page.
     case listing(next: String?, others: [String] = [], itemsHash: UInt64?)
   }
 
@@ -18,9 +20,10 @@ struct ModelCrawl {
   var options = CrawlOptions()
   var sites = [CrawlSite(origin: origin, isStart: true)]
   var revision = CrawlRevision.second
+  /// The batch's rate limit, in requests per second.
   var rate: Double?
   var masks: [SecretMask] = []
-  /// The changes of each task, in order.
+  /// The JSON of each added task, in order. It holds only the fields that differ from the parent task.
   private(set) var tasks: [JSONValue] = []
   private(set) var skipped: [SkipReason: Int] = [:]
   private(set) var warnings: [String] = []
@@ -37,7 +40,8 @@ struct ModelCrawl {
     var (added, merges) = ([JSONValue](), [String]())
     // The keys of the tasks that a node has received.
     var received = Set<OnceKey>()
-    /// Every modelled crawl also checks that leaving out received links changes nothing that the batch takes or counts.
+    /// Follows a page's links. Also checks that omitting links whose tasks a node has already received does not change
+    /// which tasks the batch accepts or which skipped URLs it counts.
     func follow(_ html: String, _ filter: inout LinkFilter) {
       var complete = filter
       complete.follow(PageLinks(Array(html.utf8)), isNofollow: false) { _ in false }

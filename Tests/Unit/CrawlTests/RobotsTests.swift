@@ -6,7 +6,7 @@ struct RobotsTests {
     RobotsFile(Array(text.utf8), agents: agents, isTruncated: isTruncated)
   }
 
-  /// The paths that are allowed. The rules take the way through their text, as they do to reach a node.
+  /// Returns the allowed paths. The rules are first serialized and parsed again, as they are when sent to a node.
   private func allowed(_ file: RobotsFile, _ paths: String) -> String {
     let rules = RobotsRules(text: file.rules.text)
     return paths.split(separator: " ").filter { path in

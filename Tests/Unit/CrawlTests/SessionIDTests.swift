@@ -21,7 +21,8 @@ struct SessionIDTests {
   ])
   func aRandomValueNamesTheVisit(parameter: String) { #expect(isDropped(parameter)) }
 
-  /// A site that makes up an id for each response is endless if even a few of them pass for content.
+  /// If a site generates a new session ID for each response, mistaking even a few of them for page IDs makes the crawl
+  /// endless.
   @Test(arguments: [
     ("0123456789abcdef", 32), ("0123456789abcdefghijklmnopqrstuv", 26),
     ("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_", 32),

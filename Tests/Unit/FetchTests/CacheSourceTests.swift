@@ -6,7 +6,9 @@ import Testing
 @Suite struct CacheSourceTests {
   private static let monday = "Mon, 01 Jun 2026 10:00:00 GMT"
 
-  /// - Parameter body: nil if it was not downloaded.
+  /// - Parameters:
+  ///   - body: nil if the body was not downloaded.
+  ///   - sources: IDs of the requesters that received this version. The server may send each of them a different body.
   private func version(_ body: String?, job: Int64, by sources: String..., tag: String? = nil) -> CacheEntry.Version {
     var headers: HTTPHeaders = ["Last-Modified": Self.monday]
     if let tag { headers.add("ETag", tag) }
@@ -22,7 +24,8 @@ import Testing
     return String(decoding: version.body, as: UTF8.self) + (isDoubtful ? "?" : "")
   }
 
-  /// All pages have one date. The model knows only which body the server has for each source.
+  /// All versions have the same `Last-Modified` date. The reference model records only which body the server sends to
+  /// each source.
   @Test(arguments: 1...30) func noSourceIsListedWithAnotherOnesBody(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     let bodies = ["ann": "a", "bob": "b", "cy": "a"]

@@ -45,7 +45,7 @@ import Testing
     }
   }
 
-  /// The model remembers only what the last job saw at its end.
+  /// The reference model remembers only the page's state at the end of the previous job.
   @Test(arguments: 1...20) func everyAttemptOfAJobIsComparedWithTheEndOfTheLastOne(seed: UInt64) {
     var random = SplitMix64(seed: seed)
     var entry = CacheEntry(current: version("a", job: 0))

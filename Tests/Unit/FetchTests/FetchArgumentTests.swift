@@ -10,7 +10,8 @@ import Testing
     return try String(contentsOf: root.appending(path: path), encoding: .utf8)
   }
 
-  /// The compiler and the schema switch over the cases, and Swift holds them to all of those.
+  /// The fetch compiler and the schema switch exhaustively over `FetchArgument`, so Swift already checks that they
+  /// handle every case. Only the table needs a test.
   @Test func theTableHasOneRowForEachArgumentOfTheCompiler() throws {
     try #require(FetchArgument.table.map(\.argument) == FetchArgument.allCases)
     let arguments = JSONValue.object { for name in FetchArgument.names { $0.member(name, true) } }

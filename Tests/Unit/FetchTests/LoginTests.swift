@@ -50,7 +50,8 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
 }
 
 @Suite struct LoginTrailTests {
-  /// - Parameter steps: `METHOD PATH`, and then `>PATH` for a redirect, `form` and `cookie`.
+  /// - Parameter steps: comma-separated requests. Each is `METHOD PATH`, optionally followed by `>PATH` (the redirect
+  ///   target), `form` (the page has a password field) and `cookie` (the response changed a cookie).
   private func trail(_ steps: String) throws -> LoginTrail {
     var trail = LoginTrail()
     for words in steps.split(separator: ",").map({ $0.split(separator: " ") }) {

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Certificates in arguments")
 struct PEMTextTests {
-  /// Nothing but what every certificate and key begins with: a sequence.
+  /// Returns a PEM block. The default content is a minimal ASN.1 sequence, which every certificate and key begins with.
   private static func block(_ label: String, _ content: String = "MAMCAQE=") -> String {
     "-----BEGIN \(label)-----\n\(content)\n-----END \(label)-----\n"
   }
@@ -35,7 +35,7 @@ struct PEMTextTests {
       Self.certificate + Self.key, Self.key + Self.certificate, Self.certificate + Self.block("EC PRIVATE KEY"),
     ] {
       #expect(try PEMText.clientCertificate(argument(text)) == text)
-      // As `openssl ecparam -genkey` writes it: what curve it is stands before.
+      // `openssl ecparam -genkey` writes a block with the curve's parameters first.
       let curve = Self.block("EC PARAMETERS", "BggqhkjOPQMBBw==")
       #expect(try PEMText.clientCertificate(argument(curve + text)) == text)
     }

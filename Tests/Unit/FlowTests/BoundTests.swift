@@ -64,7 +64,7 @@ struct BoundTests {
     let extractions = (0..<300).map { #""a\#($0)":{"from":"page.body","regex":"(?:[ab]{1000}){9}|(.)"}"# }
     let step = #"{"extract":{\#(extractions.joined(separator: ","))}}"#
     #expect(FlowRun(try plan(step: step, returning: #""{{a299}}""#)) { _, _ in .body("z") }.value?.string == "z")
-    // One letter, and a letter with its accent behind it.
+    // A precomposed character, and the same character as a base followed by a combining accent.
     let accents = #"{"extract":{"a":{"from":"page.body","regex":"\u00e9"},"b":{"from":"page.body","regex":"e\u0301"}}}"#
     let value = FlowRun(try plan(step: accents, returning: #"["{{a}}","{{b}}"]"#)) { _, _ in
       .body("e\u{301}\u{e9}")

@@ -4,7 +4,8 @@ import Testing
 
 @testable import Flow
 
-/// The names of `http`'s fields, and of its rules the two that these tests break.
+/// A stand-in for the validation rules of the `http` task. It has the field names, and only the two rules that these
+/// tests violate.
 var rules: RequestRules {
   RequestRules(
     fields: [
@@ -20,33 +21,36 @@ var rules: RequestRules {
 
 func plan(_ text: String) throws -> FlowPlan { try FlowPlan(try JSONValue.parse(text), rules: rules) }
 
-/// One step, before which `page` is an answer and `n` is 7.
+/// Compiles a flow that runs `step` after one GET request. The step can use `page` (the response to that request), `n`
+/// (7) and `word` ("hey").
 func plan(step: String, returning value: String = "null") throws -> FlowPlan {
   try plan(
     #"{"vars":{"n":7,"word":"hey"},"steps":[{"get":"http://h/","as":"page"},\#(step)],"return":\#(value)}"#)
 }
 
-/// Runs a flow in virtual time: no loop, no socket, no clock.
+/// Runs a flow's state machine in virtual time with scripted responses, without an event loop, sockets or a real clock.
 struct FlowRun {
   enum Answer {
     case body(String, status: Int = 200, type: String? = nil)
     case failure(FlowFailure)
-    /// The attempt's time is up while the request is out.
+    /// The attempt times out while the request is in flight.
     case outOfTime
   }
 
   private(set) var requests: [FlowRequest] = []
-  /// When each request was made, and what the flow slept, in seconds.
+  /// When each request was made, in seconds since the flow started.
   private(set) var times: [Double] = []
+  /// The duration of each sleep, in seconds.
   private(set) var sleeps: [Double] = []
   private(set) var children: [FlowChild] = []
   private(set) var value: JSONValue?
   private(set) var failure: FlowFailure?
   private var now = Instant.zero
-  /// What the calendar says when the flow begins: 2026-01-02T03:04:05.678Z.
+  /// The wall-clock time when the flow starts: 2026-01-02T03:04:05.678Z.
   private static let birth = Timestamp(milliseconds: 1_767_323_045_678)
 
-  /// - Parameter took: seconds that each request takes.
+  /// Runs `plan` to its end. Each request takes `took` seconds. The closure returns the response for a request and its
+  /// zero-based index.
   init(_ plan: FlowPlan, took: Double = 0, _ answer: (FlowRequest, Int) -> Answer = { _, _ in .body("") }) {
     var machine = FlowMachine(plan, seed: 7)
     switch run(&machine, took, answer) {
@@ -84,7 +88,8 @@ struct FlowRun {
     }
   }
 
-  /// Starts as many rounds as may run at once, and runs the last of them first.
+  /// Runs the iterations ("rounds") of a concurrent loop. Starts as many as may run at once, and runs each such group
+  /// in reverse order.
   private mutating func run(_ rounds: FlowRounds, _ took: Double, _ answer: (FlowRequest, Int) -> Answer) -> FlowRounds
   {
     var rounds = rounds

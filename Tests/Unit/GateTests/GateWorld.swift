@@ -3,17 +3,21 @@ import Gate
 import Messages
 import Optimized
 
-/// Gates and a lease table in virtual time. It records what reaches the host, and knows no rule of the limiter.
+/// Simulates, in virtual time, each node's `HostGate` (its per-host limiter) and the coordinator's `LeaseTable` (which
+/// grants nodes the right to use a host's limit). It records the requests that reach the host, and contains no limiter
+/// logic itself. A `Claim` is a task's or request's entry in a gate.
 final class GateWorld {
   struct Arrival {
     let seconds: Double
     let node: Int
+    /// A label that the test chooses, to count groups of requests separately.
     let tag: Int
   }
 
   final class Node {
     var gate = HostGate()
     var session: LeaseTable.Session?
+    /// The continuation of each claim that is waiting for the gate.
     var waiting: [Claim: () -> Void] = [:]
     var stalledUntil = Instant.zero
     var isConnected = true
@@ -27,11 +31,14 @@ final class GateWorld {
   private(set) var now = origin
   private(set) var arrivals: [Arrival] = []
   private(set) var mostInFlight = 0
+  /// The number of lease reports that nodes have sent to the coordinator.
   private(set) var messages = 0
   var random: SplitMix64
+  /// The maximum random delay of a gate's timer, in seconds.
   var timerLateness = 0.002
   var connectTime: () -> Double = { 0 }
   var responseTime: () -> Double = { 0.01 }
+  /// The one-way network latency between a node and the coordinator, in seconds.
   private let transit = 0.0003
   private var inFlight = 0
   private var events = EventQueue()
@@ -68,7 +75,7 @@ final class GateWorld {
 
   // MARK: Work
 
-  /// Tasks with a key, each of which makes `steps` requests to the host.
+  /// Submits `count` tasks that are limited under `key`. Each task makes `steps` requests to the host.
   func submit(
     _ count: Int, _ limit: TaskLimit, on node: Int = 0, key: TaskKey = host, steps: Int = 1, priority: Int = 0,
     tag: Int = 0
@@ -83,7 +90,7 @@ final class GateWorld {
     }
   }
 
-  /// Requests that reach the host through redirects.
+  /// Sends `count` requests that reach the host through redirects, so they have no task claim.
   func redirect(_ count: Int, _ limit: TaskLimit, on node: Int, tag: Int = 0) {
     for _ in 0..<count { request(Claim.Terms(limit: limit), on: node, tag: tag, times: 1) {} }
   }
@@ -123,7 +130,7 @@ final class GateWorld {
 
   private func leave(_ claim: Claim, on node: Int) { withGate(node) { $0.leave(claim, at: now, into: &$1) } }
 
-  // MARK: Shells
+  // MARK: Performing effects
 
   func withGate(_ node: Int, _ body: (inout HostGate, inout [HostGate.Effect]) -> Void) {
     var effects: [HostGate.Effect] = []
@@ -151,8 +158,9 @@ final class GateWorld {
     }
   }
 
-  /// By node: how many sessions were opened, and which of them the node has seen.
+  /// For each node, the number of sessions that the coordinator has opened.
   private lazy var opened = nodes.map { _ in 0 }
+  /// For each node, the number of the latest session that the node has learned about.
   private lazy var seen = nodes.map { _ in 0 }
 
   func restartCoordinator() {
@@ -197,12 +205,13 @@ final class GateWorld {
     }
   }
 
-  // MARK: What the host saw
+  // MARK: Requests that reached the host
 
   func count(_ range: Range<Double>, tag: Int? = nil) -> Double {
     Double(arrivals.count { range.contains($0.seconds) && $0.tag == tag ?? $0.tag })
   }
 
+  /// Returns the highest number of arrivals in any period of `window` seconds.
   func most(within window: Double, tag: Int? = nil) -> Double {
     let times = arrivals.filter { $0.tag == tag ?? $0.tag }.map(\.seconds)
     var (first, most) = (0, 0)

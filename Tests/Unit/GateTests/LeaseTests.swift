@@ -4,6 +4,8 @@ import Messages
 import Seeds
 import Testing
 
+/// A lease is a node's right to use a host's limit. Its debt records recent requests, which still count against the
+/// rate after the lease moves to another node.
 struct LeaseTests {
   @Test(arguments: [2.0, 5, 20, 300], [0, 0.08]) func nodesShareARate(rate: Double, connectTime: Double) {
     let world = GateWorld(nodes: 4)
@@ -86,7 +88,7 @@ struct LeaseTests {
     #expect(holder(at: 2) == nil && holder(at: 3)?.node == 1)
     #expect(table.keysOfQuietNodes(at: .zero + .seconds(3), upTo: 1) == [key])
 
-    // It returns the lease, but keeps a slot.
+    // Node 1 releases the lease, but still occupies a concurrency slot.
     receive([.release(key, SlotUsage(tasks: 1, requests: 1), debt: [])], from: 1, at: 4)
     #expect(holder(at: 10) == nil && holder(at: 11)?.node == 1)
     receive([], from: 2, at: 60)

@@ -4,7 +4,8 @@ import JSON
 
 @testable import Job
 
-/// A coordinator and the shop that its tasks post to, in memory. A task's `body` is the number of its order.
+/// An in-memory fake of a coordinator, and of the online shop that its tasks post orders to. A task's `body` is its
+/// order number.
 final class FakeCluster: JobBackend {
   struct Killed: Error {}
   struct Interrupted: Error {}
@@ -19,19 +20,22 @@ final class FakeCluster: JobBackend {
     var hasEnded: Bool { results.count == orders.count }
   }
 
-  /// How many more steps the job's process lives, and whether it then ends gracefully.
+  /// When the job's process ends: the number of backend operations that it still survives, and whether it is then
+  /// interrupted gracefully or killed. If nil, the process runs to completion.
   var fate: (steps: Int, isGraceful: Bool)?
+  /// If true, the shop accepts every order. If false, it randomly responds with 201, 422 or 500.
   var isShopHealthy = false
-  /// The orders that the shop has created, or may have.
+  /// The orders that the shop has created or may have created.
   private(set) var effects: [Int] = []
-  /// The orders whose receipts have reached the job while it followed a batch.
+  /// The orders whose successful results the job has received while following a batch.
   private(set) var delivered: Set<Int> = []
   let hasOpenJournal = false
 
   private var random: SplitMix64
   private var batches: [String: StoredBatch] = [:]
+  /// Batches that the coordinator has lost, until `restoreBatches()` brings them back.
   private var lost: [String: StoredBatch] = [:]
-  /// The batches whose ids the job has certainly stored.
+  /// The IDs of the batches that the job has followed, and has therefore certainly stored.
   private var followed: Set<String> = []
 
   init(seed: UInt64) { random = SplitMix64(seed: seed) }
@@ -42,7 +46,8 @@ final class FakeCluster: JobBackend {
 
   func restoreBatches() { batches.merge(exchange(&lost, with: [:])) { $1 } }
 
-  /// Like `ignareo retry`, for the rejected orders. Without its data, no coordinator can know what was retried.
+  /// Retries the rejected orders of a random batch, like `ignareo retry`. Does nothing while batches are lost, because
+  /// the coordinator then cannot know which orders were already retried.
   func retryAsOperator() {
     guard lost.isEmpty, let (id, batch) = batches.sorted(by: { $0.key < $1.key }).randomElement(using: &random),
       let source = UUIDv7(id)

@@ -5,7 +5,8 @@ import Testing
 @testable import Job
 
 @Suite struct RerunPlanTests {
-  /// A job without a disk or a network. Each letter is a row, and its upper case is the same row after an edit.
+  /// A job without a disk or a network. Each character of `rows` is an input row, and an uppercase character is the
+  /// same row after an edit.
   private struct Model {
     var ledger = JobLedger(record: JobRecord(id: "job", startedAt: ""))
     var now = Timestamp(milliseconds: 1_800_000_000_000)

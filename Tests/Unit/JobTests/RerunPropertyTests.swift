@@ -22,10 +22,11 @@ import Testing
     func publish() { results = staged }
   }
 
-  /// A table of orders, each of which is posted with the same attachment.
+  /// A user who runs a job on a table of orders. Each order is posted with the same attachment.
   private struct User {
     var job = JobDescription()
     var orders = Array(1...6)
+    /// Leading zeros of the order IDs. Changing them reformats the IDs without changing their values.
     var padding = "00"
     var attachment = "old"
     /// A column that the requests do not use. It is edited only while the ids identify the rows.
@@ -57,7 +58,8 @@ import Testing
         return false
       }
       runner.cleanUp()
-      // Events give the output's results, each once. A stored result also repeats its row's current id.
+      // The emitted events must match the output's results, without duplicates. IDs are excluded from the comparison
+      // because a stored result is written with its row's current ID.
       let (shown, written) = (
         emitted.map { $0.setting("id", to: nil).text }, output.results.map { $0.setting("id", to: nil).text }
       )
@@ -115,13 +117,13 @@ import Testing
       if oneIn(2) { user.note = "edit \(step)" }
       user.job.sendsOnlyNew = oneIn(2)
     }
-    // One of the two spellings is the one that the refusal advises.
+    // If the run is rejected, the error advises restoring the IDs, so switch to the other of the two ID formats.
     cluster.fate = nil
     if try await !user.run(on: cluster) { user.padding = user.padding.isEmpty ? "00" : "" }
     try await finish(&user, on: cluster)
   }
 
-  /// Every order ends with one effect and its own result.
+  /// Runs the job to completion, and checks that every order was created exactly once and has its own result.
   private func finish(_ user: inout User, on cluster: FakeCluster) async throws {
     cluster.restoreBatches()
     (cluster.fate, cluster.isShopHealthy, user.job.sendsOnlyNew, user.job.resend.safeFailures) = (nil, true, true, true)

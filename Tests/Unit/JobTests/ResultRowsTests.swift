@@ -11,7 +11,7 @@ import Testing
     #"{"seq":2,"index":8,"status":"error","error":{"code":"timeout","message":"30 s","retryable":true},"attempts":1,"#
     + #""queued_ms":1,"duration_ms":2}"#
 
-  /// What is written of the lines, and what is told.
+  /// Formats the result lines, and returns the output text and the warnings for the user.
   private func write(
     _ lines: [String], _ format: ResultFormat, _ columns: [String]? = nil, hasMark: Bool = false
   ) -> (text: String, remarks: [String]) {
@@ -22,7 +22,7 @@ import Testing
     return (String(decoding: bytes, as: UTF8.self), remarks)
   }
 
-  /// One cell, between two that are empty.
+  /// Returns the formatted cell for `value`, which is written between two empty cells.
   private func cell(_ value: String, _ format: ResultFormat = .csv) -> String {
     let row =
       write([#"{"value":\#(value)}"#], format, ["id", "value", "node"]).text.split(separator: "\r\n").last ?? ""

@@ -4,7 +4,8 @@ import Testing
 @testable import Job
 
 @Suite struct TaskPartsTests {
-  /// Stored rows have digests of these parts, so another role would make a finished row look new or changed.
+  /// Stored rows hold digests of these parts of a task, so changing an argument's role would make a finished row look
+  /// new or changed.
   @Test(arguments: [
     (TaskParts.Role.request, "url query body body_base64 json form files save extract body_file unknown"),
     (.credentials, "auth client_cert"), (.proxy, "proxy"),

@@ -3,12 +3,13 @@ import Gate
 import HTTP
 import Messages
 
-/// A batch of URLs of one site with an adaptive limit. Tasks have three attempts, with a coordinator's backoff.
-/// They are spread over all nodes, as the redirects to a site are.
+/// Simulates a batch that fetches pages from one site under an adaptive limit. Each task has three attempts, with a
+/// backoff like the coordinator's. The tasks are spread over all nodes, as requests that are redirected to a site would
+/// be.
 final class AutoBatch {
   private static let attempts = 3
   private static let connections = 256
-  /// Tasks that the node has at once.
+  /// The maximum number of tasks in progress at once.
   private static let window = 500
 
   private let world: GateWorld
@@ -20,13 +21,14 @@ final class AutoBatch {
   private var waitingForConnection: ArraySlice<() -> Void> = []
   /// When each page was fetched, in seconds.
   private(set) var successes: [Double] = []
+  /// Pages that failed on all their attempts.
   private(set) var lost = 0
   /// Failed requests, including those that were retried.
   private(set) var errors = 0
-  /// When the last task ended.
+  /// When the last task ended, in seconds.
   private(set) var seconds = 0.0
 
-  /// Runs the batch to its end, or for a virtual hour.
+  /// Runs the batch until it ends, or for at most an hour of virtual time.
   init(_ pages: Int, at site: VirtualSite, limit: TaskLimit = TaskLimit(isAuto: true), timeout: Float = 30) {
     (world, self.site, self.pages) = (site.world, site, pages)
     terms = Claim.Terms(limit: limit, timeoutSeconds: timeout)
@@ -91,6 +93,7 @@ final class AutoBatch {
   }
 
   private func end(_ claim: Claim, _ outcome: HostOutcome, of page: Int, number: Int) {
+    // A failure is excused if the gate attributes it to a host outage. An excused failure does not use up an attempt.
     var isExcused = false
     world.withGate(node(of: page)) { isExcused = $0.leave(claim, outcome, url: UInt64(page), at: world.now, into: &$1) }
     connected -= 1

@@ -4,7 +4,7 @@ import Messages
 import Seeds
 import Testing
 
-/// The promises of `--limit auto`, as the site and the client count them.
+/// Checks the guarantees of `--limit auto`, as measured by the site and by the client.
 struct AutoLimitTests {
   private static let seeds = Seeds.of(UInt64(1)...5)
 
@@ -21,7 +21,7 @@ struct AutoLimitTests {
     }
   }
 
-  /// Each node probes for itself, which costs more errors.
+  /// Each node probes the site's capacity independently, which causes more errors.
   @Test(arguments: [503, 429], [2, 3]) func nodesShareFiveWorkers(status: Int, nodes: Int) {
     for seed in Self.seeds {
       let site = VirtualSite(seed: seed, nodes: nodes, workers: 5, overflowStatus: status, serviceTime: 0.05...0.15)
@@ -86,7 +86,7 @@ struct AutoLimitTests {
     #expect((190...210).contains(paced.successes(in: 5..<15)))
   }
 
-  /// GitHub refuses with 403, so only the headers can prevent a loss.
+  /// GitHub rejects requests over the quota with 403, so only the rate limit headers can prevent failed tasks.
   @Test(arguments: [(60, 10.0), (5, 2), (300, 60)], [1, 3])
   func fixedWindowIsSpentAndNotExceeded(limit: (quota: Int, window: Double), nodes: Int) {
     let (quota, window) = limit
@@ -102,7 +102,8 @@ struct AutoLimitTests {
           headers: ["X-RateLimit-Remaining": "\(max(0, quota - used))", "X-RateLimit-Reset": "\(reset)"])
       }
       let batch = AutoBatch(5 * quota, at: site)
-      // Nodes do not share balances, so each of them may need one refusal a window to find that the quota is spent.
+      // Nodes do not share their remaining quota, so each may need one rejected request per window to learn that the
+      // quota is exhausted.
       #expect(batch.errors <= 5 * (nodes - 1) && batch.lost == 0)
       #expect(batch.seconds < (nodes == 1 ? 5.5 : 7.5) * window)
     }
@@ -111,7 +112,8 @@ struct AutoLimitTests {
   enum Bucket: CaseIterable {
     case requests, tokens, shopify, silent, retryAfter, unavailable
 
-    /// The less a host says, the less exactly its rate can be followed.
+    /// The guaranteed maximum share of errors and minimum share of the rate that is used. The less information a host
+    /// sends, the less precisely the limiter can match its rate.
     var promise: (errors: Double, use: Double) {
       switch self {
       case .requests, .shopify: (0, 0.95)
@@ -123,7 +125,7 @@ struct AutoLimitTests {
     }
   }
 
-  /// A bucket of 40 requests that refills at 10 a second.
+  /// The site has a token bucket of 40 requests that refills at 10 per second.
   @Test(arguments: Bucket.allCases, [1, 3]) func tokenBucketIsFollowed(kind: Bucket, nodes: Int) {
     for seed in Self.seeds {
       let site = VirtualSite(seed: seed, nodes: nodes, serviceTime: 0.01...0.2)

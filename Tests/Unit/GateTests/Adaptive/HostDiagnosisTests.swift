@@ -7,7 +7,7 @@ import Testing
 struct HostDiagnosisTests {
   private static let seeds = Seeds.of(UInt64(1)...10)
 
-  /// Responses take 2 to 90 s at any load. If skewed, half of them take less than 13 s.
+  /// Responses take 2 to 90 s at any load. If `isSkewed`, half of them take less than 13 s.
   @Test(arguments: [300, 2_000], [false, true]) func slowHostIsNotThrottled(prompts: Int, isSkewed: Bool) {
     for seed in Self.seeds.prefix(prompts > 300 ? 3 : 10) {
       let seconds = [TaskLimit(isAuto: true), TaskLimit()].map { limit in
@@ -42,7 +42,7 @@ struct HostDiagnosisTests {
     }
   }
 
-  /// Like nginx's `limit_req` without `burst`.
+  /// The site behaves like nginx's `limit_req` without `burst`.
   @Test(arguments: [503, 429], [(1.0, 0.001), (3, 0.05), (10, 0.001), (10, 0.05), (10, 0.3), (30, 0.001)])
   func rateLimitWithoutBurstIsUsed(status: Int, host: (rate: Double, latency: Double)) {
     for seed in Self.seeds {

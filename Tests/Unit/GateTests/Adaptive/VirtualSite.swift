@@ -1,7 +1,7 @@
 import Clockwork
 import HTTP
 
-/// A web server in virtual time, with a number of workers and a backlog.
+/// A simulated web server in virtual time, with a fixed number of workers and a backlog of queued requests.
 final class VirtualSite {
   struct Response {
     var status = 200
@@ -10,20 +10,23 @@ final class VirtualSite {
 
   enum Outage: CaseIterable { case refusesConnections, hangs, badGateway }
 
+  /// The one-way network latency, in seconds.
   private static let transit = 0.001
   private static let clientTimeout = 30.0
 
   let world: GateWorld
   private let workers: Int
   private let backlog: Int
+  /// The response status when all workers are busy and the backlog is full.
   private let overflowStatus: Int
   private let serviceTime: ClosedRange<Double>
   private var busy = 0
   private var queue: ArraySlice<() -> Void> = []
   var outage: (kind: Outage, seconds: Range<Double>)?
-  /// Sees each page and the time first. A request with any status but 200 gets no worker.
+  /// Handles each request first, like a reverse proxy. If it returns a status other than 200, that response is sent
+  /// without using a worker.
   var frontEnd: (_ page: Int, _ seconds: Double) -> Response = { _, _ in Response() }
-  /// Changes a service time, given the number of requests in progress.
+  /// Adjusts a request's service time, given the number of requests in progress.
   var adjustTime: (_ seconds: Double, _ busy: Int) -> Double = { seconds, _ in seconds }
   private(set) var busySeconds = 0.0
   private(set) var longestQueue = 0
@@ -43,7 +46,7 @@ final class VirtualSite {
 
   private var currentOutage: Outage? { outage.flatMap { $0.seconds.contains(world.seconds) ? $0.kind : nil } }
 
-  /// - Parameter respond: gets nil when the client's timeout is over.
+  /// - Parameter respond: called with the response, or with nil if the client times out.
   func receive(_ page: Int, respond: @escaping (Response?) -> Void) {
     func send(_ response: Response) { world.after(Self.transit) { respond(response) } }
     world.after(Self.transit * .random(in: 0.5...1.5, using: &world.random)) { [self] in
