@@ -25,7 +25,7 @@ import Testing
     children.tasks.compactMap { $0.json["args"]?["crawl"].flatMap(CrawlStep.init) }
   }
 
-  @Test("a page offers enough different links to fill the quota, and only counts the others")
+  @Test("a page adds enough distinct links to fill the site's quota, and counts the remaining links as skipped")
   func boundedOffers() throws {
     let unwanted = (0..<50).flatMap { ["/no/\($0)", "/same?utm_source=\($0)", "http://b.example/\($0)"] }
     let found = try children(of: unwanted + (0..<500).map { "/page-\($0)" }, plan(#","exclude":["/no/"]"#))
@@ -34,7 +34,7 @@ import Testing
     #expect(found.skipped.count { $0.reason == .maxPagesPerSite } == 501 - offered)
   }
 
-  @Test("pages that were added with enough others are not searched, unless their links matter otherwise")
+  @Test("a page's links are ignored if its siblings fill the quota, unless the crawl lists or checks links")
   func exhausted() throws {
     let (many, few) = (try children(of: (0..<50).map { "/\($0)" }, plan()), try children(of: ["/a", "/b"], plan()))
     #expect(try steps(of: many).map(plan().ignoresLinks) == many.tasks.indices.map { $0 > 0 })
@@ -44,7 +44,7 @@ import Testing
     }
   }
 
-  @Test("a step carries its site's aliases, and only true ones count")
+  @Test("a crawl step carries its site's aliases, and an unrelated origin is not accepted as an alias")
   func aliases() throws {
     let alias = try #require(try CrawlURL("https://www.a.example/").flatMap(plan().unknownAlias))
     let step = try #require(steps(of: try children(of: ["/a"], plan().adding(alias))).first)

@@ -16,7 +16,7 @@ struct PEMTextTests {
 
   private func argument(_ text: String) -> Argument { Argument(.string(text), at: "/ca") }
 
-  @Test("a text that has lost its lines gets them again, and what stands between the blocks goes")
+  @Test("PEM text is normalized: line breaks are restored, and text outside the certificate blocks is dropped")
   func lines() throws {
     let given = [
       Self.certificate, "# my own\r\n" + Self.certificate.replacing("\n", with: "\r\n"),
@@ -29,7 +29,7 @@ struct PEMTextTests {
     #expect(lines.map(\.utf8.count) == [27, 64, 36, 25])
   }
 
-  @Test("a client's certificate stands beside its key, in either order")
+  @Test("a client certificate and its key are accepted in either order")
   func client() throws {
     for text in [
       Self.certificate + Self.key, Self.key + Self.certificate, Self.certificate + Self.block("EC PRIVATE KEY"),
@@ -42,7 +42,7 @@ struct PEMTextTests {
   }
 
   @Test(
-    "what cannot be read is refused with what is wrong",
+    "unreadable PEM text is rejected with the reason",
     arguments: [
       ("-----BEGIN X-----END ", "without an -----END"), ("/etc/ssl/ca.pem", "not a file name"),
       ("", "starting with -----BEGIN"), (key, "contains no certificate"),

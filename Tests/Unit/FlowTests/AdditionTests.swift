@@ -3,7 +3,7 @@ import Testing
 
 @testable import Flow
 
-@Suite("The steps add and again")
+@Suite("The add and again steps")
 struct AdditionTests {
   private static func children(_ step: String, body: String = "a&b") throws -> [FlowChild] {
     let run = FlowRun(try plan(step: step)) { _, _ in .body(body) }
@@ -11,7 +11,7 @@ struct AdditionTests {
     return run.children
   }
 
-  @Test("add fills in the task, and encodes a query value in its URL")
+  @Test("the add step renders the task's placeholders, and percent-encodes a query value in its URL")
   func add() throws {
     let task = #"{"task":"http","id":"n{{n}}","args":{"url":"http://h/?q={{page.body}}","body":"?q={{page.body}}"}}"#
     let child = try #require(try Self.children(#"{"add":\#(task),"once":"{{word}}-{{n}}"}"#).first)
@@ -19,14 +19,14 @@ struct AdditionTests {
     #expect(child.once == "hey-7" && !child.isAgain)
   }
 
-  @Test("again names only the vars that change")
+  @Test("the again step includes only the vars that change")
   func again() throws {
     let child = try #require(try Self.children(#"{"again":{"word":["{{n}}"]}}"#).first)
     #expect(child.task.text == #"{"args":{"vars":{"word":[7]}}}"# && child.isAgain && child.once == nil)
   }
 
   @Test(
-    "an added flow keeps its own placeholders, and reads a response's braces as text",
+    "an added flow keeps its own placeholders, and treats braces from a response as literal text",
     arguments: ["{{secret}}", #"\{{secret}}"#, "{{{secret}}}", "{{{{secret}}", "secret}}{", "{{\u{301}"])
   func addedFlow(body: String) throws {
     let variables = #"{"secret":"s3cret","a":"{{page.body}}{{page.body}}"}"#
@@ -39,7 +39,7 @@ struct AdditionTests {
   }
 
   @Test(
-    "a mistake is found before the first request",
+    "an invalid add or again step is rejected before the first request",
     arguments: [
       (#"{"again":{"wrod":1}}"#, "/steps/1/again/wrod is not one of the flow's vars; they are n, word"),
       (#"{"again":"{{page.json}}"}"#, "must be an object"), (#"{"add":"{{page.json}}"}"#, "must be an object"),

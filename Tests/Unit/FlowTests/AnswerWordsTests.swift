@@ -9,11 +9,11 @@ private func message(_ step: String, _ answer: FlowRun.Answer) throws -> String 
   return run.failure?.message ?? ""
 }
 
-@Suite("What a flow says of an answer that is another than it thought")
+@Suite("Error messages for unexpected responses in a flow")
 struct AnswerWordsTests {
   private let id = #"{"set":{"a":"{{page.json/id}}"}}"#
 
-  @Test("a page where JSON was expected is told as a page, with its first words")
+  @Test("an HTML page where JSON was expected is reported as a page, with its first words")
   func page() throws {
     for (page, type, words) in [
       ("<html>Please log in</html>", "text/html", "an HTML page (text/html, 200, 'Please log in')"),
@@ -37,7 +37,7 @@ struct AnswerWordsTests {
     #expect(try message(id, .body("<html>" + long)).utf8.count < 250)
   }
 
-  @Test("JSON with a mistake is told with the mistake; a byte order mark is none")
+  @Test("invalid JSON is reported with the parse error, and a byte order mark is accepted")
   func mistake() throws {
     #expect(
       try message(id, .body(#"{"id":1"#, type: "application/json")).hasSuffix(
@@ -46,7 +46,7 @@ struct AnswerWordsTests {
     #expect(FlowRun(try plan(step: id)) { _, _ in .body("\u{feff}{\"id\":1}") }.failure == nil)
   }
 
-  @Test("a pointer that leads nowhere is told with the names that are there")
+  @Test("a pointer that matches nothing is reported with the available names")
   func names() throws {
     func said(_ place: String, _ body: String) throws -> String {
       String(
@@ -66,7 +66,7 @@ struct AnswerWordsTests {
     #expect(long.hasSuffix(" and 4988 more") && long.utf8.count < 700)
   }
 
-  @Test("an extraction that finds nothing says in what it looked, and shows no value")
+  @Test("an extraction that finds nothing describes its source without revealing values")
   func extractions() throws {
     let regex = #"{"extract":{"t":{"from":"page.body","regex":"token=(.+)"}}}"#
     #expect(

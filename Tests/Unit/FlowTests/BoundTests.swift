@@ -4,9 +4,9 @@ import Testing
 
 @testable import Flow
 
-@Suite("A flow's bounds")
+@Suite("A flow's limits")
 struct BoundTests {
-  @Test("variables that grow beyond their bound end the flow as too large")
+  @Test("variables that exceed their size limit fail the flow as too large")
   func doubling() throws {
     let doubled = Array(repeating: #"{"set":{"a":"{{a}}{{a}}"}}"#, count: 40).joined(separator: ",")
     let flow = #"{"steps":[{"get":"http://h/","as":"p"},{"set":{"a":"{{p.body}}"}},\#(doubled)]}"#
@@ -15,13 +15,13 @@ struct BoundTests {
     #expect(failure?.pointer.hasPrefix("/steps/2") == true)
   }
 
-  @Test("known values that grow beyond their bound are refused before anything is sent")
+  @Test("constant values that exceed their size limit are rejected before any request is sent")
   func known() throws {
     let doubled = Array(repeating: #"{"set":{"a":"{{a}}{{a}}"}}"#, count: 40).joined(separator: ",")
     #expect(throws: FlowRefusal.self) { try plan(#"{"vars":{"a":"0123456789abcdef"},"steps":[\#(doubled)]}"#) }
   }
 
-  @Test("a search beyond a step's work ends the flow as too large, and names the step")
+  @Test("a regex search that exceeds a step's work budget fails the flow as too large, and names the step")
   func search() throws {
     let step = #"{"extract":{"t":{"from":"page.body","regex":"(?:a?){300}(?:a?){300}b"}}}"#
     let page = String(repeating: "a", count: 40_000)
@@ -30,7 +30,7 @@ struct BoundTests {
     #expect(failure?.pointer == "/steps/1")
   }
 
-  @Test("a step that reads a large text often ends as too large, whatever it asks of it")
+  @Test("a step that reads a large text many times fails as too large, for any kind of condition")
   func reading() throws {
     let text = "\"" + String(repeating: "x", count: 1 << 20) + "\""
     for condition in [
@@ -44,7 +44,7 @@ struct BoundTests {
     }
   }
 
-  @Test("patterns that grow too large together are refused with the one that goes beyond the bound")
+  @Test("patterns that together exceed the size limit are rejected, and the error names the first one over the limit")
   func patterns() throws {
     let extractions = (0..<20_000).map { #""a\#($0)":{"from":"page.body","regex":"(?:[ab]{1000}){9}\#($0)"}"# }
     let refusal = #expect(throws: FlowRefusal.self) {
@@ -59,7 +59,7 @@ struct BoundTests {
     #expect(refused?.message.hasPrefix("/steps/1/assert/all/11/matches makes") == true, "\(refused as Any)")
   }
 
-  @Test("equal patterns count once, and only those that have the same bytes are equal")
+  @Test("identical patterns count once toward the limit, and patterns are compared byte by byte")
   func equalPatterns() throws {
     let extractions = (0..<300).map { #""a\#($0)":{"from":"page.body","regex":"(?:[ab]{1000}){9}|(.)"}"# }
     let step = #"{"extract":{\#(extractions.joined(separator: ","))}}"#
@@ -72,7 +72,7 @@ struct BoundTests {
     #expect(value?.elements?.map { Array($0.string!.unicodeScalars).count } == [1, 2])
   }
 
-  @Test("between steps that compute much, others on the loop have their turn")
+  @Test("a flow yields the event loop between CPU-intensive steps")
   func pauses() throws {
     let copies = (0..<30).map { #"{"set":{"c\#($0 % 3)":"{{p.body}}"}}"# }.joined(separator: ",")
     let flow = #"{"steps":[{"get":"http://h/","as":"p"},\#(copies)]}"#
@@ -81,7 +81,7 @@ struct BoundTests {
     #expect(run.sleeps.count >= 2 && run.sleeps.allSatisfy { $0 == 0 })
   }
 
-  @Test("a step may not copy more than its work either")
+  @Test("a step that copies more data than its work budget allows fails as too large")
   func copies() throws {
     let many = Array(repeating: #"{"from":"page.status","equals":"{{page.body}}"}"#, count: 60).joined(separator: ",")
     let failure = FlowRun(try plan(step: #"{"assert":{"any":[\#(many)]}}"#)) { _, _ in

@@ -9,7 +9,7 @@ struct ConcurrentRoundTests {
     #"{"for_each":\#(list),"as":"i","at_once":\#(atOnce),"do":[\#(steps)]}"#
   }
 
-  @Test("rounds collect in the order of the list, whichever ends first, and have their own variables")
+  @Test("iterations collect values in list order, whichever finishes first, and have their own variables")
   func order() throws {
     let steps =
       #"{"get":"http://h/{{i}}","as":"item"},{"set":{"own":["{{n}}"]}},{"collect":{"own":"{{item.body}}"}},"#
@@ -21,7 +21,7 @@ struct ConcurrentRoundTests {
     #expect(run.value?.text == #"[0,[7,"1"],[7,"3"],[7,"4"],[7,"5"]]"#)
   }
 
-  @Test("an empty list has no rounds, and each round draws its own values")
+  @Test("an empty list has no iterations, and each iteration generates its own $uuid")
   func drawn() throws {
     let step = #"{"collect":{"ids":"{{$uuid}}"}}"#
     #expect(FlowRun(try plan(step: Self.loop(step, over: "[]"), returning: #""{{ids}}""#)).value?.text == "[]")
@@ -30,7 +30,7 @@ struct ConcurrentRoundTests {
   }
 
   @Test(
-    "the first failure ends the loop, names its step, and counts the effects of other rounds", arguments: [true, false])
+    "the first failure ends the loop, names its step, and counts other iterations' effects", arguments: [true, false])
   func failure(othersPost: Bool) throws {
     let other = othersPost ? "post" : "get"
     let step = #"{"if":{"from":"i","equals":3},"do":[{"get":"http://h/bad"}],"else":[{"\#(other)":"http://h/"}]}"#
@@ -42,7 +42,7 @@ struct ConcurrentRoundTests {
     #expect(run.failure?.mayHaveTakenEffect == othersPost)
   }
 
-  @Test("what all rounds collect is bounded")
+  @Test("the total size of the values that all iterations collect is limited")
   func bounded() throws {
     let body = String(repeating: "x", count: 1 << 20)
     let step = Self.loop(#"{"collect":{"all":"{{text}}"}}"#, over: "\(Array(1...20))")
@@ -51,7 +51,7 @@ struct ConcurrentRoundTests {
   }
 
   @Test(
-    "what concurrent rounds cannot do is refused",
+    "steps that concurrent iterations do not support are rejected",
     arguments: [
       (loop(#"{"set":{"n":1}}"#), "sets 'n', which concurrent rounds share"),
       (loop(#"{"set":{"x":1}}"#) + #",{"set":{"y":"{{x}}"}}"#, "names 'x', which is not defined here"),

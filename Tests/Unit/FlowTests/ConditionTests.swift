@@ -14,7 +14,7 @@ private func holds(_ condition: String) throws -> Bool {
 
 @Suite("Conditions")
 struct ConditionTests {
-  @Test("each comparison says what it should of numbers, texts, null and nothing")
+  @Test("each comparison operator handles numbers, strings, null and missing values")
   func comparisons() throws {
     let cases: [(String, Bool)] = [
       (#""from":"page.status","equals":200"#, true), (#""from":"page.status","equals":200.0"#, true),
@@ -38,7 +38,7 @@ struct ConditionTests {
     }
   }
 
-  @Test("all, any and not join conditions to any depth")
+  @Test("all, any and not combine conditions to any depth")
   func joined() throws {
     let (yes, no) = (#"{"from":"n","equals":7}"#, #"{"from":"n","equals":8}"#)
     #expect(try holds(#"{"all":[\#(yes),\#(yes)]}"#))
@@ -48,7 +48,7 @@ struct ConditionTests {
     #expect(try holds(#"{"not":{"all":[\#(yes),{"not":\#(yes)}]}}"#))
   }
 
-  @Test("an assertion tells its message, the condition, and what it saw but for texts")
+  @Test("a failed assertion reports its message, the condition and the actual value, but only the size of a string")
   func messages() throws {
     func message(_ step: String) throws -> String? {
       FlowRun(try plan(step: step)) { _, _ in .body("pw") }.failure?.message

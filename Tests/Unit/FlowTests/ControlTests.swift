@@ -20,7 +20,7 @@ import Testing
     return nil
   }
 
-  @Test("if takes one branch, and continues after both", arguments: [1, 2], [false, true])
+  @Test("an if step takes one branch and then continues with the next step", arguments: [1, 2], [false, true])
   func branches(number: Int, hasElse: Bool) throws {
     let other = hasElse ? #","else":[{"get":"http://h/no"}]"# : ""
     let run = try run(
@@ -30,13 +30,13 @@ import Testing
     #expect(run.urls == taken + ["GET http://h/end"] && run.failure == nil)
   }
 
-  @Test("a value that a condition guards against is not a reason to refuse the flow")
+  @Test("an invalid value in a branch that a condition skips does not cause the flow to be rejected")
   func guarded() throws {
     let run = try run(#"{"if":{"from":"url","not_equals":""},"do":[{"get":"{{url}}"}]}"#, vars: #"{"url":""}"#)
     #expect(run.urls.isEmpty && run.failure == nil)
   }
 
-  @Test("loops nest, and collect keeps order and types; a loop without rounds leaves an empty list")
+  @Test("loops nest, collect keeps order and types, and a loop without iterations leaves an empty list")
   func nested() throws {
     let steps = #"""
       {"for_each":"{{rows}}","as":"row","do":[
@@ -54,7 +54,7 @@ import Testing
      "until":{"from":"next","equals":null},"most":3}
     """#
 
-  @Test("repeat fetches pages until there is no next one, also in its last allowed round")
+  @Test("repeat fetches pages until there is no next page, even if that takes its last allowed iteration")
   func pages() throws {
     let pages = [
       "http://h/a": #"{"next":"b","items":[1,2]}"#, "http://h/b": #"{"next":"c","items":[]}"#,
@@ -64,7 +64,7 @@ import Testing
     #expect(run.value?.text == "[1,2,3]" && run.urls.count == 3)
   }
 
-  @Test("a cycling cursor fails at most, and does not pass for the end")
+  @Test("a cursor that cycles fails the flow at the iteration limit instead of ending the loop normally")
   func cycle() throws {
     let run = try run(Self.paging, vars: #"{"next":"a"}"#, pages: ["http://h/a": #"{"next":"a","items":[]}"#])
     #expect(run.urls.count == 3 && run.failure?.pointer == "/steps/0")
@@ -78,7 +78,7 @@ import Testing
     #expect(run.failure?.code == .assertion && run.sleeps.count >= 2 && run.sleeps.allSatisfy { $0 == 0 })
   }
 
-  @Test("a loop cannot deepen a value without end")
+  @Test("a loop cannot nest a value to unlimited depth")
   func depth() throws {
     let steps = #"{"repeat":[{"set":{"a":[["{{a}}"]]}}],"until":{"from":"a","equals":0},"most":100000}"#
     #expect(try run(steps, vars: #"{"a":1}"#).failure?.code == .tooLarge)
@@ -92,7 +92,7 @@ import Testing
     #expect(failure?.pointer == "/steps/0/do/1" && failure?.mayHaveTakenEffect == true)
   }
 
-  @Test("links are absolute, without fragment, each once, and only those within the prefix")
+  @Test("the links step returns unique absolute URLs without fragments, and only those within the prefix")
   func links() throws {
     let page = #"""
       <base href="/docs/"><a href="a#top"></a><a href="../docs/a"></a><a href="HTTP://H:80"></a>

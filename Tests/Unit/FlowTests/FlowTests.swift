@@ -26,7 +26,7 @@ private func shopAnswer(_ request: FlowRequest, _ number: Int) -> FlowRun.Answer
 
 @Suite("A flow in virtual time")
 struct FlowTests {
-  @Test("the contract's example logs in, waits until the item is there, and orders it")
+  @Test("the example flow logs in, polls until the item is available, and orders it")
   func example() throws {
     let run = FlowRun(try plan(shop), shopAnswer)
     #expect(run.value?.text == #"{"order":77}"#)
@@ -36,7 +36,7 @@ struct FlowTests {
     #expect(run.sleeps == [0.2, 0.2, 0.2, 0.2, 0.2])
   }
 
-  @Test("of an answer only those parts are asked for that something refers to")
+  @Test("a request asks only for the parts of the response that the flow refers to")
   func wants() throws {
     let run = FlowRun(try plan(shop), shopAnswer)
     #expect(run.requests.map { $0.arguments["want"]?.text } == Array(repeating: "[]", count: 7) + [#"["status"]"#])
@@ -48,7 +48,7 @@ struct FlowTests {
     #expect(FlowRun(try plan(some)).value?.text == #"{"status":200,"url":"http://h/","http_version":"1.1"}"#)
   }
 
-  @Test("a substitution that is the whole string keeps its type; inside a text it is text")
+  @Test("a placeholder that is the entire string keeps its type, and one inside a longer string becomes text")
   func substitution() throws {
     let flow = #"""
       {"vars":{"n":7,"o":{"a":[1,"x\ny"]},"s":"q\"q"},"steps":[{"set":{"z":null}}],
@@ -64,7 +64,7 @@ struct FlowTests {
           """#))
   }
 
-  @Test("extract takes a pattern's first group, a pointer's value, or a pattern in it")
+  @Test("extract takes a regex's first group, a pointer's value, or a regex match within that value")
   func extract() throws {
     let steps = #"""
       {"extract":{"a":{"from":"page.json","pointer":"/list/1"},"b":{"from":"page.json/html","regex":"id=(\\d+)"},
@@ -77,7 +77,7 @@ struct FlowTests {
     #expect(run.value?.text == #"[{"k":2},"31","id","1","7"]"#)
   }
 
-  @Test("what is not there ends the flow as an assertion that names the step and no more of the page than its size")
+  @Test("a missing value fails the flow with an assertion error that names the step and reveals only the page's size")
   func missing() throws {
     let cases = [
       (
@@ -97,7 +97,7 @@ struct FlowTests {
     }
   }
 
-  @Test("sleep_s sleeps so long, filled in or not, and nonsense fails at its step")
+  @Test("sleep_s sleeps for a literal or rendered duration, and an invalid duration fails at its step")
   func sleep() throws {
     #expect(FlowRun(try plan(step: #"{"sleep_s":2.5}"#)).sleeps == [2.5])
     #expect(FlowRun(try plan(step: #"{"sleep_s":"{{n}}"}"#)).sleeps == [7])
@@ -107,7 +107,7 @@ struct FlowTests {
     #expect(failure?.code == .badArguments && failure?.pointer == "/steps/1")
   }
 
-  @Test("an answer that had to be JSON and is not fails; one that need not be has no json")
+  @Test("a non-JSON response fails the flow if JSON was required, and otherwise has no json member")
   func json() throws {
     let must = #"{"steps":[{"get":"http://h/","want":["json"]}]}"#
     #expect(FlowRun(try plan(must)) { _, _ in .body("<p>") }.failure?.code == .assertion)
@@ -115,7 +115,7 @@ struct FlowTests {
     #expect(FlowRun(may) { _, _ in .body("<p>") }.value?.isNull == true)
   }
 
-  @Test("a later answer takes the place of an earlier one of its name")
+  @Test("a later response replaces an earlier one with the same name")
   func again() throws {
     let flow = #"{"steps":[{"get":"http://h/1","as":"a"},{"get":"http://h/2","as":"a"}],"return":"{{a.body}}"}"#
     #expect(FlowRun(try plan(flow)) { _, number in .body("\(number)") }.value?.string == "1")

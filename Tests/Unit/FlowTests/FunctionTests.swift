@@ -14,9 +14,9 @@ private func refusal(_ step: String) -> FlowRefusal? {
   #expect(throws: FlowRefusal.self) { try plan(step: step) }
 }
 
-@Suite("Functions in a flow's places")
+@Suite("Functions in a flow's placeholders")
 struct FunctionTests {
-  @Test("functions are applied from left to right; number alone gives no text")
+  @Test("functions are applied from left to right, and only the number function returns a non-string value")
   func functions() throws {
     let page = #"{"price":" $1,234.50 ","name":"R&amp;B ","n":1.234,"a":[1]}"#
     for (template, filled) in [
@@ -31,7 +31,7 @@ struct FunctionTests {
     ] { #expect(try value(template, page: page)?.text == filled, "\(template)") }
   }
 
-  @Test("functions stand in conditions and extractions too")
+  @Test("functions also work in conditions and extractions")
   func sources() throws {
     let conditions = [
       #"{"from":"page.json/p|number","less_than":20}"#, #"{"from":"page.json|number","pointer":"/p","equals":19.9}"#,
@@ -43,7 +43,7 @@ struct FunctionTests {
     #expect(run.value?.string == "a&b")
   }
 
-  @Test("a function that there is not is refused with the nearest one, at its step")
+  @Test("an unknown function is rejected at its step, and the closest name is suggested")
   func unknown() {
     let found = refusal(#"{"get":"http://h/?q={{word|ulr}}"}"#)
     #expect(found?.pointer == "/steps/1")
@@ -58,7 +58,7 @@ struct FunctionTests {
       refusal(#"{"set":{"a":"{{$guid}}"}}"#)?.message.hasSuffix("the built-in variables are $uuid and $now") == true)
   }
 
-  @Test("a text that may be two numbers ends the flow, unless that is known before: then the flow is refused")
+  @Test("an ambiguous number fails the flow at run time, and an invalid constant is rejected in advance")
   func ambiguous() throws {
     let run = FlowRun(try plan(step: #"{"set":{"p":"{{page.body|number}}"}}"#)) { _, _ in .body("1,234") }
     #expect(run.failure?.code == .assertion)
@@ -67,7 +67,7 @@ struct FunctionTests {
     #expect(refusal(#"{"set":{"p":"{{word|number}}"}}"#)?.message.contains("'hey' is not a number") == true)
   }
 
-  @Test("a member that is called as a function's chain was always found, and is")
+  @Test("a member whose name looks like a function chain takes precedence over the functions")
   func oldNames() throws {
     let vars = #"{"row":{"min|max":1,"link|url":"a b","link":"c d"}}"#
     #expect(
@@ -76,7 +76,7 @@ struct FunctionTests {
     #expect(try value(#""{{page.json/a|b}}""#, page: #"{"a|b":2}"#)?.int == 2)
   }
 
-  @Test("$now and $uuid are drawn anew for each place, and kept by a variable")
+  @Test("$now and $uuid are evaluated for each placeholder, and a variable keeps the value that it was given")
   func drawn() throws {
     let flow = #"""
       {"vars":{"id":"{{$uuid}}","key":"order-{{id}}"},"steps":[{"set":{"at":"{{$now}}"}},{"sleep_s":1.5},
@@ -95,14 +95,14 @@ struct FunctionTests {
     #expect(FlowRun(try plan(flow)).value == run.value, "the same seed and time, the same flow")
   }
 
-  @Test("what is drawn for vars can fail there")
+  @Test("a generated value that fails to render in vars fails the flow at /vars")
   func drawnVariables() throws {
     let run = FlowRun(try plan(#"{"vars":{"n":"{{$now|number}}"},"steps":[{"get":"http://h/"}]}"#))
     #expect(run.failure?.pointer == "/vars" && run.requests.isEmpty)
   }
 }
 
-@Suite("Places in URLs")
+@Suite("Placeholders in URLs")
 struct URLPlaceTests {
   private func url(_ template: String, _ value: String) throws -> String? {
     let q = JSONValue.string(value).text
@@ -116,7 +116,7 @@ struct URLPlaceTests {
     return known.requests.last?.arguments["url"]?.string
   }
 
-  @Test("a query parameter's value arrives whole, and what was encoded before is encoded once")
+  @Test("a query parameter's value is percent-encoded, and an already encoded value is not encoded again")
   func query() throws {
     #expect(try url("http://h/find?q={{q}}&page=2", "R&B #1 50%") == "http://h/find?q=R%26B%20%231%2050%25&page=2")
     #expect(try url("http://h/?q={{q}}", "R%26B+x") == "http://h/?q=R%26B+x")
@@ -126,7 +126,7 @@ struct URLPlaceTests {
     #expect(try url("http://h/?limit={{q}}", "(10,0)") == "http://h/?limit=(10,0)")
   }
 
-  @Test("elsewhere in a URL a place stays as it is")
+  @Test("a placeholder outside a query value is inserted without encoding")
   func elsewhere() throws {
     #expect(try url("http://h/{{q}}", "a/b?c=d&e") == "http://h/a/b?c=d&e")
     #expect(try url("http://h/?{{q}}", "a=1&b=2") == "http://h/?a=1&b=2")
@@ -134,7 +134,7 @@ struct URLPlaceTests {
     #expect(try url("http://h/{{q|url}}/x", "Entity #7/8") == "http://h/Entity%20%237%2F8/x")
   }
 
-  @Test("texts that are no URL keep what is filled in, and a query beside a URL is passed on")
+  @Test("placeholders in a body or form field are not percent-encoded, even if the text looks like a URL")
   func others() throws {
     let flow = #"{"vars":{"q":"a&b"},"steps":[{"post":"http://h/","body":"http://h/?q={{q}}","form":{"q":"{{q}}"}}]}"#
     let arguments = FlowRun(try plan(flow)).requests[0].arguments

@@ -11,21 +11,21 @@ private func effect(
   return run.failure?.mayHaveTakenEffect
 }
 
-@Suite("What a flow may have done")
+@Suite("Possible side effects of a failed flow")
 struct LedgerTests {
   private let get = #"{"get":"http://h/"}"#
   private let post = #"{"post":"http://h/"}"#
   private let refused = FlowRun.Answer.failure(FlowFailure(.connect, "no"))
   private let broken = FlowRun.Answer.failure(FlowFailure(.timeout, "no", mayHaveTakenEffect: true))
 
-  @Test("only safe requests: a failure surely had no effect")
+  @Test("a flow that has sent only safe requests fails without side effects")
   func safe() throws {
     #expect(try effect("\(get),\(get),\(post)", failing: 1, broken) == false)
     #expect(try effect(#"{"head":"http://h/"}"#, failing: 0, broken) == false)
     #expect(try effect("\(get)", failing: 0, .outOfTime) == false)
   }
 
-  @Test("a request that is not safe counts from when it may have been heeded")
+  @Test("an unsafe request counts as a side effect once the server may have processed it")
   func unsafe() throws {
     #expect(try effect("\(get),\(post)", failing: 1, refused) == false)
     #expect(try effect("\(get),\(post)", failing: 1, broken) == true)
@@ -39,7 +39,7 @@ struct LedgerTests {
     #expect(try effect(#"{"get":"http://h/","as":"p"},\#(failing)"#, failing: 9, refused) == false)
   }
 
-  @Test("the code, the text and what may be done again come from the request that failed")
+  @Test("a flow's failure takes its code, message and retryability from the failed request")
   func failure() throws {
     let failed = FlowFailure(.httpStatus, "h answered 503", isRetryable: true, mayHaveTakenEffect: true)
     let failure = FlowRun(try plan(#"{"steps":[\#(get)]}"#)) { _, _ in .failure(failed) }.failure
@@ -48,7 +48,7 @@ struct LedgerTests {
     #expect(failure?.isRetryable == true)
   }
 
-  @Test("flows are repeatable exactly when the scheduler thinks so")
+  @Test("a flow's plan and the scheduler agree on whether the flow is repeatable")
   func repeatable() throws {
     let polled = { (verb: String) in
       #"{"poll":{"\#(verb)":"http://h/","as":"i"},"until":{"from":"i.status","equals":200}}"#

@@ -10,7 +10,7 @@ private func poll(_ fields: String) throws -> FlowPlan { try plan(#"{"steps":[\#
 
 @Suite("Polls in virtual time")
 struct PollTests {
-  @Test("rounds begin every_s after one another, however long their answers take")
+  @Test("a poll's requests start every_s apart, regardless of response time")
   func rhythm() throws {
     let run = FlowRun(try poll(#""every_s":0.5"#), took: 0.2) { _, number in
       .body("", status: number < 3 ? 204 : 200)
@@ -19,7 +19,7 @@ struct PollTests {
     #expect(run.value?.isNull == true)
   }
 
-  @Test("a round never begins before the last one's answer is there")
+  @Test("a poll never sends a request before the previous response has arrived")
   func slow() throws {
     let run = FlowRun(try poll(#""every_s":0.5"#), took: 0.7) { _, number in
       .body("", status: number < 2 ? 204 : 200)
@@ -28,13 +28,13 @@ struct PollTests {
     #expect(run.sleeps == [0, 0])
   }
 
-  @Test("every_s is a second where nothing else is said")
+  @Test("every_s defaults to one second")
   func pause() throws {
     let run = FlowRun(try poll(#""for_s":3"#)) { _, _ in .body("", status: 204) }
     #expect(run.times == [0, 1, 2])
   }
 
-  @Test("a poll that does not come true within for_s is a timeout at its step, told as soon as it is sure")
+  @Test("a poll whose condition is not met within for_s times out at its step, as soon as no further request fits")
   func window() throws {
     let run = FlowRun(try poll(#""every_s":0.2,"for_s":1"#)) { _, _ in .body("", status: 204) }
     #expect(run.times.count == 5)
@@ -47,14 +47,14 @@ struct PollTests {
     #expect(run.failure?.mayHaveTakenEffect == false)
   }
 
-  @Test("each request of a poll knows when the poll gives up")
+  @Test("each request of a poll carries the poll's deadline")
   func deadline() throws {
     let run = FlowRun(try poll(#""for_s":60"#)) { _, _ in .body("") }
     #expect(run.requests.first?.deadline == .zero + .seconds(60))
     #expect(FlowRun(try poll(#""every_s":1"#)) { _, _ in .body("") }.requests.first?.deadline == nil)
   }
 
-  @Test("a poll's request is filled in anew for each round, with the answer before")
+  @Test("a poll's request is rendered again each time, and can use the previous response")
   func anew() throws {
     let flow = #"""
       {"steps":[{"set":{"i":{"status":"first"}}},
@@ -64,7 +64,7 @@ struct PollTests {
     #expect(run.urls == ["GET http://h/first", "GET http://h/1", "GET http://h/2"])
   }
 
-  @Test("what cannot get better ends the poll at once, with its own code")
+  @Test("a permanent failure ends the poll immediately with that failure's code")
   func failure() throws {
     for failure in [
       FlowFailure(.httpStatus, "h answered 404", isRetryable: false), FlowFailure(.badArguments, "no URL"),
@@ -77,7 +77,7 @@ struct PollTests {
   }
 }
 
-@Suite("Polls over hiccups")
+@Suite("Polls with transient failures")
 struct HiccupTests {
   private static let busy = FlowFailure(.httpStatus, "h answered 503", isRetryable: true)
   private static let hiccups = [
@@ -85,7 +85,7 @@ struct HiccupTests {
     FlowFailure(.timeout, "h was silent"),
   ]
 
-  @Test("a hiccup costs a poll one round, at its usual pace, from the first round on")
+  @Test("a poll continues at its usual interval after a transient failure, even on its first request")
   func hiccup() throws {
     for hiccup in Self.hiccups {
       let run = FlowRun(try poll(#""every_s":0.5,"for_s":60"#)) { _, number in
@@ -95,7 +95,7 @@ struct HiccupTests {
     }
   }
 
-  @Test("a server that asks for a pause gets it, also from the next attempt where the poll ends before")
+  @Test("a poll honors Retry-After, and passes the delay on to the next attempt if the poll ends first")
   func retryAfter() throws {
     var busy = Self.busy
     busy.retryAfter = .seconds(3)
@@ -112,7 +112,7 @@ struct HiccupTests {
     }
   }
 
-  @Test("a name or a certificate that was good a moment ago may be good again")
+  @Test("a DNS or TLS failure is transient if an earlier request of the poll succeeded")
   func known() throws {
     for code in [FlowFailure.Code.dns, .tls] {
       let run = FlowRun(try poll(#""every_s":1"#)) { _, number in
@@ -122,7 +122,7 @@ struct HiccupTests {
     }
   }
 
-  @Test("when its time is over, a poll says what it saw last")
+  @Test("a poll that times out reports the outcome of its last request")
   func last() throws {
     func message(_ answer: (Int) -> FlowRun.Answer) throws -> String? {
       let run = FlowRun(try poll(#""every_s":1,"for_s":3"#)) { _, number in answer(number) }
@@ -136,7 +136,7 @@ struct HiccupTests {
       try message { $0 < 2 ? .failure(Self.busy) : .body("", status: 204) }?.contains("i.status was 204") == true)
   }
 
-  @Test("a last request that the poll's own end cuts off hides nothing that was seen before")
+  @Test("a poll whose deadline cuts off its last request reports the previous outcome")
   func cutOff() throws {
     let run = FlowRun(try poll(#""every_s":1,"for_s":3"#), took: 1.5) { _, number in
       .failure(number == 0 ? Self.busy : FlowFailure(.timeout, "h was silent"))
@@ -145,7 +145,7 @@ struct HiccupTests {
     #expect(run.failure?.message.hasSuffix("after 3 s and 2 rounds: h answered 503") == true)
   }
 
-  @Test("when the attempt's time is over first, the message says both")
+  @Test("a poll whose attempt times out first reports both the timeout and the last failure")
   func attempt() throws {
     let run = FlowRun(try poll(#""every_s":1"#)) { _, number in number < 2 ? .failure(Self.busy) : .outOfTime }
     #expect(run.failure?.message == "/steps/0 (poll): time was up: h answered 503")
@@ -153,7 +153,7 @@ struct HiccupTests {
     #expect(first.failure?.message == "/steps/0 (poll): time was up")
   }
 
-  @Test("a page that is another one for a moment, and a price that is a dash, are hiccups too")
+  @Test("a poll continues after a temporary non-JSON page or a price that is not a number")
   func otherPage() throws {
     let until = #""until":{"from":"i.json/price|number","less_than":1500}"#
     let flow =
@@ -163,14 +163,14 @@ struct HiccupTests {
     #expect(run.times == [0, 1, 2, 3] && run.value?.string == "$1,499.00")
   }
 
-  @Test("a poll that posts may have acted, also when the answer was lost")
+  @Test("a poll that sends POST requests may have had a side effect, even if the response was lost")
   func ledger() throws {
     let flow = #"{"steps":[{"poll":{"post":"http://h/","as":"i"},"until":{"from":"i.status","equals":200},"for_s":1}]}"#
     #expect(FlowRun(try plan(flow)) { _, _ in .failure(Self.hiccups[1]) }.failure?.mayHaveTakenEffect == false)
     #expect(FlowRun(try plan(flow)) { _, _ in .failure(Self.hiccups[2]) }.failure?.mayHaveTakenEffect == true)
   }
 
-  @Test("of several conditions the message names the one that was not met")
+  @Test("the timeout message names the conditions that were not met")
   func which() throws {
     let until = { (condition: String) in
       #"{"steps":[{"poll":{"get":"http://h/","as":"i"},"until":\#(condition),"for_s":1}]}"#

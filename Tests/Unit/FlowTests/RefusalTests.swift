@@ -19,7 +19,7 @@ private func refusal(step: String) -> FlowRefusal? {
 
 @Suite("Flows that are refused before their first request")
 struct RefusalTests {
-  @Test("a bad step is refused with its pointer, and the message begins at the field at fault")
+  @Test("an invalid step is rejected with its pointer, and the message starts with the invalid field")
   func steps() {
     let cases = [
       (#"{"fetch":"http://h/"}"#, "/steps/1 has no known verb"),
@@ -54,7 +54,7 @@ struct RefusalTests {
     expectRefused(cases)
   }
 
-  @Test("so is what is extracted from nothing, compared with nothing, or waited for in vain")
+  @Test("an invalid extraction, assertion or poll is rejected")
   func sources() {
     let cases = [
       (#"{"extract":{"t":{"regex":"x"}}}"#, "/steps/1/extract/t needs from"),
@@ -111,7 +111,7 @@ struct RefusalTests {
     }
   }
 
-  @Test("a name is known from where it is defined on, in the order of the steps")
+  @Test("a name can be used only after its definition, in step order")
   func order() {
     let later = #"{"steps":[{"set":{"a":"{{b}}"}},{"set":{"b":1}}]}"#
     #expect(refusal(later)?.pointer == "/steps/0")
@@ -123,7 +123,7 @@ struct RefusalTests {
     #expect(refusal(#"{"steps":[{"get":"http://h/","as":"a","want":["status"]}],"return":"{{a.json}}"}"#) != nil)
   }
 
-  @Test("the whole must be an object of steps, within its bounds")
+  @Test("a flow's arguments must be an object with steps, within the limits on count and nesting")
   func whole() {
     #expect(refusal("[]")?.message == "a flow's arguments must be an object")
     #expect(refusal("{}")?.message.hasPrefix("/steps is missing") == true)
@@ -142,7 +142,7 @@ struct RefusalTests {
     #expect(refusal(step: #"{"set":{"a":\#(lists(FlowLimits.nesting + 2))}}"#)?.pointer == "/steps/1")
   }
 
-  @Test("what is only known later is not refused now")
+  @Test("a value that is known only at run time is not rejected in advance")
   func unknown() {
     let steps = [
       #"{"get":"{{page.json/next}}"}"#, #"{"get":"{{page.body}}/x"}"#, #"{"get":"http://{{page.body}}:{{n}}/x"}"#,

@@ -16,7 +16,7 @@ import Testing
   }
 
   @Test(
-    "URLs share a name as the store derives it",
+    "downloads share a name if the store derives the same file name from their URLs",
     arguments: [
       ("http://b/x/logo.png", "logo.png"), ("http://a/y/logo%2Epng#top", "logo.png"),
       ("http://a/logo.png/../z/logo.png", "logo.png"), ("http://a/y/logo.png.", "logo.png"),
@@ -26,7 +26,7 @@ import Testing
     #expect(marks == [#"["\#(name)"]"#, nil, #"["\#(name)"]"#])
   }
 
-  @Test("the same request, another destination and a name that always has a hash share nothing")
+  @Test("identical requests, different destinations and names that always get a hash do not collide")
   func distinct() throws {
     let (names, marks) = try names([
       download("http://a/logo.png"), download("http://a/logo.png"), download("http://b/logo.png", to: "other/"),
@@ -36,13 +36,13 @@ import Testing
     #expect(names.sharedPath == nil && marks.allSatisfy { $0 == nil })
   }
 
-  @Test("one URL with two accounts is two files")
+  @Test("one URL that is requested with two accounts is saved as two files")
   func accounts() throws {
     let tasks = ["a", "b"].map { download("http://a/bill.pdf", #","headers":{"X-Account":"\#($0)"}"#) }
     #expect(try names(tasks).marks.allSatisfy { $0 != nil })
   }
 
-  @Test("an explicit path is never renamed: a derived name yields to it, and two of them are reported")
+  @Test("an explicit path is never renamed: a colliding derived name is, and two equal explicit paths are a conflict")
   func explicit() throws {
     let named = download("http://a/1", to: "img/logo.png")
     let (first, marks) = try names([download("http://a/logo.png"), named])
@@ -52,20 +52,20 @@ import Testing
     #expect(try names(three).0.conflictingPath == "img/logo.png")
   }
 
-  @Test("a query that adds nothing leaves the plain name", arguments: ["{}", #"{"x":null}"#, #"{"x":[]}"#])
+  @Test("an empty query does not change the derived name", arguments: ["{}", #"{"x":null}"#, #"{"x":[]}"#])
   func emptyQuery(query: String) throws {
     let tasks = ["a", "b"].map { download("http://\($0)/logo.png", #","query":\#(query)"#) }
     #expect(try names(tasks).marks.allSatisfy { $0 != nil })
   }
 
-  @Test("the name of a step with its own `save` is reported, but not marked")
+  @Test("a name collision between flow steps with their own `save` is reported, but the steps are not renamed")
   func steps() throws {
     let (names, marks) = try names(
       ["a", "b"].map { #"{"task":"flow","args":{"steps":[{"get":"http://\#($0)/x.pdf","save":{"store":"s"}}]}}"# })
     #expect(names.conflictingPath == "x.pdf" && marks == [nil, nil])
   }
 
-  @Test("a flow shares the names that its steps spell out")
+  @Test("flows share the file names that appear literally in their steps' URLs")
   func flows() throws {
     let tasks = ["a", "b"].map {
       #"{"task":"flow","args":{"vars":{"user":"\#($0)"},"steps":[{"post":"http://h/login"},"#

@@ -9,7 +9,7 @@ import Testing
   }
 
   @Test(
-    "a file with a task a line is told from a document",
+    "a file with one task per line is detected as NDJSON",
     arguments: [
       ("tasks", "{\"task\":\"echo\"}\n{\"task\":\"echo\"}\n"), ("one.json", "{\"task\":\"echo\"}"),
       ("tasks.json", "\n\n  {\"task\":\"echo\"}\r\n"),
@@ -18,20 +18,20 @@ import Testing
   func lines(_ file: String, _ head: String) throws { #expect(try form(file, head) == .lines) }
 
   @Test(
-    "a document is told from a file with a task a line",
+    "a JSON document is not mistaken for a file with one task per line",
     arguments: [
       ("tasks", "{\"tasks\":[{\"task\":\"echo\"}]}"), ("tasks", "{\n  \"tasks\": []\n}"), ("tasks", "[\n{}]"),
       ("tasks", "[{\"task\":\"echo\"}]"), ("tasks.json", "nonsense"), ("tasks", "{\"tasks\":[{\"task\":\"ec"),
     ])
   func document(_ file: String, _ head: String) throws { #expect(try form(file, head) == .document) }
 
-  @Test("an empty file is refused with what belongs in it", arguments: ["", " \n\t\r\n", "\u{feff}\r\n"])
+  @Test("an empty file is rejected because it contains no tasks", arguments: ["", " \n\t\r\n", "\u{feff}\r\n"])
   func empty(_ head: String) {
     let failure = #expect(throws: JobError.self) { try form("tasks.ndjson", head) }
     #expect(failure?.description.contains("contains no tasks") == true)
   }
 
-  @Test("no more is read ahead than the first line that says something")
+  @Test("format detection reads no further than the first non-blank line")
   func decided() {
     #expect(!InputForm.isDecided(by: []))
     #expect(!InputForm.isDecided(by: Array("\n\n  ".utf8)))
@@ -44,21 +44,21 @@ import Testing
     String(decoding: try InputForm.body(of: "tasks.json", document: Array(document.utf8), name: name), as: UTF8.self)
   }
 
-  @Test("a bare array becomes a document, and a document stays as it is")
+  @Test("a bare array is wrapped in a document, and a document is left unchanged")
   func arrays() throws {
     #expect(try body("[{\"task\":\"echo\"}]") == "{\"tasks\":[{\"task\":\"echo\"}]}")
     #expect(try body("[]", name: "n") == "{\"name\":\"n\",\"tasks\":[]}")
     #expect(try body("{\"tasks\": []}\n") == "{\"tasks\": []}\n")
   }
 
-  @Test("a name from the command line takes the place of the document's own")
+  @Test("a name from the command line replaces the document's name")
   func names() throws {
     #expect(
       try body("{\"name\":\"old\",\"tasks\":[],\"defaults\":{\"attempts\":2}}", name: "new \"1\"")
         == "{\"name\":\"new \\\"1\\\"\",\"tasks\":[],\"defaults\":{\"attempts\":2}}")
   }
 
-  @Test("a broken document is refused with line and column")
+  @Test("an invalid document is rejected with the line and column of the error")
   func broken() {
     let failure = #expect(throws: JobError.self) { try body("{\"tasks\":\n  [nul]}") }
     #expect(failure?.description.hasPrefix("tasks.json is not valid JSON: line 2, column ") == true)

@@ -5,7 +5,7 @@ import Testing
 @testable import Job
 
 @Suite struct ReceivedResultsTests {
-  @Test("a log that is cut at any byte keeps its whole results, and accepts the others again")
+  @Test("a log that is truncated at any byte keeps its complete results, and accepts the others again")
   func tornTail() throws {
     let directory = try ScratchDirectory.create()
     defer { Directory.removeTree(directory) }

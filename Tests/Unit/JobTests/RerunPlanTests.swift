@@ -56,7 +56,7 @@ import Testing
     #expect(sent == ["aa", "bca", "", ""])
   }
 
-  @Test("an edit, a changed request and another job are refused")
+  @Test("a rerun is rejected if a row was edited, the request changed, or the job is a different one")
   func refusals() throws {
     var job = Model()
     _ = try job.run("ab")
@@ -69,7 +69,7 @@ import Testing
     #expect(sent == "c")
   }
 
-  @Test("rows stay remembered when the id column changes")
+  @Test("finished rows are still recognized when the id column changes")
   func idColumns() throws {
     var job = Model()
     let sent = try [
@@ -80,7 +80,7 @@ import Testing
     #expect(sent == ["ab", "", "c", ""])
   }
 
-  @Test("an unknown row is retried only while the provider knows its key")
+  @Test("a row with an unknown outcome is retried only until its idempotency key expires")
   func window() throws {
     var (job, sent) = (Model(), [String]())
     for hours: Int64 in [0, 22, 2] {
@@ -90,14 +90,14 @@ import Testing
     #expect(sent == ["a", "a", ""])
   }
 
-  @Test("a key does not make a row safe that was sent without one")
+  @Test("adding an idempotency key later does not make it safe to resend a row that was sent without one")
   func lateKey() throws {
     var job = Model()
     let sent = try [job.run("a", status: "unknown"), job.run("ab") { $0.idempotencyHeader = "K" }]
     #expect(sent == ["a", "b"])
   }
 
-  @Test("rows and records survive their stored form")
+  @Test("rows and job records round-trip through their stored form")
   func storedForm() throws {
     var job = Model()
     _ = try job.run("abc") { ($0.idColumn, $0.idempotencyHeader, $0.first) = ("x", "K", 2) }

@@ -70,7 +70,7 @@ import Testing
   }
 
   // With the last two seeds, a retry fails while its source batch is missing.
-  @Test("no row is sent twice unasked, and no stored result is lost", arguments: Array(UInt64(0)..<40) + [809, 849])
+  @Test("no row is resent unless requested, and no result is lost", arguments: Array(UInt64(0)..<40) + [809, 849])
   func nextSteps(seed: UInt64) async throws {
     let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
     defer { Directory.removeTree(directory) }
@@ -97,7 +97,7 @@ import Testing
     try await finish(&user, on: cluster)
   }
 
-  @Test("an edit beside a respelled id sends no row twice", arguments: UInt64(0)..<40)
+  @Test("no row is sent twice when it is edited and its id is also reformatted", arguments: UInt64(0)..<40)
   func editsBesideRespelledIDs(seed: UInt64) async throws {
     let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
     defer { Directory.removeTree(directory) }

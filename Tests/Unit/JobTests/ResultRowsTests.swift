@@ -29,7 +29,7 @@ import Testing
     return String(row.dropFirst().dropLast())
   }
 
-  @Test("without columns a line is passed on as it is, and with them it is an object of those")
+  @Test("a result line is written unchanged without columns, and as an object of the selected fields with columns")
   func lines() {
     #expect(write([Self.ok, Self.error], .lines).text == Self.ok + "\n" + Self.error + "\n")
     #expect(
@@ -40,14 +40,14 @@ import Testing
         """)
   }
 
-  @Test("a table has the named columns under their names, and CRLF at the end of each row")
+  @Test("a table has the selected columns with their names as headings, and CRLF at the end of each row")
   func named() {
     let (text, remarks) = write([Self.ok, Self.error], .csv, ["id", "value.status", "error.code"])
     #expect(text == "id,value.status,error.code\r\na,200,\r\n,,timeout\r\n")
     #expect(remarks.isEmpty)
   }
 
-  @Test("a table without named columns has the id first, the value's members, and pages at the end")
+  @Test("a table's default columns have the id first, include the value's members, and end with the response body")
   func usual() {
     #expect(
       write([Self.ok, Self.error], .csv).text
@@ -55,7 +55,7 @@ import Testing
         + "a,7,ok,200,,,n1,1,18.4,\"x\ny\"\r\n,8,error,,timeout,30 s,,1,2,\r\n")
   }
 
-  @Test("values that are no objects stand in one column, whatever stands beside them")
+  @Test("values that are not objects go in a single value column, even if other values are objects")
   func plainValues() {
     let head = "id,index,status,value,error.code,error.message,node,attempts,duration_ms\r\n"
     #expect(
@@ -64,14 +64,14 @@ import Testing
     #expect(write([], .csv).text == head)
   }
 
-  @Test("a failed request tells its URL and status")
+  @Test("a failed request's row includes its URL and status")
   func target() {
     let line = #"{"status":"error","error":{"code":"http_status","http":{"url":"http://h/","status":404}}}"#
     let text = write([line], .csv).text
     #expect(text.contains(",error.http.url,error.http.status,") && text.contains(",http://h/,404,"))
   }
 
-  @Test("what comes after the first results and has no column is told, not lost in silence")
+  @Test("a field that first appears after the columns were chosen causes a warning")
   func later() {
     let first = Array(repeating: #"{"value":{"a":1}}"#, count: ResultRows.sampleResults)
     let (text, remarks) = write(first + [#"{"value":{"a":2,"b":3}}"#, #"{"value":4}"#], .csv)
@@ -79,7 +79,7 @@ import Testing
     #expect(remarks.count == 1 && remarks[0].contains("value.b, value.") && remarks[0].contains("--columns"))
   }
 
-  @Test("results are held back until the columns are known, and no longer")
+  @Test("results are buffered only until the columns are known")
   func held() {
     var rows = ResultRows(.csv, columns: nil, hasMark: false)
     var bytes: [UInt8] = []
@@ -95,7 +95,7 @@ import Testing
   }
 
   @Test(
-    "cells are quoted where they must be, and null is nothing",
+    "cells are quoted only when necessary, and null becomes an empty cell",
     arguments: [
       (#""a""#, "a"), (#""a,b""#, #""a,b""#), (#""say \"hi\"""#, #""say ""hi""""#), (#""a\nb""#, "\"a\nb\""),
       (#""a\rb""#, "\"a\rb\""), ("null", ""), ("true", "true"), ("1.50", "1.50"), ("[1,2]", #""[1,2]""#),
@@ -105,7 +105,7 @@ import Testing
   func quoting(_ value: String, _ expected: String) { #expect(cell(value) == expected) }
 
   @Test(
-    "text that a spreadsheet would take for a formula has an apostrophe before it, and numbers have none",
+    "text that a spreadsheet would treat as a formula is prefixed with an apostrophe, but numbers are not",
     arguments: [
       (#""=1+1""#, "'=1+1"), (#""@SUM(A1)""#, "'@SUM(A1)"), (#""+49 30""#, "'+49 30"), (#""-x""#, "'-x"),
       (#""\tx""#, "'\tx"), (#""=A1,B1""#, "\"'=A1,B1\""), (#""-3.5""#, "-3.5"), (#""+3""#, "+3"), (#""-""#, "-"),
@@ -113,24 +113,24 @@ import Testing
     ])
   func formulas(_ value: String, _ expected: String) { #expect(cell(value) == expected) }
 
-  @Test("tabs part the cells of TSV, and a cell that holds one is quoted")
+  @Test("tabs separate TSV cells, and a cell that contains a tab is quoted")
   func tabs() {
     #expect(write([Self.ok], .tsv, ["id", "status"]).text == "id\tstatus\r\na\tok\r\n")
     #expect(cell(#""a\tb""#, .tsv) == "\"a\tb\"" && cell(#""a,b""#, .tsv) == "a,b")
   }
 
-  @Test("an empty cell that is a whole row is no blank line, which readers skip")
+  @Test("a row with a single empty cell is quoted, because readers skip blank lines")
   func blankRow() {
     #expect(write([Self.error, Self.ok], .csv, ["id"]).text == "id\r\n\"\"\r\na\r\n")
   }
 
-  @Test("the byte order mark stands once, before the headings")
+  @Test("the byte order mark is written once, before the headings")
   func mark() {
     #expect(
       Array(write([Self.ok], .csv, ["id"], hasMark: true).text.utf8) == [0xef, 0xbb, 0xbf] + Array("id\r\na\r\n".utf8))
   }
 
-  @Test("a column that no result has is told once, with what is there and what was meant")
+  @Test("a column that no result has is reported once, with the available fields and a suggestion")
   func misspelt() {
     let many = Array(repeating: Self.ok, count: FieldWatch.enough + 5)
     for lines in [[Self.error, Self.ok], many] {
@@ -142,14 +142,14 @@ import Testing
     }
   }
 
-  @Test("a column is no mistake where no result could have it")
+  @Test("a column is not reported as misspelled if some result has it or no result could have it")
   func notMisspelt() {
     #expect(write([Self.error], .csv, ["value.status"]).remarks.isEmpty)
     #expect(write([Self.ok], .csv, ["error.code", "error.http.url"]).remarks.isEmpty)
     #expect(write([Self.ok, #"{"value":{"rare":1}}"#], .csv, ["value.rare"]).remarks.isEmpty)
   }
 
-  @Test("a field's name goes into objects and lists, and may hold a full stop itself")
+  @Test("a field path descends into objects and arrays, and can match a member name that contains a dot")
   func paths() throws {
     let result = try JSONValue.parse(#"{"value":{"items":[{"price":1},{"price":2}],"a.b":3,"headers":{"x":"y"}}}"#)
     for (name, text) in [
@@ -162,7 +162,7 @@ import Testing
     }
   }
 
-  @Test("fields are found behind spaces and escapes, in objects within lists, and in a line that is a slice")
+  @Test("fields are found despite whitespace and escapes, in objects within arrays, and in a line that is a slice")
   func offsets() throws {
     let text = Array(#"null {"value" : { "\u0061" : [0, {"b": [7 , "x"]}], "c": 1, "c": null }}"#.utf8)
     let (result, names) = (try JSONValue.parse(text[5...]), ["value.a.1.b.1", "value.c", "value.a.0", "value.d"])
