@@ -94,7 +94,7 @@ import Testing
         "n1 node alive, slow 127.0.0.1:1 127.0.0.1:2 10,000 12 3 51,233 3,111/s 2026-01-01T00:00:00.000Z 0.4 - 0.1.0",
         "c coordinator suspect, by n1 n2 127.0.0.1:3 - - - - - - - - - -",
       ])
-    // What does not fit goes, and what people look for last.
+    // Columns that do not fit are dropped, the least important first.
     let whole = NodesCommand.table(answer).split(separator: "\n").map(\.count).max() ?? 0
     #expect(rows(whole - 1)[0].hasSuffix("SINCE RTT MS LAG MS"))
     #expect(rows(80)[0] == "NAME ROLE STATE HTTP RUNNING QUEUED DONE")

@@ -25,7 +25,7 @@ import Testing
     let failure = try runOnLoop { loop in
       let http = HTTPClient(loop: loop)
       defer { http.close() }
-      // Port 1 is nobody's: binding it takes root, and tcpmux died long ago.
+      // Nothing listens on port 1, because binding it requires root and its service, tcpmux, is obsolete.
       let client = ClusterClient(loop: loop, http: http, base: "http://127.0.0.1:1")
       return await #expect(throws: Failure.self) { try await client.ask("/nodes") }
     }

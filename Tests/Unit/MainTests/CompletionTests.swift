@@ -25,7 +25,7 @@ import Testing
     #expect(Command.version.places.isEmpty)
   }
 
-  /// What bash offers for the last of the words; `ignareo` itself is a function that prints a table.
+  /// Returns bash's completions for the last word. A stub of `timeout` prints a table instead of running `ignareo`.
   private static func offers(_ words: [String]) throws -> [String] {
     let quoted = words.map { "'\($0)'" }.joined(separator: " ")
     let script = """
@@ -56,7 +56,7 @@ import Testing
       (["pool", "p", "c"], ["close"]), (["pool", "--json", "p", "c"], ["close"]),
       (["pool", "--coordinator", "http", ":", "//h", ":", "5", "p", "c"], ["close"]),
       (["node", "--tag", "a", "=", "b"], []), (["help", "versi"], ["version"]), (["nothing", ""], []),
-      // A name that would run as a command is left out.
+      // A name that the shell would execute as a command is omitted.
       (["batch", ""], ["01-a", "02-b"]), (["batch", "02"], ["02-b"]),
     ])
   func bash(_ words: [String], _ offered: [String]) throws {

@@ -4,7 +4,7 @@ import Testing
 @testable import Main
 
 @Suite struct DrainProgressTests {
-  /// - Parameter rows: the node before the drain, and then after each second.
+  /// - Parameter rows: the node's JSON fields before the drain, and then after each second.
   private func follow(_ rows: [String]) throws -> (end: DrainProgress.End?, seconds: Int, lost: Int?) {
     var progress = DrainProgress(before: try JSONValue.parse("{\(rows[0])}"))
     for (second, row) in rows.enumerated().dropFirst() {

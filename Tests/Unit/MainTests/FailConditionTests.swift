@@ -5,7 +5,7 @@ import Testing
 @testable import Main
 
 @Suite struct FailConditionTests {
-  /// 1,000 tasks, of which 10 failed.
+  /// Returns a batch of 1,000 tasks, 10 of which ended with an error.
   private static func batch(_ members: String = "") throws -> BatchStatus {
     let json = """
       {"id":"b","state":"done","total":1000,"ok":985,"error":10,"cancelled":2,"unknown":3,"retried":7,"rate_per_s":99.9,

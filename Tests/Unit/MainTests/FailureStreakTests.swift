@@ -4,7 +4,7 @@ import Testing
 @testable import Main
 
 @Suite struct FailureStreakTests {
-  /// Each letter is a result with that status. The message of a failure is its position.
+  /// Each character stands for one result, and is the initial of its status. A result's error message is its index.
   private func verdicts(_ letters: String, limit: Int?) throws -> [FailureStreak.Verdict] {
     let statuses: [Character: String] = ["o": "ok", "e": "error", "u": "unknown", "c": "cancelled"]
     var streak = FailureStreak(limit: limit)

@@ -5,10 +5,11 @@ import Net
 
 @testable import Main
 
-/// A coordinator that answers as a test says.
+/// An HTTP server that acts as a coordinator, with responses that the test provides.
 final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
-  // Guarded by: the loop's thread, on which the server calls and the tests' bodies run.
+  // Guarded by: the loop's thread, which runs both the server's callbacks and the test's body.
   private let answer: (HTTPExchange) -> Void
+  /// The request targets (path and query) received so far, in order.
   private(set) var targets: [String] = []
   private var server: HTTPServer?
 
@@ -19,7 +20,7 @@ final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
     answer(exchange)
   }
 
-  /// Cuts every connection off in the middle of whatever it is at.
+  /// Closes all connections abruptly, and listens again on the same address.
   func cutConnections() {
     guard let old = server else { return }
     let address = old.localAddress
@@ -28,7 +29,8 @@ final class FakeCoordinator: HTTPHandler, @unchecked Sendable {
     do { server = try HTTPServer(loop: old.loop, address: address, handler: self) } catch { server = nil }
   }
 
-  /// Runs `body` on a loop on this thread, with a client of a coordinator that answers so.
+  /// Runs `body` on an event loop on this thread, with a client for a fake coordinator that responds by calling
+  /// `answer`.
   static func serve<Value: Sendable>(
     _ answer: @escaping @Sendable (HTTPExchange, FakeCoordinator) -> Void,
     _ body: @escaping @Sendable (ClusterClient, FakeCoordinator) async throws -> Value

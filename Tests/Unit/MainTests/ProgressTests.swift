@@ -10,7 +10,7 @@ import Testing
     try #require(BatchStatus(JSONValue.parse(#"{"id":"b","state":"running",\#(members)}"#)))
   }
 
-  /// The bar after one status a second, with these byte counts of a file of 10 MB.
+  /// Returns the progress bar after one update per second. `received` has each update's byte count of a 10 MB download.
   private func bar(_ members: String, received: [Int] = [0]) throws -> ProgressBar {
     var tracker = ProgressTracker(isEmbedded: true)
     let batch = try status(members)

@@ -31,7 +31,7 @@ import Testing
     #expect(error?.text.hasPrefix(start) == true, "\(error?.text ?? "")")
   }
 
-  /// What reaches the coordinator, and the address.
+  /// Returns the request body and the request target that the coordinator receives.
   private func sent(_ arguments: String..., file: [UInt8]? = nil, ending: String = "") throws -> (String, String) {
     var path = Array("/tmp/ignareo-source-XXXXXX\(ending)".utf8CString)
     let descriptor = mkstemps(&path, Int32(ending.utf8.count))
@@ -96,7 +96,7 @@ import Testing
 
   @Test("a packed list is unpacked, since what is made of it is sent plain")
   func packed() throws {
-    // http://a/ and http://b/
+    // The gzipped lines `http://a/` and `http://b/`.
     let list: [UInt8] = [
       0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0x03, 0xcb, 0x28, 0x29, 0x29, 0xb0, 0xd2, 0xd7, 0x4f,
       0xd4, 0xe7, 0xca, 0x80, 0xb0, 0x92, 0xf4, 0xb9, 0x00, 0xa8, 0x39, 0x17, 0x9f, 0x14, 0x00, 0x00, 0x00,

@@ -7,7 +7,9 @@ import Testing
 @testable import Ignareo
 @testable import Job
 
-/// The three readers that reuse an earlier task must read each line as they would read it alone.
+/// `URLVariants` recognizes a task that differs from an earlier one, the model, only in its URL and ID, so that a
+/// reader can reuse the parsed model. The three readers (coordinator, node and job) must give the same result for a
+/// line as they would without that reuse.
 @Suite struct URLVariantsTests {
   private static let reusable = [
     #"{"key":"@host","limit":{"auto":true},"task":"http","id":ID,"args":{"want":["status"],"url":URL}}"#,
@@ -32,7 +34,8 @@ import Testing
     ArraySlice(template.replacing("URL", with: "\"\(url)\"").replacing("ID", with: "\"\(id)\"").utf8)
   }
 
-  /// Two lines that make a URL the model, and then every URL.
+  /// Returns one input per URL. Each input has two lines with that URL, which make it the model, and then one line for
+  /// every URL.
   private func inputs(_ template: String) -> [[ArraySlice<UInt8>]] {
     Self.urls.map { model in
       ([model, model] + Self.urls).enumerated().map { line(template, $1, id: $0 % 2 == 0 ? $1 : "row \($0)") }
@@ -92,7 +95,7 @@ import Testing
     for tasks in inputs(template) + [inputs(template)[0] + inputs(Self.reusable[1])[4] + inputs(template)[3]] {
       let (short, whole) = try (read(shard(tasks)), read(shard(tasks, version: MessageVersion.templates - 1)))
       #expect(short.count == tasks.count && short.map(facts) == whole.map(facts))
-      // The memory budget counts a variant as the whole task, and at most one URL and id more.
+      // The memory budget counts a variant like the full task, plus at most one more URL and ID.
       for case (.success(let short), .success(let whole)) in zip(short.map(\.draft), whole.map(\.draft)) {
         #expect((0..<100).contains(short.bytes - whole.bytes + 16))
       }

@@ -14,7 +14,7 @@ import Testing
     var body: [UInt8] = []
   }
 
-  /// What reaches the coordinator of a file.
+  /// Uploads a file with these bytes, and returns the request that the coordinator receives.
   private static func sent(_ bytes: [UInt8], as ending: String, name: String? = nil) throws -> Sent {
     var path = Array("/tmp/ignareo-upload-XXXXXX\(ending)".utf8CString)
     let file = mkstemps(&path, Int32(ending.utf8.count))
@@ -88,7 +88,7 @@ import Testing
         exchange.respond(text: "{}")
       }
     } _: { client, fake in
-      // It gives its bytes once, as a pipe does.
+      // This input can be read only once, like a pipe.
       let input = InputFile(holding: text.utf8, name: "standard input")
       return (try await Upload(client, Submission(idempotencyKey: "k")).send(input).isNew, fake.targets.count)
     }

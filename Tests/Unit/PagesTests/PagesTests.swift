@@ -2,7 +2,7 @@ import Foundation
 import Pages
 import Testing
 
-/// What holds for the dashboard's files, which no compiler checks.
+/// Checks the dashboard's HTML, CSS and JavaScript files, which no compiler checks.
 @Suite struct PagesTests {
   private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Sources/Members/Pages/Files")
@@ -61,7 +61,7 @@ import Testing
       guard let name = line.split(separator: "\"").dropFirst().first else { continue }
       #expect(line.hasPrefix("import ") && name.hasPrefix("./"), "\(file): an import stands on one line: \(line)")
       #expect(files[String(name.dropFirst(2))] != nil, "\(file): \(line)")
-      // Else a browser learns of it only when it has read the file that imports it.
+      // Without a preload, the browser discovers the module only after it has loaded the importing file.
       #expect(page.contains("modulepreload\" href=\"/assets/\(name.dropFirst(2))"), "index.html: \(name)")
     }
     for (file, line) in lines(".css") { #expect(!line.contains("@import") && !line.contains("//"), "\(file): \(line)") }

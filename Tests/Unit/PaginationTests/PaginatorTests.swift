@@ -4,7 +4,8 @@ import Messages
 import Pagination
 import Testing
 
-/// Follows a listing through scripted responses, as the coordinator would: by merging each child over the first task.
+/// Follows a paginated listing through scripted responses. Like the coordinator, it builds each request by merging the
+/// child task (the task for the next page) over the first task.
 private struct Walk {
   private(set) var requests: [PageRequest] = []
   private(set) var outcomes: [PageOutcome] = []
@@ -14,7 +15,7 @@ private struct Walk {
   var bodies: [String] { requests.map { String(decoding: $0.body, as: UTF8.self) } }
   var end: PageOutcome.End? { outcomes.last?.end }
 
-  /// - Parameter responses: a JSON body, a status, or a `Link` header.
+  /// - Parameter responses: one string per page, which is a JSON body, a status code or a `Link` header.
   init(
     _ next: String, from url: String = "https://api.test/items", body: String = "", type: String? = nil,
     _ responses: [String]

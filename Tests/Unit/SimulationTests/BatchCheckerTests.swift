@@ -1,7 +1,8 @@
 import Simulation
 import Testing
 
-/// Each checker is shown something that it must not let pass: else it may have been asleep in all other tests.
+/// Each test injects a bug that one checker (an invariant check of the simulation) must detect. Without these tests, a
+/// checker that never fails would go unnoticed. Each title names the checker, and then the bug.
 @Suite("checkers of batches can fail", .serialized)
 struct BatchCheckerTests {
   @Test("results: every tenth result is stored twice")
@@ -9,7 +10,7 @@ struct BatchCheckerTests {
 
   @Test("repeats: what must not repeat is sent before the intent is durable, and the power goes")
   func repeats() throws {
-    // The nodes cannot be asked what they hold until long after.
+    // The partition keeps the coordinator from asking the nodes which shards they have until much later.
     let cut = (0...3).map { "at 1.15s partition \($0)\nat 30s heal \($0)\n" }.joined()
     let text = "sync 80ms 120ms\nat 1s submit 60\n\(cut)at 1.15s power\nat 1.3s start\nuntil 40s"
     try expect("repeats", .sendsAtOnce) { _ in try BatchScenario(name: "slow disk", text: text) }
@@ -149,7 +150,8 @@ struct BatchCheckerTests {
     try expect("pauses", .ignoresPauses, nodes: 1) { _ in try BatchScenario(name: "pause", text: text) }
   }
 
-  /// The same without the fault passes, so the failure is the fault's.
+  /// Expects `checker` to fail for some seed. A failing run must pass without `fault`, which shows that the injected
+  /// bug caused the failure.
   private func expect(
     _ checker: String, _ fault: PlantedBatchFault, in name: String, nodes: Int = 4, seeds: ClosedRange<UInt64> = 1...20
   ) throws {

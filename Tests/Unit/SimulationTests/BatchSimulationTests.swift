@@ -10,7 +10,7 @@ struct BatchSimulationTests {
   @Test("so do chaos with a hundred nodes and a loss of power with forty", arguments: [("chaos", 100), ("power", 40)])
   func many(_ name: String, _ nodes: Int) throws { try expectSuccess(name, [(9, nodes)]) }
 
-  /// In parts, which run in parallel.
+  /// The seeds are split into parts, which run in parallel.
   @Test(
     "work leaves a node that has no route, hangs, is full or fails fast, and returns once repaired, on up to 200 seeds",
     arguments: 0..<10)
@@ -27,11 +27,11 @@ struct BatchSimulationTests {
   @Test(
     "seeds that have failed a checker pass",
     arguments: [
-      // A draining gate hands its tasks back, and a node without a gate gets them.
+      // A draining node's rate limiter returns its tasks, and they go to a node that has no rate limiter.
       ("chaos", 595, 3),
       // A shard of a crashed node outlives the last batch.
       ("chaos", 896, 3), ("side-by-side", 63, 4),
-      // A power failure corrupts the record that takes back an undelivered POST.
+      // A power failure corrupts the journal record that marks a POST as never delivered.
       ("power", 421, 3),
     ])
   func regressions(_ name: String, _ seed: Int, _ nodes: Int) throws { try expectSuccess(name, [(seed, nodes)]) }

@@ -2,7 +2,8 @@ import Simulation
 import Swim
 import Testing
 
-/// Each checker is shown something that it must not let pass: else it may have been asleep in all other tests.
+/// Each test injects a bug that one checker (an invariant check of the simulation) must detect. Without these tests, a
+/// checker that never fails would go unnoticed. Each title names the checker, and then the bug.
 @Suite("checkers can fail")
 struct CheckerTests {
   @Test("completeness: a crashed member that rumours keep alive")
@@ -42,7 +43,7 @@ struct CheckerTests {
   @Test("expectations: a state that a member is not in")
   func expectation() throws { try expect("expectation", "by 5s all see 1 dead\nuntil 6s") }
 
-  /// The same without the fault passes, so the failure is the fault's.
+  /// Expects `checker` to fail in the scenario `text`. As a control, a scenario without an injected bug must pass.
   private func expect(_ checker: String, _ text: String, fault: PlantedFault? = nil) throws {
     let scenario = try Scenario(name: "planted", text: text)
     let report = MembershipSimulation.run(seed: 1, members: 5, scenario: scenario, fault: fault)

@@ -11,7 +11,8 @@ import Testing
   func chaos() {
     let reports = Seeds.of(UInt64(1)...200).map { run($0) }
     for report in reports { #expect(report.passed, "\(report.text)") }
-    // The seeds reach every outcome of the fence.
+    // The seeds cover every outcome of fencing: a coordinator is deposed, detects a second running copy of itself, or
+    // finds that its data is stale.
     #expect(reports.count { $0.figures.deposed > 0 } > reports.count / 10)
     #expect(reports.count { $0.figures.twins > 0 } > reports.count / 10)
     #expect(reports.count { $0.figures.stale > 0 } > reports.count / 10)
@@ -43,7 +44,7 @@ import Testing
       case .missesTwin: "trial"
       case .overstatesProgress: "intact"
       }
-    // Only one seed in thousands delays a claim for long enough.
+    // Only one seed in thousands delays the successor's claim on a node for long enough.
     let seeds: [UInt64] = fault == .sendsBeforeClaims ? [3_001_146, 3_006_646] : Array(1...300)
     #expect(seeds.contains { run($0, fault: fault).failures.contains { $0.checker == checker } })
   }

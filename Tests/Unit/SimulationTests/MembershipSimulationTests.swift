@@ -2,8 +2,8 @@ import Simulation
 import Swim
 import Testing
 
-// One after the other: a minute of pure work side by side would keep every test thread of a small machine busy, and the
-// deadlines of all other tests would pass meanwhile.
+// Serialized, because a minute of CPU-bound tests in parallel would occupy every test thread of a small machine, and
+// other tests would time out.
 @Suite("membership in a virtual world", .serialized)
 struct MembershipSimulationTests {
   @Test("every named scenario ends well", arguments: Scenario.quick)

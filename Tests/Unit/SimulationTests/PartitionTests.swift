@@ -1,7 +1,8 @@
 import Simulation
 import Testing
 
-/// An hour is longer than the dead are gossiped to, listed or remembered by anybody but the machine's own dialling.
+/// After an hour, members no longer gossip to dead members or list them. Only the state machine's own reconnection
+/// attempts can heal the partition.
 @Suite("a network that was cut for an hour", .serialized, .timeLimit(.minutes(5)))
 struct PartitionTests {
   @Test(

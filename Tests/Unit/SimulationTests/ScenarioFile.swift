@@ -2,11 +2,12 @@ import Foundation
 import Simulation
 import Testing
 
-/// A text of `Tests/Simulation/Scenarios`: a scenario, and where a line `----` follows, what it must record.
+/// A file in `Tests/Simulation/Scenarios`. It contains a scenario, optionally followed by a line `----` and the record
+/// (the output that the run must produce).
 struct ScenarioFile: CustomTestStringConvertible, Sendable {
   let name: String
   let text: String
-  /// Nil where only the checkers and the scenario's own expectations count.
+  /// The expected output. Nil if only the simulation's checkers and the scenario's own expectations apply.
   let record: [String]?
   private let place: URL
 
@@ -34,7 +35,8 @@ struct ScenarioFile: CustomTestStringConvertible, Sendable {
     }
   }
 
-  /// After a change of the machine that is meant to change what is recorded: read the difference before committing it.
+  /// Whether tests overwrite the files' records. Use this after an intended change of behavior, and review the diff
+  /// before committing.
   static let rewrites = ProcessInfo.processInfo.environment["REWRITE_SCENARIOS"] == "1"
 
   func rewrite(_ record: [String]) throws {

@@ -3,8 +3,8 @@ import Simulation
 import Swim
 import Testing
 
-/// Two hundred seeds, spread over all scenarios and over clusters small enough that it takes seconds.
-/// `Tests/Simulation/simulate` goes on with fresh ones.
+/// Runs 200 fixed seeds, spread over all scenarios, on clusters that are small enough to finish in seconds. The script
+/// `Tests/Simulation/simulate` runs additional, fresh seeds.
 @Suite("up to two hundred seeds in a virtual world", .serialized)
 struct SeedTests {
   private static let shares = 20
@@ -14,7 +14,7 @@ struct SeedTests {
   func seeds(_ share: Int) throws {
     var looks = 0
     for seed in share * Self.seedsInShare..<(share + 1) * Self.seedsInShare {
-      // Every other seed draws its own faults; the others take the named scenarios in turn.
+      // Even seeds generate random faults. Odd seeds cycle through the named scenarios.
       let name = seed % 2 == 0 ? "chaos" : Scenario.quick[seed / 2 % Scenario.quick.count]
       let members = 3 + seed / 3 % 5
       let scenario = try #require(Scenario.named(name, seed: UInt64(seed), members: members))

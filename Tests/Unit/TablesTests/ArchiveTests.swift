@@ -3,7 +3,7 @@ import Testing
 
 @testable import Tables
 
-/// A zip archive. Its deflate streams consist of one stored block.
+/// Builds a zip archive. Each deflate stream consists of one stored (uncompressed) block.
 func zipped(_ files: KeyValuePairs<String, String>, method: Int = 8, flags: Int = 0, size: Int? = nil) -> [UInt8] {
   func fields(_ values: (value: Int, bytes: Int)...) -> [UInt8] {
     values.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }

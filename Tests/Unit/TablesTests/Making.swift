@@ -3,7 +3,8 @@ import Testing
 
 @testable import Tables
 
-/// What becomes of a file, fed in pieces of so many bytes.
+/// Converts a file, which is fed in chunks of `pieces` bytes. Returns the output lines and the note that describes the
+/// detected format.
 func made(
   _ file: [UInt8], _ template: String? = nil, as name: String = "file", format: FileFormat = .auto,
   items: Bool = false, pieces: Int = 1 << 20
@@ -46,7 +47,7 @@ func made(
   return (lines, maker.note)
 }
 
-/// The values that `{{…}}` has in an `echo` of each row.
+/// Returns one JSON array per row, with the values of the given `{{…}}` placeholders.
 func values(
   _ file: [UInt8], _ places: String..., as name: String = "rows.csv", format: FileFormat = .auto
 ) throws(TableError) -> [String] {
@@ -63,6 +64,7 @@ func utf16(_ text: String, isBigEndian: Bool = false, mark: Bool = true) -> [UIn
   }
 }
 
+/// Returns the message of the error that `body` throws, or "nothing was refused".
 func refusal(_ body: () throws(TableError) -> Void) -> String {
   do throws(TableError) {
     try body()

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Tables
 
-/// Tables of which people do not see what is odd about them.
+/// Tables with irregularities that users are unlikely to notice.
 @Suite("Odd tables") struct OddTableTests {
   @Test("without headings, a first row with fewer cells is a row")
   func shortFirstRow() throws {

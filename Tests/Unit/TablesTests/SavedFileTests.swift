@@ -3,7 +3,7 @@ import Testing
 
 @testable import Tables
 
-/// One table as people, programs and systems save it: each gives the same rows.
+/// Variants of one table, as different programs and systems save it. Each variant must give the same rows.
 @Suite("A table as it was saved") struct SavedFileTests {
   private static let clean = "url,name,amount\nhttp://a.example/1,Zoë,12.5\nhttp://a.example/2,\"Ann, B.\",1234.5\n"
   private static let rows = [#"["http://a.example/1","Zoë",12.5]"#, #"["http://a.example/2","Ann, B.",1234.5]"#]
@@ -136,7 +136,7 @@ import Testing
   func noText() {
     #expect(text([0x50, 0x4b, 0x03, 0x04, 0x14, 0x00]).hasPrefix("this is a workbook"))
     #expect(text([0xd0, 0xcf, 0x11, 0xe0, 0xa1]).hasPrefix("this is an old Excel workbook"))
-    // Privet in Windows-1251, and é as DOS and old Macs have it.
+    // The Russian word "Privet" in Windows-1251, and then é in the DOS and Mac Roman encodings.
     #expect(text(Array("a,b\n".utf8) + [0xcf, 0xf0, 0xe8, 0xe2, 0xe5, 0xf2]).hasPrefix("the text is not UTF-8"))
     #expect(text(Array("a,b\nr".utf8) + [0x82] + Array("sum,1".utf8)).hasPrefix("the text is not UTF-8"))
     #expect(text(Array("a,b\nr".utf8) + [0x8e] + Array("sum,1".utf8)).hasPrefix("the text is not UTF-8"))

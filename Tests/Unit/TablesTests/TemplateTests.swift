@@ -113,7 +113,7 @@ import Testing
     #expect(try items("a.example\nhttp://b/\n") == [#""a.example""#, #""http://b/""#])
     #expect(try items("\"a.html\"\n7\n") == ["\"a.html\"", "7"])
     #expect(throws: TableError.self) { try items("a,a\n1,2\n") }
-    // What one line has alone is no rule: neither a separator nor a heading.
+    // A single line is not enough evidence to infer a separator or a heading.
     #expect(try items("city\nBerlin\nParis\nWashington, D.C.\n", "x.csv").count == 3)
     #expect(throws: TableError.self) { try items("ann\nbob\n", "names.txt") }
     let late = "a,b\n" + String(repeating: "1,x\n", count: 300)

@@ -47,7 +47,7 @@ import Testing
     let template = #"{"task":"http","args":{"url":"{{url}}"}}"#
     let row = try #require(try made(Array("url,n\n\(url),1\n".utf8), template, as: "a.csv").lines.first)
     #expect(row.contains(#""id":"http://a.example/x@y""#) && row.contains(#""url":"\#(url)""#), "\(row)")
-    // An id that the person chose is theirs.
+    // An ID that the user specified is left unchanged.
     let own = #"{"task":"http","id":"{{url}}","args":{"url":"{{url}}"}}"#
     #expect(try made(Array("\(url)\n".utf8), own).lines.first?.contains(#""id":"\#(url)""#) == true)
     for line in ["ftp://ann:S3CRET@a.example/", "ann:S3CRET@a.example", "http://ann:S3CRET@a b/"] {

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Tables
 
-/// Tables as programs of many countries save them, without a word of what they are in.
+/// Tests encoding detection for tables that were saved in a regional encoding, which the file does not declare.
 @Suite("Windows-1252 is told from what looks like it") struct WesternTextTests {
   private func bytes(_ text: String, _ letters: [Character: UInt8]) -> [UInt8] {
     text.flatMap { letter in letters[letter].map { [$0] } ?? Array(String(letter).utf8) }
@@ -36,7 +36,7 @@ import Testing
       [0x41, 0x79, 0xfe, 0x65], [0x59, 0xfd, 0x6c, 0x6d, 0x61, 0x7a],
       // Old Macs and DOS.
       [0x4a, 0x9f, 0x72, 0x67, 0x65, 0x6e], [0x47, 0x72, 0x6f, 0xa7], [0x5a, 0x6f, 0x89], [0x4a, 0x81, 0x72, 0x67],
-      // UTF-8 behind other text.
+      // UTF-8 after a byte that is not valid UTF-8.
       [0xe9, 0x2c, 0x4a, 0xc3, 0xbc, 0x72, 0x67],
     ] as [[UInt8]])
   func others(text: [UInt8]) { #expect(!WesternText.isLikely(text[...])) }
