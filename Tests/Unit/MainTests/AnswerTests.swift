@@ -8,7 +8,7 @@ import Testing
 @Suite struct BatchStatusTests {
   private func batch(_ json: String) throws -> BatchStatus? { BatchStatus(try JSONValue.parse(json)) }
 
-  @Test("a batch is read with all that people are shown")
+  @Test("a batch status is parsed with all the fields that the command displays")
   func whole() throws {
     let batch = try #require(
       try batch(
@@ -30,13 +30,13 @@ import Testing
     #expect(!text.contains("cancelled"))
   }
 
-  @Test("a batch that says little is read as far as it goes, and what is no batch is none")
+  @Test("a batch status with few fields gets defaults, and JSON that is not a batch gives nil")
   func little() throws {
     #expect(try batch("{\"id\":\"b\",\"state\":\"done\"}")?.total == 0)
     for json in ["{}", "[]", "7", "{\"id\":1,\"state\":\"done\"}", "{\"id\":\"b\"}"] { #expect(try batch(json) == nil) }
   }
 
-  @Test("a cancelled batch has ended once its last task has")
+  @Test("a canceled batch has ended only after its last running task has ended")
   func cancelling() throws {
     #expect(try batch("{\"id\":\"b\",\"state\":\"cancelled\",\"running\":1}")?.hasEnded == false)
     #expect(try batch("{\"id\":\"b\",\"state\":\"cancelled\",\"cancelled\":1}")?.hasEnded == true)
@@ -54,7 +54,7 @@ import Testing
 }
 
 @Suite struct AnswerTests {
-  @Test("a refusal is told with the bad tasks that it lists")
+  @Test("an error response is printed with the invalid tasks that it lists")
   func refusal() throws {
     let problem = try JSONValue.parse(
       """
@@ -72,7 +72,7 @@ import Testing
     #expect(Refusal(status: 507, problem: try JSONValue.parse("{}")).text == "the coordinator returned 507")
   }
 
-  @Test("nodes are a table, with what holds besides their state")
+  @Test("nodes are listed in a table, with their state and additional conditions such as slow")
   func nodes() throws {
     let answer = try JSONValue.parse(
       """
@@ -102,7 +102,7 @@ import Testing
     #expect(NodesCommand.problems(answer) == ["ignareo nodes: c: its name is taken"])
   }
 
-  @Test("tags and failed tasks are columns where there are any, and no line is too long for them")
+  @Test("tags and failed tasks get columns if any node has them, and the table still fits its width")
   func nodesTags() throws {
     let answer = try JSONValue.parse(
       """
@@ -129,7 +129,7 @@ import Testing
     #expect(lines[1].contains("alive, certificate expired") && !lines[2].contains("expired"))
   }
 
-  @Test("the members asked for are a query of the member's own API")
+  @Test("the filter flags of `nodes` become query parameters")
   func nodesQuery() throws {
     func query(_ arguments: [String]) throws -> String {
       NodesCommand.query(try FlagScanner(Command.nodes.flags).scan(arguments, environment: { _ in nil }))
@@ -140,7 +140,7 @@ import Testing
         == "?state=dead&state=left&role=node&tag=zone%3Da%2Cb")
   }
 
-  @Test("draining goes to the member by its name, whatever characters that has")
+  @Test("a drain request percent-encodes the member's name in its path")
   func drain() throws {
     let (targets, answer) = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(text: #"{"name":"a b","status":"draining"}"#, status: 202)
@@ -151,7 +151,7 @@ import Testing
     #expect(targets == ["/nodes/a%20b%2F%C3%BC/drain"] && answer.contains("draining"))
   }
 
-  @Test("after a change of keys it is said who did not follow, and that there was nothing to remove")
+  @Test("after a key change, a message names members that did not apply it, or says there was nothing to remove")
   func keysRemark() throws {
     let key = GossipKey.generate().fingerprint
     let before = try JSONValue.parse(#"{"keys":[{"fingerprint":"0123456789abcdef"}]}"#)
@@ -163,7 +163,7 @@ import Testing
     #expect(remark?.hasPrefix("a did not apply the change") == true && remark?.contains("repeat the command") == true)
   }
 
-  @Test("task types are listed with their arguments, those that may be left out in brackets")
+  @Test("task types are listed with their arguments, and optional arguments are in brackets")
   func taskTypes() throws {
     let answer = try JSONValue.parse(
       """
@@ -179,7 +179,7 @@ import Testing
         == "http  one request\n      url [method]\necho  gives it back\n      any\n")
   }
 
-  @Test("batches fit a terminal with their ids whole")
+  @Test("the table of batches fits the terminal without truncating IDs")
   func batches() throws {
     let id = "0190a0b0-0000-7000-8000-000000000000"
     let batch =
@@ -199,7 +199,7 @@ import Testing
     #expect(lines.map { $0.split(separator: " ").last } == ["OWNER", "ann", "-"])
   }
 
-  @Test("a ready line is read, and any other line is none")
+  @Test("a member's ready line is parsed, and any other line gives nil")
   func readyLine() {
     let line = #"{"event":"ready","role":"node","name":"n","http":"127.0.0.1:1","gossip":"127.0.0.1:2","pid":3}"#
     let member = ReadyMember(Array(line.utf8)[...])

@@ -7,7 +7,7 @@ import Testing
 @testable import Main
 
 @Suite struct ClusterClientTests {
-  @Test("an answer is JSON, and a refusal is its problem's words")
+  @Test("a successful response is returned as JSON, and an error response throws its problem details")
   func asking() throws {
     let failure = try FakeCoordinator.serve { exchange, _ in
       if exchange.request.path == "/nodes" { return exchange.respond(text: "{\"nodes\":[]}") }
@@ -20,7 +20,7 @@ import Testing
     #expect(failure == Failure("No such batch: b1 is not here", code: "not_found"))
   }
 
-  @Test("nobody at the URL is told with the cause and the way out, and ends with 3")
+  @Test("an unreachable coordinator is reported with its URL and a fix, and the exit status is 3")
   func unreachable() throws {
     let failure = try runOnLoop { loop in
       let http = HTTPClient(loop: loop)
@@ -33,7 +33,7 @@ import Testing
     for part in ["http://127.0.0.1:1", "ignareo up", "--coordinator"] { #expect(failure?.text.contains(part) == true) }
   }
 
-  @Test("something else that answers at the URL is no coordinator", arguments: ["<html>", ""])
+  @Test("a server that is not a coordinator counts as unreachable", arguments: ["<html>", ""])
   func somethingElse(_ body: String) throws {
     let failure = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(text: body, status: exchange.request.path == "/nodes" ? 200 : 404)
@@ -50,7 +50,7 @@ import Testing
     Array("{\"seq\":\(seq),\"index\":\(seq),\"status\":\"ok\"}\n".utf8)
   }
 
-  @Test("results go on where they were when the connection is cut in the middle of a line")
+  @Test("reading resumes after the last complete result when the connection breaks in the middle of a line")
   func resumes() throws {
     let (seqs, targets) = try FakeCoordinator.serve { exchange, fake in
       guard exchange.request.path == "/batches/b/results" else {
@@ -80,7 +80,7 @@ import Testing
       targets == [0, 2].map { "/batches/b/results?after=\($0)&follow=true&heartbeat=true" } + ["/batches/b"])
   }
 
-  @Test("lines that are no results are skipped, with and without validation", arguments: [true, false])
+  @Test("lines that are not new results are skipped, with and without validation", arguments: [true, false])
   func skipsOtherLines(validates: Bool) throws {
     let lines = [#"{"seq":1,"a":1}"#, #"{"seq":1,"a":1}"#, #"{"seq":9,"a":"#, #"{"summary":{}}"#, #"{"a":1, "seq":2}"#]
     let seqs = try FakeCoordinator.serve { exchange, _ in
@@ -95,7 +95,7 @@ import Testing
     #expect(seqs == [1, 2])
   }
 
-  @Test("a stream that ends while the batch runs is read on")
+  @Test("the reader reconnects if the stream ends while the batch is still running")
   func readsOn() throws {
     let seqs = try FakeCoordinator.serve { exchange, fake in
       guard exchange.request.path == "/batches/b/results" else {
@@ -114,7 +114,7 @@ import Testing
     #expect(seqs == [1, 2])
   }
 
-  @Test("an unknown batch ends the reading at once")
+  @Test("reading the results of an unknown batch fails immediately")
   func unknownBatch() throws {
     let failure = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(Problem(status: 404, code: "not_found", title: "No such batch", detail: "b"))
@@ -131,7 +131,7 @@ import Testing
 }
 
 @Suite struct ProgressFollowerTests {
-  @Test("a batch is asked about until it has ended, over a coordinator that was away")
+  @Test("a batch is polled until it has ended, even across a broken connection")
   func follows() throws {
     let (batch, asked) = try FakeCoordinator.serve { exchange, fake in
       switch fake.targets.count {
@@ -147,7 +147,7 @@ import Testing
     #expect(asked >= 3)
   }
 
-  @Test("cancelling the task ends the following")
+  @Test("polling stops when its Swift task is canceled")
   func cancelled() throws {
     try FakeCoordinator.serve { exchange, _ in
       exchange.respond(text: "{\"id\":\"b\",\"state\":\"running\",\"total\":2}")

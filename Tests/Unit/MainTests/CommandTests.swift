@@ -4,7 +4,7 @@ import Testing
 @testable import Main
 
 @Suite struct CommandTests {
-  @Test("every command of the contract is there, once, with a page that names its flags")
+  @Test("every documented command exists once, and its help page lists its flags")
   func pages() throws {
     let names = Command.all.map(\.name)
     #expect(Set(names).count == names.count)
@@ -21,7 +21,7 @@ import Testing
   }
 
   @Test(
-    "an unknown command names the nearest one",
+    "the error for an unknown command suggests the closest one",
     arguments: [
       ("submt", "submit"), ("node-s", "nodes"), ("cancle", "cancel"), ("result", "results"), ("status", "top"),
     ])
@@ -30,7 +30,7 @@ import Testing
     #expect(error?.text == "no command '\(name)'; did you mean '\(nearest)'?")
   }
 
-  @Test("a command that is like no other names the help page")
+  @Test("the error for an unknown command with no close match points to the help page")
   func unlike() {
     let error = #expect(throws: UsageError.self) { try Command.named("frobnicate-everything") }
     #expect(error?.text.contains("`ignareo help`") == true)
@@ -54,13 +54,13 @@ import Testing
   }
 
   @Test(
-    "a batch's id cannot change the path it goes into", arguments: ["a/b", "../x", "a?b", "a b", "%2e", "ä"])
+    "a batch ID that could alter the URL path is rejected", arguments: ["a/b", "../x", "a?b", "a b", "%2e", "ä"])
   func batchIDs(_ id: String) {
     #expect(throws: UsageError.self) { try BatchID(try scan(.batch, [id])) }
   }
 
   @Test(
-    "the coordinator's URL is taken in every usual spelling",
+    "the coordinator's URL is accepted in all common forms",
     arguments: [
       ("http://h:1", "http://h:1"), ("http://h:1/", "http://h:1"), ("h:1", "http://h:1"), ("https://h", "https://h"),
       ("http://[::1]:5", "http://[::1]:5"), ("a:1, https://b/,A:1,", "http://a:1,https://b"),
@@ -71,7 +71,7 @@ import Testing
   }
 
   @Test(
-    "what is no URL is a usage error",
+    "an invalid coordinator URL is a usage error",
     arguments: ["http://", "ftp://x", "http://a b", "h:99999", "http://h/x?y", ",", "a:1,ftp://x", "h/a b", "h/#a"])
   func noURL(_ text: String) {
     let error = #expect(throws: UsageError.self) { try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text])) }

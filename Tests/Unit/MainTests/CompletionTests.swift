@@ -5,7 +5,7 @@ import Testing
 @testable import Main
 
 @Suite struct CompletionTests {
-  @Test("each script knows every command and every flag", arguments: CompletionShell.allCases)
+  @Test("each completion script contains every command and every flag", arguments: CompletionShell.allCases)
   func whole(_ shell: CompletionShell) {
     let script = shell.script
     for command in Command.all {
@@ -14,7 +14,7 @@ import Testing
     }
   }
 
-  @Test("what a place takes is read from the help page's own words")
+  @Test("the completions for each operand are derived from the command's usage line")
   func places() {
     #expect(Command.submit.places == [.files])
     #expect(Command.add.places == [.column(of: "batches"), .files])
@@ -49,7 +49,7 @@ import Testing
   }
 
   @Test(
-    "bash offers what fits",
+    "bash offers the completions that match the command line",
     arguments: [
       (["su"], ["submit"]), (["submit", "--det"], ["--detach"]), (["up", "--log-format", ""], ["text", "json"]),
       (["up", "--log-format", "="], ["text", "json"]), (["up", "--log-format", "=", "t"], ["text"]),

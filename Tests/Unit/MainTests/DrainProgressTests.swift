@@ -19,7 +19,7 @@ import Testing
   private let left = #""state":"left""#
   private let dead = #""state":"dead""#
 
-  @Test("it waits for the coordinator's final count, also if the node is back, and earlier losses do not count")
+  @Test("a drain waits for the final count of lost tasks, even if the node is back, and ignores earlier losses")
   func settles() throws {
     let unsettled = #","lost_tasks":5,"unsettled":true"#
     let rows = [
@@ -31,18 +31,18 @@ import Testing
       try follow([alive + #","lost_tasks":5"#, left + #","lost_tasks":1"#]) == (.left, 1, 1), "a new coordinator")
   }
 
-  @Test("a member that counts no losses is not waited for, and gives no count")
+  @Test("a drain ends without a count of lost tasks if the member does not report one")
   func uncounted() throws {
     #expect(try follow([alive, left]) == (.left, 1, nil))
   }
 
-  @Test("a death that is refuted is not the end")
+  @Test("a drain continues if the node is declared dead but refutes that")
   func deaths() throws {
     #expect(try follow([alive, dead, dead, draining, left]) == (.left, 4, nil))
     #expect(try follow([alive] + Array(repeating: dead, count: 9)).end == .died)
   }
 
-  @Test("a node that serves again has restarted, also if its drain was never seen")
+  @Test("a node that accepts tasks again counts as restarted, even if it was never seen draining")
   func restarts() throws {
     #expect(try follow([alive, alive, draining, alive]) == (.restarted, 3, nil))
     #expect(try follow(Array(repeating: alive, count: 60)).end == .restarted)

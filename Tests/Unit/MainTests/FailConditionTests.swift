@@ -15,7 +15,7 @@ import Testing
   }
 
   @Test(
-    "a condition is judged by the batch's own figures, exactly",
+    "a condition is evaluated exactly against the batch's statistics",
     arguments: [
       ("error>1%", false, "1% (10 of 1,000)"), ("error>=1%", true, "1% (10 of 1,000)"),
       ("error>0.99%", true, "1% (10 of 1,000)"), ("error > 9", true, "10 of 1,000"), ("error==10", true, "10 of 1,000"),
@@ -31,7 +31,7 @@ import Testing
   }
 
   @Test(
-    "what is misspelt is told with the right spelling",
+    "the error for a malformed condition suggests the correct form",
     arguments: [
       ("errors>1%", "did you mean error?"), ("p99>500", "'p99>500ms'"), ("p99>1,5s", "'p99>1.5s'"),
       ("rate<100", "'rate<100/s'"), ("error>1ms", "'error>1%'"), ("error>", "'error>1%'"), ("error=>1%", "'error>=1%'"),
@@ -46,7 +46,7 @@ import Testing
     #expect(error?.text.contains(hint) == true, "\(error?.text ?? "")")
   }
 
-  @Test("what was not measured has not kept its limit")
+  @Test("a condition on a duration that was never measured fails the batch")
   func unmeasured() throws {
     let batch = try #require(
       BatchStatus(try JSONValue.parse(#"{"id":"b","state":"cancelled","total":5,"cancelled":5}"#)))
@@ -59,7 +59,7 @@ import Testing
     return try FailConditions(try FlagScanner(FailConditions.flags).scan(arguments, environment: { _ in nil }))
   }
 
-  @Test("conditions alone decide between 0 and 1, each with a tick or a cross; without any the batch does")
+  @Test("conditions alone decide the exit status and each prints a verdict; without any, the results decide")
   func exitCode() throws {
     let batch = try Self.batch()
     var said: [String] = []
@@ -71,7 +71,7 @@ import Testing
     #expect(try conditions().judge(batch) { _ in Issue.record("there is nothing to say") } == .failed)
   }
 
-  @Test("a condition that says when all is well is told before anything is sent")
+  @Test("a condition that a healthy batch would meet gives a warning")
   func doubts() throws {
     #expect(try conditions("error<1%", "p99<=500ms").doubts.count == 2)
     #expect(try conditions("error>1%", "rate<100/s", "ok<99%", "p99>1s", "unknown==1").doubts.isEmpty)

@@ -23,7 +23,7 @@ import Testing
     #expect(Self.url(source).mayRedirect(to: Self.url(target), access) == isFollowed)
   }
 
-  @Test("a listed target is tried next, another one last, and none twice")
+  @Test("a redirect target is tried next if it is listed and last if it is not, and no URL is tried twice")
   func order() {
     let listed = ["http://a", "http://b", "http://c"].map(Self.url)
     var round = FailoverRound(listed, first: listed[0])
@@ -58,7 +58,7 @@ import Testing
     #expect(count < 10)
   }
 
-  @Test("an outage that outlasts the patience ends the command with its cause and status 3")
+  @Test("an outage that outlasts the retry timeout ends the command with its cause and exit status 3")
   func givesUp() throws {
     let failure = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(Problem(status: 503, code: "standby", title: "None is active", detail: "Wait.", retryAfter: 1))
@@ -69,7 +69,7 @@ import Testing
     #expect(failure?.status == .unreachable && failure?.text.contains("None is active") == true)
   }
 
-  @Test("a coordinator's own 503 is a refusal, and is not resent")
+  @Test("a 503 from an active coordinator fails the request, which is not resent")
   func refusal() throws {
     let (failure, count) = try FakeCoordinator.serve { exchange, _ in
       exchange.respond(Problem(status: 503, code: "full", title: "Full", detail: "Later.", retryAfter: 10))
@@ -79,7 +79,7 @@ import Testing
     #expect(failure?.status == .failed && failure?.code == "full" && count == 1)
   }
 
-  @Test("time without results does not count against the patience")
+  @Test("idle time on a results stream does not count toward the retry timeout")
   func quietStream() throws {
     let after = try FakeCoordinator.serve { exchange, fake in
       let isFirst = fake.targets.count < 3

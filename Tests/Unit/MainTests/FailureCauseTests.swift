@@ -4,7 +4,7 @@ import Testing
 @testable import Main
 
 @Suite("Commands name the cause") struct FailureCauseTests {
-  @Test("errors and why show attempts that are failing now")
+  @Test("`errors` and `why` show attempts that are currently failing")
   func failing() throws {
     let errors = try JSONValue.parse(
       #"{"groups":[],"failing":[{"count":9,"code":"connect","hosts":4,"top_hosts":["a"],"message":"refused"}]}"#)
@@ -14,7 +14,7 @@ import Testing
   }
 
   @Test(
-    "errors names a suspect node and its problem, and advises a retry except after a status", arguments: [false, true])
+    "`errors` names a suspect node, and advises a retry unless the server responded", arguments: [false, true])
   func suspect(hasStatus: Bool) throws {
     let status = hasStatus ? #","http_status":403"# : ""
     let errors = try JSONValue.parse(
@@ -28,7 +28,7 @@ import Testing
     #expect(WhyCommand.failures(errors).joined().contains("all on node c"))
   }
 
-  @Test("timeouts that only one node has are no reason to raise --timeout")
+  @Test("timeouts on only one node do not lead to advice to raise --timeout")
   func timeoutsOfOneNode() throws {
     let errors = try JSONValue.parse(#"{"groups":[{"code":"timeout","message":"timeout_s","suspect_node":"c"}]}"#)
     let advice = try #require(TimeoutAdvice.text(errors: errors))
@@ -36,7 +36,7 @@ import Testing
   }
 
   @Test(
-    "why does not blame capacity for the network",
+    "`why` does not suggest more capacity when a batch is waiting for the network",
     arguments: [("dns", "DNS"), ("host_down", "is down"), ("connection", "per-host")])
   func reasons(reason: String, words: String) throws {
     let text = WhyCommand.batch(try JSONValue.parse(#"{"id":"a","state":"running","waiting_for":"\#(reason)"}"#))
@@ -45,7 +45,7 @@ import Testing
   }
 
   @Test(
-    "only many 429 or 5xx responses suggest a limit",
+    "a rate limit is suggested only after many 429 or 5xx responses",
     arguments: [(429, 50, true), (502, 50, true), (404, 50, false), (503, 9, false)])
   func advice(status: Int, count: Int, isGiven: Bool) throws {
     let batch = try #require(BatchStatus(try JSONValue.parse(#"{"id":"a","state":"done","ok":1000}"#)))

@@ -20,7 +20,7 @@ import Testing
     #expect(try verdicts("eeoecueeee", limit: 3) == [.stop("stopped after 3 consecutive failures; the last: 6")])
   }
 
-  @Test("without a limit, only failures from the start lead to advice")
+  @Test("without a limit, advice is given only if the job's first results all failed")
   func advice() throws {
     let failures = String(repeating: "e", count: 50)
     #expect(try verdicts("eo" + failures, limit: nil).isEmpty)

@@ -9,7 +9,7 @@ import Testing
   }
 
   @Test(
-    "a flag's declaration decides what its value becomes",
+    "a JSON value is converted according to the flag's declaration",
     arguments: [
       (#"{"max_pages":3}"#, "max-pages", ["3"]), (#"{"fresh":true}"#, "fresh", ["true"]),
       (#"{"fresh":false,"limit":null}"#, "fresh", []), (#"{"data":["--fresh","-o"]}"#, "data", ["--fresh", "-o"]),
@@ -18,7 +18,7 @@ import Testing
     ])
   func values(json: String, flag: String, texts: [String]) throws { #expect(try scan(json).values(flag) == texts) }
 
-  @Test("the command line wins, and an operand is never a flag")
+  @Test("the command line overrides the document, and an operand is never parsed as a flag")
   func commandLine() throws {
     let flags = try scan(#"{"limit":1,"--":["--fresh"]}"#, "--limit=2", "file")
     #expect(flags.text("limit") == "2" && flags.operands == ["file", "--fresh"] && !flags.has("fresh"))

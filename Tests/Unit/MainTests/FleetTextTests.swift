@@ -3,7 +3,7 @@ import Testing
 
 @testable import Main
 
-@Suite("What `nodes` and `doctor` say of a large cluster") struct FleetTextTests {
+@Suite("Output of `nodes` and `doctor` for a large cluster") struct FleetTextTests {
   private let response: JSONValue
 
   init() throws {
@@ -33,7 +33,7 @@ import Testing
     #expect(advice.allSatisfy { $0.isWell && $0.wayOut?.hasSuffix("--each; --login") == true })
   }
 
-  @Test("a terminal gets the number of a node's accusers, and a pipe their names")
+  @Test("a terminal shows how many members suspect a node, and a pipe gets their names")
   func accusers() {
     #expect(NodesCommand.table(response, width: 100).contains("dead, by 2 members"))
     #expect(NodesCommand.table(response).contains("dead, by host-10-0-0-1 host-10-0-0-2"))

@@ -22,7 +22,7 @@ import Testing
     return try body(file.path)
   }
 
-  @Test("a key is a file, itself, or where that will do its fingerprint")
+  @Test("a key can be given as a file, as base64, or as a fingerprint where that is sufficient")
   func operands() throws {
     try withFile("# the new one\n\(key.base64)\n") { file in
       let text = key.fingerprint.text
@@ -44,7 +44,7 @@ import Testing
     }
   }
 
-  @Test("a usage error names what is wrong and never repeats what may be a key")
+  @Test("a usage error names the mistake and never echoes text that may be a key")
   func usage() throws {
     try withFile("\(key.base64)\n\(GossipKey.generate().base64)\n") { two in
       let almost = String(key.base64.dropLast(3))
@@ -61,7 +61,7 @@ import Testing
     }
   }
 
-  @Test("an order is encrypted with a key that the cluster has, whichever in the file it is")
+  @Test("a key change is encrypted with a key that the cluster has, wherever that key is in the file")
   func body() throws {
     let stranger = GossipKey.generate()
     let challenge = Base64.encode([1, 2, 3])
@@ -76,7 +76,7 @@ import Testing
     #expect(error?.text.contains("ignareo keys list") == true)
   }
 
-  @Test("the table shows each key, each member, and why one was not asked")
+  @Test("the table shows each key, each member, and why a member was skipped")
   func table() throws {
     let answer = try JSONValue.parse(
       #"""

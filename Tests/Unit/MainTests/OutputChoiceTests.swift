@@ -10,7 +10,7 @@ import Testing
   }
 
   @Test(
-    "the file's ending says what it holds, and --csv whatever it is called",
+    "the file extension determines the format, and --csv overrides it",
     arguments: [
       (["--output", "r.csv"], ResultFormat.csv), (["--output", "R.CSV"], .csv), (["--output", "r.tsv"], .tsv),
       (["--output", "r.ndjson"], .lines), (["--output", "r.json"], .lines), (["--output", "r"], .lines),
@@ -21,7 +21,7 @@ import Testing
   }
 
   @Test(
-    "an ending that promises what is not written is refused with the way out",
+    "the extension of an unsupported format is rejected with an alternative",
     arguments: [("r.xlsx", "use .csv"), ("r.ods", "use .csv"), ("r.ndjson.gz", "gzip >"), ("r.csv.zip", "gzip >")])
   func refused(_ file: String, _ wayOut: String) {
     let error = #expect(throws: UsageError.self) { try choose(["--output", file]) }
@@ -29,7 +29,7 @@ import Testing
   }
 
   @Test(
-    "a name that no result has is refused before anything is sent, with the one that was meant",
+    "an unknown column is rejected before anything is sent, with a suggestion",
     arguments: [
       ("stauts", "did you mean status?"), ("url", "did you mean value.url?"),
       ("error_code", "did you mean error.code?"),
@@ -40,7 +40,7 @@ import Testing
     #expect(error?.text.hasPrefix("flag --columns: ") == true && error?.text.contains(hint) == true)
   }
 
-  @Test("blanks after the commas are no part of the names")
+  @Test("whitespace around the commas is not part of the column names")
   func blanks() throws {
     #expect(
       try choose(["--columns", "id, value.First name ,error.code"]).columns

@@ -37,7 +37,7 @@ import Testing
     #expect(Self.text(path) == nil)
   }
 
-  @Test("the file that the tasks come from is not written over, by whatever name")
+  @Test("the input file cannot be the output file, even under a different path")
   func ownInput() throws {
     let path = "/tmp/ignareo-output-input-\(getpid())"
     defer { unlink(path) }
@@ -53,7 +53,7 @@ import Testing
     _ = try OutputFile(path, besides: InputFile(holding: [], name: "the command line"))
   }
 
-  @Test("a file that somebody holds with flock, as a line of a crontab may, is written all the same")
+  @Test("a file that another program has locked with flock, as a cron job may, can still be opened for output")
   func flocked() throws {
     let path = "/tmp/ignareo-output-flocked-\(getpid())"
     let holder = open(path, O_WRONLY | O_CREAT, 0o600)
@@ -65,7 +65,7 @@ import Testing
     _ = try OutputFile(path)
   }
 
-  @Test("a file keeps what it holds until something takes its place, and none is left where nothing came")
+  @Test("an existing file is unchanged until output begins, and no new file remains if there was no output")
   func kept() throws {
     #expect(try Self.run(holding: "old\n") { _ in } == "old\n")
     #expect(try Self.run(holding: nil) { _ in } == nil)

@@ -25,7 +25,7 @@ import Testing
     #expect(error?.text.hasPrefix(start) == true, "\(error?.text ?? "")")
   }
 
-  @Test("pools are shown as a table, and one with all that is said of it")
+  @Test("pools are listed in a table, and a single pool is shown with its details")
   func shown() throws {
     let pool = try JSONValue.parse(
       """
@@ -42,7 +42,7 @@ import Testing
     #expect(PoolCommand.table(try JSONValue.parse(#"{"pools":[]}"#)) == "no pools\n")
   }
 
-  @Test("each word of the command asks for what it says")
+  @Test("each subcommand of `pool` sends the matching request")
   func asks() throws {
     let flags = try scan(.pool, ["p", "add", "/dev/null", "--reuse", "3", "--idempotency-key", "k"])
     let plans = [
@@ -64,13 +64,13 @@ import Testing
       ])
   }
 
-  @Test("a batch that waits for items says in which pools")
+  @Test("a batch that is waiting for items names their pools")
   func waiting() throws {
     let batch = BatchStatus(try JSONValue.parse(#"{"id":"b","state":"running","missing_items":["page","account"]}"#))
     #expect(batch?.waitingFor == "items in page, account")
   }
 
-  @Test("an open batch and what is added to it go where they belong; an open one may begin with nothing")
+  @Test("uploads go to the right endpoint, and an open batch may start without tasks")
   func open() throws {
     #expect(UploadTarget.batches(isOpen: false).address(name: nil) == "/batches")
     #expect(UploadTarget.batches(isOpen: false, resultsTo: "p").address(name: nil) == "/batches?results_to=p")

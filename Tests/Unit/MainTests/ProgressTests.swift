@@ -21,21 +21,21 @@ import Testing
     return bars[bars.count - 1]
   }
 
-  @Test("bytes give the percentage and the estimate only if all lengths are known")
+  @Test("byte counts determine the percentage and the remaining time only if all lengths are known")
   func bytes() throws {
     let received = [4_000_000, 5_000_000]
     #expect(try bar(#""total":1"#, received: received).words == "0/1, 50%, 5.0 MB of 10.0 MB, 1.0 MB/s, 5 s left")
     #expect(try bar(#""total":2"#, received: received).words == "0/2, 0%, 5.0 MB, 1.0 MB/s")
   }
 
-  @Test("a response is awaited only after three seconds without a result or a byte")
+  @Test("the bar shows a wait for a response only after three seconds without a result or a byte")
   func stall() throws {
     let batch = #""total":1,"running":1,"awaited":{"host":"a.example","reason":"response"}"#
     #expect(try bar(batch, received: [1, 1, 1, 2]).waitingFor == nil)
     #expect(try bar(batch, received: [1, 1, 1, 1]).waitingFor == "a.example (no response for 3 s)")
   }
 
-  @Test("on 80 columns, the cause and the host displace the rate")
+  @Test("on 80 columns, the rate is dropped in favor of the leading error and the awaited host")
   func narrow() throws {
     let batch =
       #""total":2000,"error":12,"rate_per_s":5,"eta_s":99,"awaited":{"host":"shop.example","reason":"host_down"},"#
@@ -44,7 +44,7 @@ import Testing
       try bar(batch).line(width: 80).hasSuffix("12 failed (9 × http_status 404)  waiting for shop.example (down)"))
   }
 
-  @Test("a log gets a new cause at once, and only once")
+  @Test("a new cause of delay is logged immediately, and only once")
   func topics() {
     var log = ProgressLog(from: .zero)
     let due = (1...29).filter { log.isDue(at: .zero + .seconds($0), topics: $0 < 15 ? ["dns"] : ["dns", "timeout"]) }

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("ignareo report") struct ReportCommandTests {
   @Test(
-    "the page takes the file's place, and a batch that is not there leaves the file as it was", arguments: [200, 404])
+    "the report replaces the file, and an unknown batch leaves the file unchanged", arguments: [200, 404])
   func saves(status: Int) throws {
     let path = "/tmp/ignareo-report-\(getpid())-\(status).html"
     defer { unlink(path) }

@@ -16,7 +16,7 @@ import Testing
   private static let error =
     #"{"seq":2,"index":8,"id":"other","status":"error","error":{"code":"timeout","message":"30 s"}}"#
 
-  @Test("the id comes first, an error with its code and message, and the headings stand once")
+  @Test("the ID comes first, an error shows its code and message, and the headings are printed once")
   func usual() {
     #expect(
       pages([[Self.ok, Self.error], [Self.ok], []]) == [
@@ -29,7 +29,7 @@ import Testing
       ])
   }
 
-  @Test("where no task has an id there is no column for it")
+  @Test("the ID column is omitted if no task has an ID")
   func noIDs() {
     #expect(pages([[#"{"index":0,"status":"ok","value":7}"#]])[0].hasPrefix("INDEX  STATUS"))
   }
@@ -39,7 +39,7 @@ import Testing
     #expect(pages([[Self.ok, Self.error]], names: ["id", "value.a"])[0] == "id     value.a\nmine   1\nother  -\n")
   }
 
-  @Test("no row is wider than the terminal, whatever comes later", arguments: [30, 50, 80])
+  @Test("no row is wider than the terminal, even on a later page", arguments: [30, 50, 80])
   func width(_ width: Int) {
     let (id, value) = (String(repeating: "i", count: 60), String(repeating: "v", count: 5000))
     let long = #"{"index":9,"id":"\#(id)","status":"ok","value":"\#(value)"}"#

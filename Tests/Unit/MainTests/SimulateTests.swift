@@ -23,7 +23,7 @@ import Testing
 
   private static let scenario = "members 3\nseed 5\nat 2s record events\nat 3s meta 1 x\nuntil 20s\n"
 
-  @Test("a file's run is held against the record in it, and the first line that differs is shown")
+  @Test("a scenario file's run is compared with its recorded output, and the first difference is shown")
   func record() throws {
     let record = try withFile(Self.scenario) { try run(["membership", "--scenario", $0]).report.record }
     #expect(record.contains { $0.contains("updated") })
@@ -45,7 +45,7 @@ import Testing
     }
   }
 
-  @Test("of several runs each is the one that its seed repeats, and one that fails hides no other")
+  @Test("each of several runs is reproducible from its seed, and a failed run does not stop the others")
   func runs() throws {
     let several = try flags(["batch", "--seed", "7", "--runs", "3", "--nodes", "2"])
     var digests: [UInt64] = []
@@ -60,7 +60,7 @@ import Testing
     }
   }
 
-  @Test("a slip in a scenario points to the page that has the language, and the page has it")
+  @Test("a syntax error in a scenario points to the help page, which documents the syntax")
   func language() throws {
     try withFile("at 10s crush 1\nuntil 20s\n") { file in
       let error = #expect(throws: UsageError.self) { try run(["membership", "--scenario", file]) }
@@ -71,7 +71,7 @@ import Testing
     }
   }
 
-  @Test("a failure is shown with the events before it, and all of them are written where that is wanted")
+  @Test("a failure is shown with the preceding events, and the full trace can be written to a file")
   func failure() throws {
     try withFile("members 3\nseed 5\nat 9s crash 1\nby 10s all see 1 dead\nat 12s meta 2 late\nuntil 60s\n") { file in
       let report = try run(["membership", "--scenario", file]).report

@@ -58,7 +58,7 @@ import Testing
     }
   }
 
-  @Test("a task without a file is made of the flags, JSON taken as such and all else as text")
+  @Test("without a file, one task is built from the flags, and --arg values are JSON or else strings")
   func oneTask() throws {
     let (body, target) = try sent(
       "--task", "mine", "--arg", "url=http://a/?b=c", "--arg", "n=12.50", "--arg", "on=true", "--arg",
@@ -70,7 +70,7 @@ import Testing
     #expect(target == "/batches")
   }
 
-  @Test("an HTTP version is text, but only for an http task", arguments: ["2", "1.1"])
+  @Test("an HTTP version is sent as a string, but only for an http task", arguments: ["2", "1.1"])
   func httpVersion(_ version: String) throws {
     let flag = "http_version=\(version)"
     let http = try sent("--task", "http", "--arg", "url=http://a/", "--arg", flag).0
@@ -78,7 +78,7 @@ import Testing
     #expect(try sent("--task", "mine", "--arg", flag).0.contains(#""http_version":\#(version)"#))
   }
 
-  @Test("lists, tables and tasks in UTF-16 become tasks in UTF-8 on their way")
+  @Test("URL lists, tables and UTF-16 task files are converted to UTF-8 tasks during the upload")
   func made() throws {
     let urls = ["http://a.example", "http://b/"].map { #"{"task":"http","id":"\#($0)","args":{"url":"\#($0)"}}"# }
       .joined(separator: "\n")
@@ -94,7 +94,7 @@ import Testing
       try sent(file: [0xff, 0xfe] + document.utf16.flatMap { [UInt8($0), 0] }).0 == #"{"tasks":[{"task":"echo"}]}"#)
   }
 
-  @Test("a packed list is unpacked, since what is made of it is sent plain")
+  @Test("a gzipped URL list is decompressed, because the tasks made from it are sent uncompressed")
   func packed() throws {
     // The gzipped lines `http://a/` and `http://b/`.
     let list: [UInt8] = [
@@ -105,7 +105,7 @@ import Testing
     #expect(body.split(separator: "\n").count == 2 && body.contains("http://b/"))
   }
 
-  @Test("a wrong name is refused before anything is sent, a broken row while the rest is on its way")
+  @Test("an unknown column is rejected before the upload, and an invalid row during the upload")
   func refused() throws {
     let name = #expect(throws: Failure.self) {
       try sent("--template", #"{"task":"echo","args":"{{urll}}"}"#, file: Array("url,b\n1,2\n".utf8))

@@ -6,18 +6,18 @@ import Testing
 
 @testable import Main
 
-@Suite("What people are told of the next step") struct SubmitWordsTests {
+@Suite("Messages that suggest the next step") struct SubmitWordsTests {
   private func batch(_ members: String) throws -> BatchStatus {
     try #require(BatchStatus(try JSONValue.parse(#"{"id":"b1","state":"done",\#(members)}"#)))
   }
 
-  @Test("a key that was used before is told with its batch, and as nothing new")
+  @Test("a reused idempotency key is reported with its batch, and with a note that nothing was sent twice")
   func usedKey() throws {
     let text = Submit.isThere(try batch(#""total":2,"created_at":"2026-01-01T00:00:00.000Z""#))
     for part in ["b1", "2 tasks", "2026-01-01", "nothing was sent twice"] { #expect(text.contains(part)) }
   }
 
-  @Test("after failures the next step is named, at the same coordinator")
+  @Test("after failures, the suggested command addresses the same coordinator")
   func nextStep() throws {
     let home = ""
     #expect(Submit.nextStep(try batch(#""total":2,"ok":2"#), home) == nil)
@@ -27,7 +27,7 @@ import Testing
     #expect(Submit.nextStep(try batch(#""total":1,"unknown":1"#), home)?.contains("--status unknown") == true)
   }
 
-  @Test("a type that no node has may be misspelt; where there is no node, the first one is to be started")
+  @Test("an unknown task type gets a spelling suggestion, or advice to start a node if there is none")
   func missingTypes() throws {
     func told(types: String, alive: Int) throws -> [String] {
       try FakeCoordinator.serve { exchange, _ in
@@ -46,7 +46,7 @@ import Testing
     #expect(try told(types: #"{"name":"echo"}"#, alive: 1)[0].contains("did you mean echo?"))
   }
 
-  @Test("the log of a node that joins nobody says so")
+  @Test("a node that is started without --join logs a hint")
   func alone() throws {
     func remark(_ arguments: [String]) throws -> String? {
       NodeCommand.remark(try FlagScanner(Command.node.flags).scan(arguments, environment: { _ in nil }))

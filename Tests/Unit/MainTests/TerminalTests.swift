@@ -8,7 +8,7 @@ import Testing
 @testable import Main
 
 @Suite struct TableTests {
-  @Test("columns are as wide as their widest cell, numbers stand right, and lines end without blanks")
+  @Test("columns are as wide as their widest cell, numbers are right-aligned, and lines have no trailing spaces")
   func columns() {
     var table = Table([.left("NAME"), .right("TASKS"), .left("NOTE")])
     table.add(["n1", "1,234", ""])
@@ -22,14 +22,14 @@ import Testing
         """)
   }
 
-  @Test("a table without headings begins with its first row, indented as asked")
+  @Test("a table without headings begins with its first row, at the requested indentation")
   func noHeadings() {
     var table = Table([.left(""), .right("")])
     table.add(["ok", "12"])
     #expect(table.text(indent: 2) == "  ok  12\n")
   }
 
-  @Test("what a terminal has no room for goes or is cut, and ids stay whole")
+  @Test("columns that do not fit the terminal are dropped or truncated, and IDs are truncated last")
   func fitting() {
     var table = Table([.left("ID"), .left("NAME", .cut), .right("OK", .goes(1)), .left("SINCE", .goes(2))])
     table.add(["0190a0b0", "a long name", "12", "2026-01-01"])
@@ -40,13 +40,13 @@ import Testing
     #expect(table.text(width: 10) == "ID       …\n0190a0b0 …\n")
   }
 
-  @Test("letters that take two columns are counted so", arguments: [("漢字", 4), ("ä", 1), ("e\u{301}", 1), ("👍", 2)])
+  @Test("wide characters count as two columns", arguments: [("漢字", 4), ("ä", 1), ("e\u{301}", 1), ("👍", 2)])
   func wide(_ text: String, _ width: Int) {
     #expect(TextWidth.of(text) == width)
     #expect(TextWidth.truncate("漢字漢字", to: 6) == "漢字…")
   }
 
-  @Test("explanations are wrapped beside their names, and a long name has a line of its own")
+  @Test("descriptions are wrapped next to their names, and a long name gets its own line")
   func explained() {
     var words = HelpTable()
     words.add("--a", "one two three four five six seven eight nine")
@@ -62,7 +62,7 @@ import Testing
         """)
   }
 
-  @Test("a paragraph's long lines are broken between words, and what is lined up stays so")
+  @Test("long lines are wrapped between words, and aligned text stays aligned")
   func folded() {
     #expect(HelpTable.wrappingLongLines("a  b\n\none two three", to: 9) == "a  b\n\none two\nthree")
     #expect(HelpTable.wrappingLongLines("unbreakable as it is", to: 5) == "unbreakable\nas it\nis")
@@ -77,7 +77,7 @@ import Testing
     #expect(Table.printable("a\u{9b}2Jb\u{202e}c") == "a 2Jb c")
   }
 
-  @Test("of what is printed a terminal obeys nothing that JSON lets pass; all else stays as it is")
+  @Test("control characters that a terminal would interpret are escaped, and other text is unchanged")
   func hidden() {
     func shown(_ text: String) -> String {
       String(decoding: TerminalEscaping.escape(Array(text.utf8)[...]), as: UTF8.self)
@@ -88,7 +88,7 @@ import Testing
     #expect(shown("a\tb\r\nfine\rother\r") == "a\tb\r\nfine\\u000dother\\u000d")
   }
 
-  @Test("why nothing can be written is known")
+  @Test("a failed write throws an error with its cause")
   func full() throws {
     let file = try File("/dev/full", .writeOnly)
     #expect(throws: FileError("write /dev/full", code: ENOSPC)) { try file.writeForDisplay([0x61]) }

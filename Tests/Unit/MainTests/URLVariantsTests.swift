@@ -102,7 +102,7 @@ import Testing
     }
   }
 
-  @Test("a shard has its template once, and an older node gets whole tasks")
+  @Test("a shard contains its template only once, and an older node gets full tasks")
   func template() {
     let tasks = (0..<4).map { line(Self.reusable[0], "http://a/\($0)", id: $0 < 3 ? "http://a/\($0)" : "last") }
     let lines = shard(tasks).map { String(decoding: $0, as: UTF8.self) }

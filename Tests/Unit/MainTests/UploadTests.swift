@@ -50,13 +50,13 @@ import Testing
   }
 
   @Test(
-    "a gzipped file with a task a line is sent as it is, whatever it is called", arguments: [".ndjson.gz", ".gz", ""])
+    "a gzipped NDJSON file is sent unchanged, whatever its extension", arguments: [".ndjson.gz", ".gz", ""])
   func gzippedLines(_ ending: String) throws {
     let sent = try Self.sent(Self.lines, as: ending)
     #expect(sent.type == "application/x-ndjson" && sent.coding == "gzip" && sent.body == Self.lines)
   }
 
-  @Test("a gzipped document is sent as it is, unless it has to be changed")
+  @Test("a gzipped JSON document is sent compressed, unless its content must be changed")
   func gzippedDocument() throws {
     let asItIs = try Self.sent(Self.document, as: ".json.gz")
     #expect(asItIs.type == "application/json" && asItIs.coding == "gzip" && asItIs.body == Self.document)
@@ -66,7 +66,7 @@ import Testing
     #expect(array.coding == nil && array.body == Array(#"{"tasks":[{"task":"echo"}]}"#.utf8))
   }
 
-  @Test("a plain file is sent without a coding")
+  @Test("an uncompressed file is sent without Content-Encoding")
   func plain() throws {
     let text = Array("{\"task\":\"echo\"}\n".utf8)
     let sent = try Self.sent(text, as: ".ndjson")
@@ -74,7 +74,7 @@ import Testing
   }
 
   @Test(
-    "a key under which another command is sending is tried again, with all that a pipe gave",
+    "an upload whose idempotency key is in use is retried with the complete piped input",
     arguments: ["{\"task\":\"echo\"}\n{\"task\":\"echo\"}\n", "{\"tasks\":[{\"task\":\"echo\"}]}"])
   func keyInUse(_ text: String) throws {
     let box = Box()
@@ -95,7 +95,7 @@ import Testing
     #expect(count == 2 && !isNew && box.sent.body == Array(text.utf8))
   }
 
-  @Test("a file that has a gzip header but is not valid gzip is refused with the place")
+  @Test("a file that has a gzip header but is not valid gzip is rejected with the cause")
   func torn() throws {
     let failure = #expect(throws: Failure.self) { try Self.sent(Array(Self.document.dropLast()), as: ".gz") }
     #expect(

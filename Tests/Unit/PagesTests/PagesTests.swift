@@ -22,7 +22,7 @@ import Testing
     }
   }
 
-  @Test("every file of the folder is in the program, as it is")
+  @Test("every file in the directory is embedded in the executable unchanged")
   func embedded() {
     var found: [String: Data] = [:]
     var place = 0
@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test("a page has no script, style or handler of its own, which its headers forbid")
+  @Test("the page has no inline scripts, styles or event handlers, which its Content-Security-Policy forbids")
   func contentSecurity() throws {
     let page = String(decoding: try #require(files["index.html"]), as: UTF8.self)
     #expect(page.ranges(of: "<script").count == page.ranges(of: "<script type=\"module\" src=\"/assets/").count)
@@ -54,7 +54,7 @@ import Testing
     }
   }
 
-  @Test("nothing is loaded from elsewhere, and every import is there")
+  @Test("nothing is loaded from another origin, and every imported file exists")
   func imports() throws {
     let page = String(decoding: try #require(files["index.html"]), as: UTF8.self)
     for (file, line) in lines(".js") where line.hasPrefix("import ") || line.contains(" from \"") {
@@ -67,7 +67,7 @@ import Testing
     for (file, line) in lines(".css") { #expect(!line.contains("@import") && !line.contains("//"), "\(file): \(line)") }
   }
 
-  @Test("no two scripts of the report name the same thing")
+  @Test("no two scripts of the report declare the same top-level name")
   func names() {
     let notInReport: Set = [
       "access.js", "app.js", "batch.js", "batches.js", "batchtable.js", "cells.js", "expiry.js", "hosts.js", "input.js",

@@ -2,11 +2,11 @@ import Seeds
 import Simulation
 import Testing
 
-@Suite("limits as virtual hosts count them", .serialized)
+@Suite("rate and concurrency limits, as measured at simulated hosts", .serialized)
 struct ArrivalTests {
   private static let twoBatches = "lookups 10%\nat 0.1s fetch 150 10/s,2\nat 0.2s fetch 50 3\n"
 
-  @Test("the gates hold the limits without any help from the scheduler")
+  @Test("the nodes' rate limiters enforce the limits without help from the scheduler")
   func withoutScheduler() throws {
     for seed in Seeds.of(UInt64(1)...30) {
       let scenario = try #require(BatchScenario.named("limits", seed: seed))
@@ -29,7 +29,7 @@ struct ArrivalTests {
     }
   }
 
-  @Test("a host with enough work gets its limit to within 5%")
+  @Test("a host with enough queued work receives requests at its rate limit, to within 5%")
   func throughput() throws {
     let scenario = try BatchScenario(name: "busy host", text: "at 0.1s fetch 600 20/s\nuntil 2s")
     // The hosts and redirects of these seeds give one host more than ten seconds of requests.
@@ -40,7 +40,7 @@ struct ArrivalTests {
     }
   }
 
-  @Test("debt is settled while a lease circles among distant nodes that cannot use it")
+  @Test("batches finish within their rate limits while a lease moves among distant nodes that cannot use it")
   func contention() throws {
     let text = "latency 1ms 50ms\nat 0.1s fetch 100 2/s\nat 0.1s fetch 60 1/s,1\nuntil 2s"
     let scenario = try BatchScenario(name: "contention", text: text)

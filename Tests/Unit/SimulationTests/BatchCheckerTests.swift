@@ -3,12 +3,12 @@ import Testing
 
 /// Each test injects a bug that one checker (an invariant check of the simulation) must detect. Without these tests, a
 /// checker that never fails would go unnoticed. Each title names the checker, and then the bug.
-@Suite("checkers of batches can fail", .serialized)
+@Suite("the batch simulation's checkers detect injected bugs", .serialized)
 struct BatchCheckerTests {
   @Test("results: every tenth result is stored twice")
   func results() throws { try expect("results", .storesTwice, in: "calm") }
 
-  @Test("repeats: what must not repeat is sent before the intent is durable, and the power goes")
+  @Test("repeats: non-repeatable tasks are sent before the journal records the send, and the power fails")
   func repeats() throws {
     // The partition keeps the coordinator from asking the nodes which shards they have until much later.
     let cut = (0...3).map { "at 1.15s partition \($0)\nat 30s heal \($0)\n" }.joined()
@@ -16,70 +16,70 @@ struct BatchCheckerTests {
     try expect("repeats", .sendsAtOnce) { _ in try BatchScenario(name: "slow disk", text: text) }
   }
 
-  @Test("readers: results are shown before they are durable, and the power goes")
+  @Test("readers: results are shown before they are durable, and the power fails")
   func readers() throws { try expect("readers", .showsAtOnce, in: "power") }
 
-  @Test("readers: what a killed coordinator left in the kernel's memory is shown, and the power goes")
+  @Test("readers: results that a killed coordinator left in the page cache are shown, and the power fails")
   func readersOfTheCache() throws { try expect("readers", .trustsTheCache, in: "power", seeds: 1...60) }
 
   @Test("sums: a task of each batch does not reach the scheduler")
   func sums() throws { try expect("sums", .losesTask, in: "calm") }
 
-  @Test("sums: what comes to an open batch does not reach the machine")
+  @Test("sums: tasks that are added to an open batch do not reach the scheduler")
   func sumsOfOpenBatches() throws { try expect("sums", .losesAddition, in: "calm") }
 
-  @Test("growth: children are lost, or added twice", arguments: [PlantedBatchFault.losesChildren, .addsTwice])
+  @Test("growth: child tasks are lost, or added twice", arguments: [PlantedBatchFault.losesChildren, .addsTwice])
   func growth(_ fault: PlantedBatchFault) throws { try expect("growth", fault, in: "crawl") }
 
-  @Test("attempts: a coordinator that starts hears of failures again that its journal has")
+  @Test("attempts: a restarted coordinator counts a failed attempt again that its journal already has")
   func attempts() throws { try expect("attempts", .hearsTwice, in: "coordinator") }
 
-  @Test("retry-after: the pauses that a batch was asked for end with it, for a coordinator that starts")
+  @Test("retry-after: a restarted coordinator forgets the Retry-After pauses of batches that have ended")
   func retryAfters() throws {
     let small = (10..<60).map { "at 0.\($0)s submit 3\n" }.joined()
     let text = "\(small)at 1s kill\nat 1.1s start\nat 1.2s submit 60\nat 1.3s submit 60\nuntil 9s"
     try expect("retry-after", .forgetsRetryAfter, seeds: 1...200) { _ in try BatchScenario(name: "many", text: text) }
   }
 
-  @Test("retry-after: a node begins tasks during a pause that it was asked for")
+  @Test("retry-after: a node starts tasks during a Retry-After pause that it has received")
   func retryAftersAtNodes() throws {
     let text = "at 0.1s submit 900\nat 0.1s submit 900\nuntil 60s"
     try expect("retry-after", .ignoresRetryAfter, nodes: 1) { _ in try BatchScenario(name: "long", text: text) }
   }
 
-  @Test("limits: the scheduler hears of none, and the nodes are of a released version")
+  @Test("limits: the scheduler does not receive the limits, and the nodes are too old to enforce them")
   func limits() throws {
     let text = "released 100%\nat 0.1s submit 60\nat 0.2s submit 60\nuntil 5s"
     try expect("limits", .impolite) { _ in try BatchScenario(name: "released", text: text) }
   }
 
   @Test(
-    "arrivals: redirects or delayed requests bypass the gate, or a lease moves without its debt",
+    "arrivals: redirects or delayed requests bypass the rate limiter, or a lease moves without its usage",
     arguments: [PlantedBatchFault.ignoresRedirects, .startsUnchecked, .forgetsHandovers])
   func arrivals(_ fault: PlantedBatchFault) throws { try expect("arrivals", fault, in: "limits") }
 
-  @Test("arrivals: a lease moves without the slots that are in use")
+  @Test("arrivals: the lease on a concurrency limit moves without the count of slots in use")
   func concurrentArrivals() throws {
     let text = "at 0.1s fetch 200 2\nuntil 5s"
     try expect("arrivals", .forgetsHandovers) { _ in try BatchScenario(name: "two at once", text: text) }
   }
 
-  @Test("liveness: the scheduler does not hear of exchanges that break")
+  @Test("liveness: the scheduler is not notified when a shard's request fails")
   func liveness() throws { try expect("liveness", .deaf, in: "network") }
 
-  @Test("idleness: something wakes the scheduler again and again")
+  @Test("idleness: the scheduler is woken repeatedly for no reason")
   func idleness() throws { try expect("idleness", .restless, in: "calm") }
 
-  @Test("quarantine: nobody says that a node's process is another one")
+  @Test("quarantine: the death of a node's process is reported as an ordinary request failure")
   func quarantine() throws { try expect("quarantine", .forgivesDeaths, in: "poison", nodes: 1, seeds: 1...30) }
 
-  @Test("fairness: nodes prefer one coordinator, and do not tell it of the others")
+  @Test("fairness: nodes prefer one coordinator, and hide the other coordinators from it")
   func fairness() throws {
     let text = "coordinators 2\nat 0s slow 0\nat 0.1s submit 900\nat 0.2s submit 60\nat 0.3s submit 60\nuntil 100s"
     try expect("fairness", .takesSides, nodes: 1) { _ in try BatchScenario(name: "crowd", text: text) }
   }
 
-  @Test("losses: a node that drains says of what it has not begun that it may have acted")
+  @Test("losses: a draining node reports that tasks it never started may have had side effects")
   func losses() throws {
     let text = "at 0s slow 0\nat 0.1s submit 300\nat 0.2s submit 300\nat 0.4s drain 0\nat 9s restart 0\nuntil 12s"
     try expect("losses", .drainsInDoubt, nodes: 1) { _ in try BatchScenario(name: "replaced node", text: text) }
@@ -97,29 +97,29 @@ struct BatchCheckerTests {
     try expect("grace", .provesNothing) { _ in try BatchScenario(name: "unsent", text: text) }
   }
 
-  @Test("repeats: a restarted node proves that it never took what its previous process ran")
+  @Test("repeats: a restarted node claims that it never accepted a shard that its previous process ran")
   func falseProof() throws {
     let text = "at 0.1s submit 200\nat 0.5s kill\nat 0.6s crash 0\nat 0.7s restart 0\nat 1s start\nuntil 9s"
     try expect("repeats", .reusesHistoryID, nodes: 1) { _ in try BatchScenario(name: "both restart", text: text) }
   }
 
-  @Test("wishes: the scheduler hears of no tags")
+  @Test("`wishes`: the scheduler does not receive the node tags that tasks require")
   func wishes() throws { try expect("wishes", .ignoresWishes, in: "calm", nodes: 5) }
 
-  @Test("takeovers: nodes know a coordinator by a name that changes")
+  @Test("takeovers: nodes identify a coordinator by a name that changes at a restart")
   func takeovers() throws {
     let text = "renamed 100%\nat 0.1s submit 200\nat 0.2s submit 200\nat 0.5s kill\nat 0.6s start\nuntil 9s"
     try expect("takeovers", .goesByItsName) { _ in try BatchScenario(name: "new container", text: text) }
   }
 
-  @Test("pools: a coordinator that starts does not read what running batches took")
+  @Test("pools: a restarted coordinator does not recover which pool items running batches took")
   func pools() throws { try expect("pools", .forgetsTakes, in: "pools") }
 
   @Test("ejection: a broken node is never ejected")
   func ejection() throws { try expect("ejection", .ejectsNobody, in: "broken-node", nodes: 3, seeds: 1...3) }
 
   @Test(
-    "suspension: a failing worker keeps its share, and a single host returns to a node where it hangs",
+    "suspension: a failing worker keeps its share of tasks, or a host's tasks return to a node where they hang",
     arguments: [
       "at 3s fail a\nat 3s work 24 0.1s\nat 5s work 24 0.1s\nuntil 9s",
       "at 3s hang a\nat 3s post 32 8/s\nat 68s post 24 8/s\nuntil 73s",
@@ -129,22 +129,22 @@ struct BatchCheckerTests {
     }
   }
 
-  @Test("suspension: the named scenario notices too")
+  @Test("suspension: a broken node is never suspended in the built-in broken-node scenario")
   func suspensionInScenario() throws {
     try expect("suspension", .suspendsNobody, in: "broken-node", nodes: 3)
   }
 
   @Test(
-    "defects: retries return to a node whose requests hang, or one full store stops a batch",
+    "defects: retries return to a node whose requests hang, or one full download store stops a batch",
     arguments: [PlantedBatchFault.hidesHangs, .namesNoStore])
   func defects(_ fault: PlantedBatchFault) throws {
     try expect("defects", fault, in: "broken-node", nodes: 3, seeds: 1...3)
   }
 
-  @Test("repeats: the coordinator believes what nodes behind firewalls say of each other")
+  @Test("repeats: the coordinator trusts gossip about failures from nodes that cannot reach each other")
   func accusations() throws { try expect("repeats", .obeysAccusations, in: "star", seeds: 1...3) }
 
-  @Test("pauses: the machine hears of none")
+  @Test("pauses: the scheduler is not notified when a batch is paused")
   func pauses() throws {
     let text = "at 0.1s submit 900\nat 0.15s pause 0\nat 5s resume 0\nuntil 9s"
     try expect("pauses", .ignoresPauses, nodes: 1) { _ in try BatchScenario(name: "pause", text: text) }

@@ -1,9 +1,9 @@
 import Simulation
 import Testing
 
-@Suite("scenarios of batches as text")
+@Suite("parsing of batch scenarios")
 struct BatchScenarioTests {
-  @Test("steps come in the order of their times, conditions first")
+  @Test("steps are sorted by time, and settings without a time come first")
   func order() throws {
     let scenario = try BatchScenario(
       name: "x", text: "at 20s heal 1\nat 10s partition 1 # not 2\nbreaks 5%\nat 10s kill\nuntil 30s")
@@ -12,7 +12,7 @@ struct BatchScenarioTests {
   }
 
   @Test(
-    "what means nothing is refused with its line",
+    "an invalid line is rejected with its line number",
     arguments: [
       "until", "until soon", "at 10s", "at 10s explode 1", "at ten crash 1", "breaks 101%", "breaks five", "crash 1",
       "at 1s crash ab", "latency 5ms 1ms", "sync 1ms", "at 1s submit 0", "at 1s submit many", "at 1s cancel -1",
@@ -26,7 +26,7 @@ struct BatchScenarioTests {
     }
   }
 
-  @Test("a scenario needs an end")
+  @Test("a scenario without an `until` line is rejected")
   func endless() {
     #expect(throws: ScenarioError.self) { try BatchScenario(name: "x", text: "at 1s kill") }
   }

@@ -4,7 +4,7 @@ import Testing
 
 /// Runs 500 fixed seeds, spread over all scenarios, on clusters that are small enough to finish in seconds. The script
 /// `Tests/Simulation/simulate` runs additional, fresh seeds.
-@Suite("up to five hundred seeds of batches in a virtual world", .serialized)
+@Suite("the batch simulation with up to 500 seeds", .serialized)
 struct BatchSeedTests {
   private static let shares = 20
   private static let seedsInShare = 25
@@ -12,7 +12,7 @@ struct BatchSeedTests {
   /// longer.
   private static let names = BatchScenario.names.filter { BatchScenario.named($0, seed: 0)?.fleet == nil }
 
-  @Test("whatever the seed, all checkers pass", arguments: Seeds.of(0..<shares))
+  @Test("all checkers pass for every seed", arguments: Seeds.of(0..<shares))
   func seeds(_ share: Int) throws {
     for seed in share * Self.seedsInShare..<(share + 1) * Self.seedsInShare {
       // Even seeds generate random faults. Odd seeds cycle through the named scenarios.

@@ -2,12 +2,12 @@ import Seeds
 import Simulation
 import Testing
 
-@Suite("batches in a virtual world", .serialized)
+@Suite("the batch simulation", .serialized)
 struct BatchSimulationTests {
-  @Test("every named scenario ends well, with one node and with a few", arguments: BatchScenario.names)
+  @Test("every named scenario passes, with one node and with several", arguments: BatchScenario.names)
   func named(_ name: String) throws { try expectSuccess(name, [(3, 1), (7, 9)]) }
 
-  @Test("so do chaos with a hundred nodes and a loss of power with forty", arguments: [("chaos", 100), ("power", 40)])
+  @Test("chaos passes with 100 nodes, and a power failure with 40", arguments: [("chaos", 100), ("power", 40)])
   func many(_ name: String, _ nodes: Int) throws { try expectSuccess(name, [(9, nodes)]) }
 
   /// The seeds are split into parts, which run in parallel.
@@ -21,11 +21,11 @@ struct BatchSimulationTests {
   @Test("nodes that reach only the coordinator repeat no task and stay busy, on up to 200 seeds", arguments: 0..<10)
   func star(part: Int) throws { try expectSuccess("star", Seeds.of(1...20).map { (20 * part + $0, 8) }) }
 
-  @Test("a node that restarts as a release without a gate takes no shard that relies on one")
+  @Test("a node that restarts as a release without a rate limiter accepts no shard that relies on one")
   func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }
 
   @Test(
-    "seeds that have failed a checker pass",
+    "seeds that once failed a checker pass",
     arguments: [
       // A draining node's rate limiter returns its tasks, and they go to a node that has no rate limiter.
       ("chaos", 595, 3),
@@ -36,7 +36,7 @@ struct BatchSimulationTests {
     ])
   func regressions(_ name: String, _ seed: Int, _ nodes: Int) throws { try expectSuccess(name, [(seed, nodes)]) }
 
-  @Test("long tasks keep their throughput while nodes are replaced, and one that crashes nodes late is found")
+  @Test("long tasks keep their throughput while nodes are replaced, and a task that crashes nodes late is found")
   func churn() throws {
     for name in ["spot", "late-poison"] { try expectSuccess(name, Seeds.of(1...20).map { ($0, 5) }) }
   }
@@ -58,7 +58,7 @@ struct BatchSimulationTests {
     }
   }
 
-  @Test("a disk that fills up again and again refuses offers of tasks and items, and loses nothing")
+  @Test("a disk that fills up repeatedly rejects submissions of tasks and pool items, and loses nothing")
   func refusedOffers() throws {
     let rounds = stride(from: 1, to: 13, by: 2).map { (second: Int) in
       let power = second % 4 == 3 ? "at \(second).6s power\nat \(second).7s start\n" : ""
@@ -72,7 +72,7 @@ struct BatchSimulationTests {
     }
   }
 
-  @Test("the same seed gives the same trace, to the byte on the disk")
+  @Test("the same seed gives the same trace, including the bytes on disk")
   func repeats() throws {
     let scenario = try #require(BatchScenario.named("chaos", seed: 5))
     let first = BatchSimulation.run(seed: 5, nodes: 6, scenario: scenario)
@@ -83,7 +83,7 @@ struct BatchSimulationTests {
     #expect(BatchSimulation.run(seed: 6, nodes: 6, scenario: scenario).digest != first.digest)
   }
 
-  @Test("in the worlds of the seeds there happens what they are for")
+  @Test("the named scenarios cause the events that they are meant to test")
   func worlds() throws {
     func figures(_ name: String) throws -> BatchRunFigures {
       var sum = BatchRunFigures()
@@ -106,7 +106,7 @@ struct BatchSimulationTests {
     #expect(try figures("slow").hedged > 0)
   }
 
-  @Test("a report of a failure names the checker and the command that repeats it")
+  @Test("a failure report names the checker and the command that reproduces the failure")
   func failureText() throws {
     let scenario = try #require(BatchScenario.named("calm", seed: 1))
     let report = BatchSimulation.run(seed: 1, nodes: 3, scenario: scenario, fault: .losesTask)

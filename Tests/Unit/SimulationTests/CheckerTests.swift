@@ -4,26 +4,26 @@ import Testing
 
 /// Each test injects a bug that one checker (an invariant check of the simulation) must detect. Without these tests, a
 /// checker that never fails would go unnoticed. Each title names the checker, and then the bug.
-@Suite("checkers can fail")
+@Suite("the membership simulation's checkers detect injected bugs")
 struct CheckerTests {
-  @Test("completeness: a crashed member that rumours keep alive")
+  @Test("completeness: forged gossip keeps a crashed member listed as alive")
   func completeness() throws {
     let rumours = (2...40).map { "at \(9 + $0)s 0 hears alive 3 \($0)" }.joined(separator: "\n")
     try expect("completeness", "at 10.5s crash 3\n\(rumours)\nuntil 60s")
   }
 
-  @Test("accuracy: a running member that all others are told is dead")
+  @Test("accuracy: forged gossip declares a running member dead")
   func accuracy() throws { try expect("accuracy", "at 10s 0 hears dead 2 1 from 1\nuntil 30s") }
 
-  @Test("convergence: a member that others hold at an incarnation which it never had")
+  @Test("convergence: a member is listed with an incarnation number that it never had")
   func convergence() throws { try expect("convergence", "at 29.999s 0 hears alive 2 9\nuntil 30s") }
 
-  @Test("incarnations: a member that is set back to an earlier state of itself")
+  @Test("incarnations: a member is reset to an earlier state")
   func incarnations() throws {
     try expect("incarnations", "at 10s meta 2 one\nuntil 30s", fault: .rollback)
   }
 
-  @Test("packet size: members that are configured for larger packets than all networks carry")
+  @Test("packet size: members are configured for larger packets than some networks carry")
   func packetSize() throws {
     var scenario = try Scenario(name: "planted", text: "late 3\nat 5s restart rest\nuntil 20s")
     scenario.profile.packetBytes = 4000
@@ -31,16 +31,16 @@ struct CheckerTests {
     #expect(report.failures.contains { $0.checker == "packet size" })
   }
 
-  @Test("load: a member that sends everything forty times")
+  @Test("load: a member sends each datagram forty times")
   func load() throws { try expect("load", "until 30s", fault: .chatter) }
 
-  @Test("memory: members that are told of many who do not exist")
+  @Test("memory: members receive gossip about many members that do not exist")
   func memory() throws {
     let rumours = (100...120).map { "at 10s 0 hears alive \($0) 1" }.joined(separator: "\n")
     try expect("memory", "\(rumours)\nuntil 20s")
   }
 
-  @Test("expectations: a state that a member is not in")
+  @Test("expectations: the scenario expects a state that a member is not in")
   func expectation() throws { try expect("expectation", "by 5s all see 1 dead\nuntil 6s") }
 
   /// Expects `checker` to fail in the scenario `text`. As a control, a scenario without an injected bug must pass.

@@ -19,7 +19,7 @@ import Testing
   }
 
   @Test(
-    "a coordinator that thaws while its successor has one node left to claim repeats no task",
+    "a frozen coordinator that resumes before its successor has claimed the last node repeats no task",
     arguments: [
       3_001_146, 3_000_713, 3_006_646, 3_007_690, 3_014_315, 2_012_620, 2_021_437, 4_001_899, 4_009_097, 4_011_636,
       4_013_364,
@@ -35,7 +35,7 @@ import Testing
   }
 
   @Test(
-    "each planted fault is caught by the checker of the promise that it breaks",
+    "each injected bug is detected by the checker of the guarantee that it breaks",
     arguments: PlantedFailoverFault.allCases)
   func planted(_ fault: PlantedFailoverFault) {
     let checker =

@@ -4,30 +4,30 @@ import Testing
 
 // Serialized, because a minute of CPU-bound tests in parallel would occupy every test thread of a small machine, and
 // other tests would time out.
-@Suite("membership in a virtual world", .serialized)
+@Suite("the membership simulation", .serialized)
 struct MembershipSimulationTests {
-  @Test("every named scenario ends well", arguments: Scenario.quick)
+  @Test("every named scenario passes", arguments: Scenario.quick)
   func named(_ name: String) throws {
     try expectSuccess(7, 9, #require(.named(name, seed: 7, members: 9)))
   }
 
-  @Test("a partition that outlasts the listing of the dead heals by itself")
+  @Test("a partition heals automatically even if it lasts longer than dead members stay listed")
   func longPartition() throws {
     try expectSuccess(1, 4, #require(.named("long-partition", seed: 1, members: 4)))
   }
 
-  @Test("fifty members notice one that is killed", arguments: [UInt64(1), 2])
+  @Test("fifty members detect that one of them was killed", arguments: [UInt64(1), 2])
   func fifty(_ seed: UInt64) throws {
     try expectSuccess(seed, 50, Scenario(name: "crash-50", text: "at 10s crash a\nby 20s all see a dead\nuntil 21s"))
   }
 
   @Test(
-    "nobody healthy is taken for dead in ten minutes in which one packet in twenty is lost", arguments: UInt64(1)...2)
+    "no healthy member is declared dead during ten minutes of 5% packet loss", arguments: UInt64(1)...2)
   func loss(_ seed: UInt64) throws {
     try expectSuccess(seed, 8, #require(.named("loss-10min", seed: seed, members: 8)))
   }
 
-  @Test("members that stand still again and again take healthy ones for dead, but not with Lifeguard")
+  @Test("members that pause repeatedly declare healthy members dead, unless Lifeguard is on")
   func lifeguard() throws {
     let text = "profile lan\nwarm\nunchecked\nat 5s pausing 20% 5s 20s\nuntil 100s"
     let deaths = try ["off", "on"].map { part in
@@ -40,7 +40,7 @@ struct MembershipSimulationTests {
     #expect(deaths[0] > 0 && deaths[1] == 0, "\(deaths)")
   }
 
-  @Test("what a calm member sends does not depend on the size of the cluster")
+  @Test("the traffic of an idle member does not depend on the size of the cluster")
   func load() throws {
     let loads = try [5, 20, 80].map { members in
       let scenario = try #require(Scenario.named("scale-load", seed: 1, members: members))
@@ -50,7 +50,7 @@ struct MembershipSimulationTests {
     for load in loads { #expect(1.9...2.1 ~= load.datagrams && load.busiestDatagrams < 2.6, "\(load)") }
   }
 
-  @Test("the same seed gives the same trace, to the packet")
+  @Test("the same seed gives the same trace, including every packet")
   func repeats() throws {
     let scenario = try #require(Scenario.named("chaos", seed: 5, members: 6))
     let first = MembershipSimulation.run(seed: 5, members: 6, scenario: scenario)
@@ -62,7 +62,7 @@ struct MembershipSimulationTests {
   }
 
   @Test(
-    "half of the killed members are noticed by all within seconds: 5 on one machine, 7 in a building",
+    "the median time until all members detect a crash is under 5 s on one machine, and under 7 s on a LAN",
     arguments: [("local", 5.0), ("lan", 7.0)])
   func detection(_ profile: String, _ mostSeconds: Double) throws {
     let text = "profile \(profile)\nat 10s crash a\nby 40s all see a dead\nuntil 41s"
@@ -74,7 +74,7 @@ struct MembershipSimulationTests {
     #expect(times[times.count / 2] < mostSeconds)
   }
 
-  @Test("a report of a failure names the checker and the command that repeats it")
+  @Test("a failure report names the checker and the command that reproduces the failure")
   func failureText() throws {
     var scenario = try Scenario(name: "calm", text: "by 5s all see 1 dead\nuntil 6s")
     let command = "ignareo simulate membership --seed 9 --members 3 --scenario"

@@ -3,10 +3,10 @@ import Testing
 
 /// After an hour, members no longer gossip to dead members or list them. Only the state machine's own reconnection
 /// attempts can heal the partition.
-@Suite("a network that was cut for an hour", .serialized, .timeLimit(.minutes(5)))
+@Suite("a network partition that lasts an hour", .serialized, .timeLimit(.minutes(5)))
 struct PartitionTests {
   @Test(
-    "heals by itself within 60 seconds of its return, whatever the profile and however it was cut",
+    "the cluster heals within 60 seconds after the network is restored, for any profile and partition",
     arguments: [("lan", "half"), ("wan", "half"), ("local", "1"), ("lan", "0")])
   func anHour(_ profile: String, _ side: String) throws {
     let members = 4

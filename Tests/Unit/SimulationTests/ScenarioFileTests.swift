@@ -1,9 +1,9 @@
 import Simulation
 import Testing
 
-@Suite("scenarios as files", .serialized)
+@Suite("scenario files", .serialized)
 struct ScenarioFileTests {
-  @Test("a scenario without a record ends well in clusters of several sizes", arguments: ScenarioFile.all)
+  @Test("a scenario without recorded output passes in clusters of several sizes", arguments: ScenarioFile.all)
   func ends(_ file: ScenarioFile) throws {
     let scenario = try file.scenario
     guard file.record == nil else { return }
@@ -13,7 +13,7 @@ struct ScenarioFileTests {
     }
   }
 
-  @Test("a scenario with a record happens word for word", arguments: ScenarioFile.all.filter { $0.record != nil })
+  @Test("a scenario reproduces its recorded output exactly", arguments: ScenarioFile.all.filter { $0.record != nil })
   func happens(_ file: ScenarioFile) throws {
     let scenario = try file.scenario
     let members = try #require(scenario.members, "a scenario with a record says `members N`")

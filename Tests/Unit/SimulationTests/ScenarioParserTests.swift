@@ -2,9 +2,9 @@ import Simulation
 import Swim
 import Testing
 
-@Suite("scenarios as text")
+@Suite("parsing of membership scenarios")
 struct ScenarioParserTests {
-  @Test("steps come in the order of their times, conditions first")
+  @Test("steps are sorted by time, and settings without a time come first")
   func order() throws {
     let scenario = try Scenario(name: "x", text: "profile wan\nat 20s heal\nat 10s crash 1 # not 2\nloss 5%\nuntil 30s")
     #expect(scenario.profile == .wan.withNameReclaim)
@@ -13,7 +13,7 @@ struct ScenarioParserTests {
   }
 
   @Test(
-    "what means nothing is refused with its line",
+    "an invalid line is rejected with its line number",
     arguments: [
       "until", "until soon", "at 10s", "at 10s explode 1", "at ten crash 1", "loss 101%", "loss five", "at 1s crash ab",
       "latency 5ms 1ms", "profile moon", "by 3s all see 1 tired", "at 1s cut 1", "at 1s crash -1",
@@ -29,7 +29,7 @@ struct ScenarioParserTests {
     }
   }
 
-  @Test("how the world begins is part of the text")
+  @Test("the initial state of the simulation is parsed from the text")
   func beginnings() throws {
     let text = "lifeguard paper\nprofile lan\nwarm\nunchecked\nlate 3\nmembers 9\nseed 5\nuntil 9s"
     let scenario = try Scenario(name: "x", text: text)
@@ -40,13 +40,13 @@ struct ScenarioParserTests {
     #expect(scenario.profile == profile)
   }
 
-  @Test("steps of one time stay in the order of the text")
+  @Test("steps with the same time keep their order in the text")
   func sameTime() throws {
     let scenario = try Scenario(name: "x", text: "at 2s crash 1\nat 1s heal\nat 2s crash 2\nat 2s crash 3\nuntil 9s")
     #expect(scenario.steps.map(\.text) == ["heal", "crash 1", "crash 2", "crash 3"])
   }
 
-  @Test("a scenario needs an end")
+  @Test("a scenario without an `until` line is rejected")
   func endless() {
     #expect(throws: ScenarioError.self) { try Scenario(name: "x", text: "at 1s crash 1") }
   }

@@ -5,12 +5,12 @@ import Testing
 
 /// Runs 200 fixed seeds, spread over all scenarios, on clusters that are small enough to finish in seconds. The script
 /// `Tests/Simulation/simulate` runs additional, fresh seeds.
-@Suite("up to two hundred seeds in a virtual world", .serialized)
+@Suite("the membership simulation with up to 200 seeds", .serialized)
 struct SeedTests {
   private static let shares = 20
   private static let seedsInShare = 10
 
-  @Test("whatever the seed, all checkers pass", arguments: Seeds.of(0..<shares))
+  @Test("all checkers pass for every seed", arguments: Seeds.of(0..<shares))
   func seeds(_ share: Int) throws {
     var looks = 0
     for seed in share * Self.seedsInShare..<(share + 1) * Self.seedsInShare {
@@ -25,7 +25,7 @@ struct SeedTests {
     #expect(looks > 0, "no crash lasted until it had to be known: nothing was said about completeness")
   }
 
-  @Test("faults drawn from a seed overlap, come in both profiles, and let crashes last until they must be known")
+  @Test("random scenarios are sorted by time, use both profiles, and have crashes that last until detection is due")
   func drawn() throws {
     var (profiles, looks) = (Set<Int>(), 0)
     for seed in UInt64(1)...10 {

@@ -35,7 +35,7 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
 @Suite("Zip archives") struct ArchiveTests {
   private func why(_ archive: [UInt8]) -> String { refusal { () throws(TableError) in _ = try extracted(archive) } }
 
-  @Test("give their one data file, and verify it", arguments: [0, 8])
+  @Test("an archive's only data file is extracted and verified", arguments: [0, 8])
   func oneFile(method: Int) throws {
     var archive = zipped(["d/a.CSV": "url\n", "__MACOSX/d/._a.CSV": "x", "d/": "", "logo.png": "x"], method: method)
     let (text, reader) = try extracted(archive)
@@ -45,7 +45,7 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
     #expect(why(zipped(["a.csv": "url\n"], method: method, size: 2)).hasSuffix("has the wrong size"))
   }
 
-  @Test("that cannot be read say why")
+  @Test("an unreadable archive is rejected with the cause")
   func refused() {
     #expect(why(zipped(["a.csv": "", "b.json": ""])).contains("2 data files ('a.csv', 'b.json')"))
     #expect(why(zipped(["a.png": ""])).hasSuffix("only 'a.png'"))
@@ -72,7 +72,7 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
     ])
   }
 
-  @Test("give the cells of the first visible sheet verbatim, and errors name the row")
+  @Test("the cells of the first visible sheet are read verbatim, and errors name the row")
   func cells() throws {
     let (text, reader) = try extracted(
       workbook(
@@ -89,7 +89,7 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
   }
 
   @Test(
-    "with a cell whose value is unknown are refused",
+    "a workbook with a cell whose value cannot be determined is rejected",
     arguments: ["<c r='AB1'><f>1+1</f><v/></c>", "<c r='AB1' t='s'><v>2</v></c>", "<c r='AC1'/><c r='AB1'/>"])
   func unknown(_ cells: String) {
     #expect(
@@ -97,7 +97,7 @@ func extracted(_ archive: [UInt8]) throws(TableError) -> (text: [UInt8], reader:
   }
 
   @Test(
-    "show numbers without losing digits, and dates in ISO 8601",
+    "numbers are formatted without losing digits, and dates in ISO 8601",
     arguments: [
       ("General", "0.30000000000000004", "0.3"), ("General", "19.989999999999998", "19.99"),
       ("General", "1E-3", "0.001"), ("General", "-1.5E+20", "-150000000000000000000"), ("General", "0", "0"),

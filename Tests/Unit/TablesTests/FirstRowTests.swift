@@ -12,7 +12,7 @@ import Testing
   }
 
   @Test(
-    "an id like those below it is data",
+    "a first row with an ID that resembles the IDs below it is data",
     arguments: [
       "f47ac10b-58cc-4372-a567-0e02b2c3d479\n\(uuids)", "9fceb02\na1b2c3d\n0d1d7fc\n1234567",
       "cus_9s6XKzkNRiz8i3\ncus_Nf4r7Qb2LxAbcd12\ncus_4QFJOjw2pOmAGJ", "Ann,x7Kq2\nBo,p3Zz\nKim,9aab1c",
@@ -24,7 +24,7 @@ import Testing
   }
 
   @Test(
-    "other first rows stay headings, without a warning",
+    "a first row that does not resemble an ID is a heading, without a warning",
     arguments: [
       "id\n\(uuids)", "name\nann\nbob", "address1\n12b High\n4a Mill Ln", "sha256sum\n9fceb02aa\na1b2c3d44",
       "md5sum\n9fceb02a\na1b2c3d4", "customer_id\ncus_Nf4r7Qb2LxA\ncus_4QFJOjw2pOm", "order_id\norder_101\norder_102",
@@ -37,7 +37,7 @@ import Testing
   }
 
   @Test(
-    "a shared slash, prefix or length, or a name with a number in it, only raises a doubt",
+    "a first row that only partly resembles the rows below it is a heading, with a warning",
     arguments: [
       "owner/repo\napple/swift\ncurl/curl", "cus_NffrFeUfNVXHib\ncus_Nf4r7Qb2LxAbcd\ncus_4QFJOjw2pOmAGJ",
       "recZqWkPxLmNoAbCd\nrec8Wk2PxLmNoAbCd\nrecAAAAAAAAAAAAAA", "abc1234\n9fceb02\na1b2c3d",
@@ -49,7 +49,7 @@ import Testing
     #expect(try maker(text).doubtfulHeading?.contains(text.prefix { $0 != "\n" && $0 != "," }) == true)
   }
 
-  @Test("a placeholder with a name keeps its heading, and a flow's variable is no such name")
+  @Test("a first row that a placeholder names is a heading, but a flow's own variable does not count")
   func namedPlaceholders() throws {
     let text = "q1a\n9x9z\nk2b2\n"
     #expect(try tasks(text, order(#"{"task":"echo","args":["{{1}}","{{q1a}}"]}"#)).count == 2)
@@ -58,7 +58,7 @@ import Testing
     #expect(try tasks(text, order(flow.replacing("NAME", with: "q1a"))).count == 2)
   }
 
-  @Test("rows also have the digests that they had under a heading of ids")
+  @Test("rows also get the digests that they had when a first row of IDs was read as a heading")
   func formerDigests() throws {
     func read(_ template: String) throws -> TaskMaker {
       let text = "9fceb02,ann\na1b2c3d,bo\n0d1d7fc,kim\n"

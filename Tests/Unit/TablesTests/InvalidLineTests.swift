@@ -9,7 +9,7 @@ import Testing
     try #require(#expect(throws: TableError.self) { try tasks(text, order, as: name) })
   }
 
-  @Test("are all counted, and the first 20 are listed")
+  @Test("all invalid lines are counted, and the first 20 are listed")
   func together() throws {
     let error = try error((1...100).map { $0 % 4 == 0 ? "not known" : "http://a/\($0)" }.joined(separator: "\n"))
     let report = error.invalid.report.split(separator: "\n")
@@ -17,7 +17,7 @@ import Testing
     #expect(report[0] == "25 invalid lines:" && report[20].hasPrefix("  line 80: 'not") && report[21] == "  and 5 more")
   }
 
-  @Test("of every kind are found in one pass, also before an error that ends the reading")
+  @Test("invalid lines of every kind are found in one pass, even if a fatal error follows them")
   func kinds() throws {
     let rows = "url,n\nhttp://a/,1\n,2\nftp://a/,3\nhttp://a/,x\nhttp://a/,1,2\n\"a\"b\"c\",1\nhttp://a/,\"1\n"
     let error = try error(rows, order(#"{"task":"http","args":{"url":"{{url}}","json":"{{n|number}}"}}"#))
@@ -25,17 +25,17 @@ import Testing
     #expect(error.invalid.first.first == "line 3: the URL is empty" && error.text.hasPrefix("line 8: a quoted cell"))
   }
 
-  @Test("at the top of a list are not taken for headings")
+  @Test("invalid lines at the top of a list are not mistaken for headings")
   func top() throws { #expect(try error("n/a\n-\nhttp://a/\n").invalid.count == 2) }
 
-  @Test("of a JSON list are named by line and row")
+  @Test("an invalid row of a JSON array is identified by its line and row number")
   func jsonList() throws {
     let error = try error("[\n{\"p\":1},\n\n{\"p\":\"x\"}]", order(#"{"task":"echo","args":"{{p|number}}"}"#))
     #expect(error.text.hasPrefix("line 4 (row 2), column 'p'"))
   }
 
   @Test(
-    "include data that refers to a secret",
+    "a line whose data refers to a secret is invalid",
     arguments: [
       "a,b,c\n1,2,{{$secret.K}}\n", "a,b\n{{$sec,ret.K}}\n", "a,b\n1,&#123;&#123;$secret.K}}\n",
       #"{"a":"\u007b{$secret.K}}","b":""}"#,
@@ -48,7 +48,7 @@ import Testing
     #expect(try error("http://a/\nhttp://a/{{$secret.K}}\n").text.hasPrefix("line 2"))
   }
 
-  @Test("become failing tasks in their position, without defaults or overrides")
+  @Test("a skipped invalid line becomes a failing task at the same index, without defaults or overrides")
   func skipped() throws {
     let order = order { ($0.skipsInvalid, $0.keepsColumns, $0.overrides) = (true, true, json(#"{"attempts":3}"#)) }
     let made = try tasks("url,n\nhttp://a/,1\nftp://u:pw@b,2\nhttp://c/,3\n", order)
@@ -59,7 +59,7 @@ import Testing
     #expect(made[1]["args"]?["message"]?.string?.hasPrefix("line 3: 'ftp://***@b' is not a valid URL") == true)
   }
 
-  @Test("of a task file are skipped too, even the first")
+  @Test("invalid lines of a task file are skipped too, even the first line")
   func taskFile() throws {
     let text = """
       {"task":

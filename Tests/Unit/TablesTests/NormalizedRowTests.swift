@@ -9,7 +9,7 @@ import Testing
   }
 
   @Test(
-    "spellings of one value are equal",
+    "different spellings of the same value are equal",
     arguments: [
       ["00101", "101", "101.0", "+101", " 101\u{a0}"], ["0.5", ".5", "0,5"], ["true", "TRUE"],
       ["Jos\u{e9}", "Jose\u{301}"], ["1,000,200.0", "1000200"], ["5.0%", "5.00%"], ["09:30", "9:30:00 AM"],
@@ -19,7 +19,7 @@ import Testing
   func same(spellings: [String]) { #expect(Set(spellings.map { row($0) }).count == 1) }
 
   @Test(
-    "different values have no reading in common",
+    "different values have no interpretation in common",
     arguments: [
       ("1", "10"), ("1", "-1"), ("1", "1,000"), ("1.05", "1.5"), ("A01", "A1"), ("ann", "Ann"), ("5", "5%"),
       ("0,125", "125"),
@@ -32,13 +32,13 @@ import Testing
   }
 
   @Test(
-    "ambiguous spellings differ, but share a reading",
+    "ambiguous spellings differ, but share an interpretation",
     arguments: [("1.1", "1.10"), ("03/04", "04/03"), ("03/04", "4-Mar"), ("2026-03-04", "03/04/2026")])
   func ambiguous(first: String, second: String) {
     #expect(row(first) != row(second) && !Set(row(first).readings).isDisjoint(with: row(second).readings))
   }
 
-  @Test("another date of the file settles the order of day and month")
+  @Test("another date in the file determines the order of day and month")
   func order() {
     #expect(row("03/04/2026", "03/25/2026") == row("2026-03-04", "2026-03-25"))
     #expect(row("03/04/2026", "25/03/2026") == row("2026-04-03", "2026-03-25"))

@@ -5,14 +5,14 @@ import Testing
 
 /// Tables with irregularities that users are unlikely to notice.
 @Suite("Odd tables") struct OddTableTests {
-  @Test("without headings, a first row with fewer cells is a row")
+  @Test("in a table without headings, a first row with fewer cells is data")
   func shortFirstRow() throws {
     let file = Array("http://a/1,\nhttp://a/2,old\nhttp://a/3,\n".utf8)
     #expect(try values(file, "1") == [#"["http://a/1"]"#, #"["http://a/2"]"#, #"["http://a/3"]"#])
   }
 
   @Test(
-    "a first row that looks like those below it is one of them, where no heading is asked for",
+    "a first row that resembles the rows below it is data, unless the template names a heading",
     arguments: [
       "ann@a.example,Ann\nbob@b.example,Bob", "17,Ann\n8,Bob", "A-1,Ann\nBC-22,Bob", "2026-01-01,Ann\n2026-02-01,Bob",
     ])
@@ -24,7 +24,7 @@ import Testing
     #expect(try values(Array(text.utf8), "1").count == text.split(separator: "\n").count - 1)
   }
 
-  @Test("of words alone, only their owner can say whether they are headings")
+  @Test("a first row of plain words is a heading, unless the user specifies that there are no headings")
   func noHeadings() throws {
     let file = Array("ann,x\nbob,y\n".utf8)
     func count(_ template: String, _ hasNoHeadings: Bool) throws(TableError) -> Int {
@@ -44,26 +44,26 @@ import Testing
       refusal { () throws(TableError) in _ = try count(#"{"task":"echo","args":"{{ann}}"}"#, true) }.contains("{{1}}"))
   }
 
-  @Test("a JSON list of lists is as many rows, on one line or on many")
+  @Test("each inner array of a JSON array is a row, on one line or on several")
   func listOfLists() throws {
     #expect(try values(Array(#"[["ann", "A"], ["bob", "B"]]"#.utf8), "1") == [#"["ann"]"#, #"["bob"]"#])
     #expect(try values(Array("[\n[\"ann\", 1],\n[\"bob\", 2]\n]".utf8), "1") == [#"["ann"]"#, #"["bob"]"#])
     #expect(try values(Array("[[\"a\"], 1]\n[[\"b\"], 2]\n".utf8), "1") == [#"[["a"]]"#, #"[["b"]]"#])
   }
 
-  @Test("a table of ours, read again, gives the texts that went into it")
+  @Test("the apostrophe that Ignareo's CSV output puts before a formula character is removed on input")
   func marks() throws {
     #expect(try values(Array("phone,name\n'+49 30 123,'tis\n".utf8), "phone", "name") == [#"["+49 30 123","'tis"]"#])
   }
 
-  @Test("numbers of JSON rows may name tasks")
+  @Test("a number in a JSON row can be a task's ID or key")
   func numberedIDs() throws {
     let lines = try made(Array(#"{"id":17}"#.utf8), #"{"task":"echo","args":"{{id}}","id":"{{id}}","key":"{{id}}"}"#)
       .lines
     #expect(lines == [#"{"task":"echo","args":17,"id":"17","key":"17"}"#])
   }
 
-  @Test("a misspelt first URL is named, and so are two on a line")
+  @Test("a malformed first URL is reported, and so is a line with two URLs")
   func misspeltURL() {
     func why(_ text: String) -> String {
       refusal { () throws(TableError) in _ = try made(Array(text.utf8), nil).lines }
@@ -72,14 +72,14 @@ import Testing
     #expect(why("http://a.example/1\nhttp://a.example/2 http://a.example/3\n").contains("line 2"))
   }
 
-  @Test("a flow's own variables do not hide that the file is a list of URLs")
+  @Test("a flow's own variables do not prevent a file from being read as a URL list")
   func flowOverList() throws {
     let flow = #"{"task":"flow","args":{"steps":[{"get":"{{url}}","as":"a"}],"return":{"s":"{{a.status}}"}}}"#
     let lines = try made(Array("http://a/\nhttp://b/\n".utf8), flow).lines
     #expect(lines.count == 2 && lines[1].contains(#""get":"http://b/""#) && lines[1].contains("{{a.status}}"))
   }
 
-  @Test("Polish in its own code page is refused, and not read as French")
+  @Test("Polish text in Windows-1250 is rejected instead of being read as Windows-1252")
   func centralEurope() {
     let name = Array("name\nMicha".utf8) + [0xb3] + Array("owski\n".utf8)
     #expect(refusal { () throws(TableError) in _ = try values(name, "name") } != "nothing was refused")

@@ -24,7 +24,7 @@ import Testing
     return try .parse(maker.merged(document: Array(text.utf8)))
   }
 
-  @Test("overrides win over the template or task, which wins over defaults")
+  @Test("overrides take precedence over the template or task, which takes precedence over defaults")
   func precedence() throws {
     #expect(try tasks("http://a/", Self.layered(Self.own.replacing("http://a/", with: "{{url}}"))) == [Self.merged])
     #expect(try tasks(String(repeating: "\r\n", count: 20) + Self.own, Self.layered()) == [Self.merged])
@@ -33,7 +33,7 @@ import Testing
     #expect(echo == [json(#"{"task":"echo","args":{},"attempts":3,"priority":2}"#)])
   }
 
-  @Test("a document's own defaults win over ours, and do not reach a failing task")
+  @Test("a document's own defaults take precedence over the caller's, and do not apply to an invalid task")
   func documents() throws {
     let text = #"{"name":"n","defaults":{"task":"http","attempts":7},"tasks":[{"args":{"url":"http://a/"}},"# + "\n{}]}"
     let error = #expect(throws: TableError.self) { try document(text, Self.layered()) }
@@ -45,7 +45,7 @@ import Testing
     #expect(merged["tasks"]?.elements?.map { $0["attempts"]?.int } == [7, 1])
   }
 
-  @Test("placeholders in them are filled from rows, and refused for tasks")
+  @Test("placeholders in overrides are filled from rows, and are rejected for a file of tasks")
   func placeholders() throws {
     let order = order { $0.overrides = json(#"{"args":{"headers":{"A":"{{name}}"}}}"#) }
     for text in ["name,Link\nAnn,http://a/\n", #"[{"name":"Ann","url":"http://a/"}]"#] {

@@ -4,7 +4,7 @@ import Testing
 @testable import Tables
 
 /// Variants of one table, as different programs and systems save it. Each variant must give the same rows.
-@Suite("A table as it was saved") struct SavedFileTests {
+@Suite("Variants of a saved table") struct SavedFileTests {
   private static let clean = "url,name,amount\nhttp://a.example/1,Zoë,12.5\nhttp://a.example/2,\"Ann, B.\",1234.5\n"
   private static let rows = [#"["http://a.example/1","Zoë",12.5]"#, #"["http://a.example/2","Ann, B.",1234.5]"#]
 
@@ -42,7 +42,7 @@ import Testing
     ("with DOS's end of file", Array(clean.utf8) + [0x1a]),
   ]
 
-  @Test("gives the same rows", arguments: files.map(\.0))
+  @Test("every variant gives the same rows", arguments: files.map(\.0))
   func same(_ how: String) throws {
     let file = try #require(Self.files.first { $0.0 == how }).1
     #expect(try values(file, "url", "name", "amount|number") == Self.rows)
@@ -61,7 +61,7 @@ import Testing
   }
 
   @Test(
-    "separators inside quotes, and those of the cells' own text, are not taken for the table's",
+    "separator characters inside quotes or inside a cell's text are not mistaken for the table's separator",
     arguments: [
       ("a;b;c\n1;2;\"x,y,z\n,p,q\"\n", #"["x,y,z\n,p,q"]"#), ("a\tb\tc\n1,5\t2,5\t3,5\n", #"["3,5"]"#),
       ("a,b,c\n1,2,O&#039;Connor\n", #"["O&#039;Connor"]"#), ("a;b;c\n1;2,5;3,5\n1;2,5;3,5", #"["3,5"]"#),
@@ -72,7 +72,7 @@ import Testing
     #expect(try values(Array(text.utf8), "c").first == last)
   }
 
-  @Test("the only column keeps its commas")
+  @Test("a table with one column keeps the commas in its cells")
   func onlyColumn() throws {
     #expect(
       try values(Array("url\nhttp://a/1,2\nhttp://a/3,4\n".utf8), "url") == [
@@ -80,7 +80,7 @@ import Testing
       ])
   }
 
-  @Test("what the file is taken for is told")
+  @Test("a note describes the detected format")
   func notes() throws {
     let template = #"{"task":"echo","args":"{{1}}"}"#
     func note(_ file: [UInt8], _ name: String = "x") throws -> String? { try made(file, template, as: name).note }
@@ -98,13 +98,13 @@ import Testing
   }
 }
 
-@Suite("What is no table that anybody can read") struct RefusedFileTests {
+@Suite("Unreadable tables") struct RefusedFileTests {
   private func text(_ file: [UInt8], _ template: String = #"{"task":"echo","args":"{{a}}{{b|number}}"}"#) -> String {
     refusal { () throws(TableError) in _ = try made(file, template, as: "x.csv") }
   }
 
   @Test(
-    "is refused with the line and the cause",
+    "a malformed table is rejected with the line and the cause",
     arguments: [
       ("a,b\n1,2\nx,\"y\n1,2\n", "line 3: a quoted cell has no closing quote"),
       ("a,b\n1,2\n\"x\"y,1\n", "line 3: unexpected text after the closing quote of cell 1"),
@@ -120,7 +120,7 @@ import Testing
     #expect(refused.hasPrefix(cause), "\(refused)")
   }
 
-  @Test("a number that may be two is read as the others of the file are meant")
+  @Test("an ambiguous number is read with the decimal separator that the file's other numbers use")
   func decimalMarks() throws {
     func read(_ cells: String...) throws -> [String] {
       try values(Array(("n;x\n" + cells.map { "\($0);\n" }.joined()).utf8), "n|number")
@@ -132,7 +132,7 @@ import Testing
     #expect(throws: TableError.self) { try read("1.234", "1,5", "1.5") }
   }
 
-  @Test("what is no text is named")
+  @Test("a binary file or an unsupported encoding is rejected with the cause")
   func noText() {
     #expect(text([0x50, 0x4b, 0x03, 0x04, 0x14, 0x00]).hasPrefix("this is a workbook"))
     #expect(text([0xd0, 0xcf, 0x11, 0xe0, 0xa1]).hasPrefix("this is an old Excel workbook"))
@@ -142,7 +142,7 @@ import Testing
     #expect(text(Array("a,b\nr".utf8) + [0x8e] + Array("sum,1".utf8)).hasPrefix("the text is not UTF-8"))
   }
 
-  @Test("a file whose second half has another coding is refused where that begins")
+  @Test("a file that changes its encoding is rejected at the line where the change occurs")
   func mixed() throws {
     let file = Array("a,b\né,1\n".utf8) + [0xe9, 0x2c, 0x31]
     var order = TaskMaker.Order()
@@ -153,7 +153,7 @@ import Testing
     #expect(why.hasPrefix("line 3: the byte 0xe9 is not valid in UTF-8"), "\(why)")
   }
 
-  @Test("a row and its cells have bounds")
+  @Test("the size of a row and its number of cells are limited")
   func bounds() {
     #expect(text(Array("a,b\n1,\"".utf8) + Array(repeating: 0x78, count: 1 << 20)).contains("may be unclosed"))
     #expect(text(Array("a,b\n".utf8) + Array(repeating: 0x2c, count: 5_000)).contains("at most 4096 cells"))

@@ -12,7 +12,7 @@ import Testing
     return try made(text, order(), origin: .sitemap).lines
   }
 
-  @Test("give one URL for each loc, in whatever pieces they arrive", arguments: [1, 7, 4_096])
+  @Test("each loc element gives one URL, however the input is split into chunks", arguments: [1, 7, 4_096])
   func locations(pieces: Int) throws {
     let xml = """
       \u{feff}<?xml version="1.0"?><!-- <url><loc>http://no/</loc></url> -->
@@ -26,7 +26,7 @@ import Testing
   }
 
   @Test(
-    "that cannot be read say why",
+    "an unreadable sitemap is rejected with the cause",
     arguments: [
       ("<sitemapindex><sitemap><loc>http://a/1.xml</loc></sitemap>", "pass those, such as 'http://a/1.xml'"),
       ("<!DOCTYPE a [<!ENTITY b 'c'>]><urlset/>", "DTD"), ("<rss/>", "not a sitemap"),
@@ -38,7 +38,7 @@ import Testing
     #expect(refusal { () throws(TableError) in _ = try read(xml) }.contains(cause))
   }
 
-  @Test("have limits on depth and on the size of a token")
+  @Test("the nesting depth and the size of a token are limited")
   func limits() {
     for (repeated, count, cause) in [("<a>", 64, "64 deep"), ("x", 1 << 20 + 1, "limit of 1 MiB")] {
       let xml = "<urlset>" + String(repeating: repeated, count: count)

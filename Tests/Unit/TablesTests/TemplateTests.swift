@@ -9,7 +9,7 @@ import Testing
     try made(Self.file, template, as: "rows.csv").lines[0]
   }
 
-  @Test("fills in cells by heading and by place, and keeps a number's type where it is all of a text")
+  @Test("placeholders are filled by heading or column number, and a number keeps its type if it is the entire string")
   func filled() throws {
     let arguments =
       #"{"url":"{{url}}?q={{q}}&n={{4 | url}}","json":{"n":"{{amount|number}}","t":"{{a|b}} {{ amount }}"}}"#
@@ -22,7 +22,7 @@ import Testing
       try task(#"{"task":"echo","args":"\\{{url}} {{{1}}}","id":"{{amount}}"}"#).contains(#""{{url}} {http://a/}""#))
   }
 
-  @Test("reads a cell that is all of an http task's URL as a line of a list, and that cell elsewhere as it stands")
+  @Test("a cell that is an http task's entire URL is normalized as in a URL list, but is unchanged elsewhere")
   func address() throws {
     let file = Array("site,n\n example.com/a ,1\n".utf8)
     let template = #"{"task":"http","args":{"url":"{{site}}","json":{"url":"{{site}}"}}}"#
@@ -32,7 +32,7 @@ import Testing
       ])
   }
 
-  @Test("a line of text stands for itself, and a column of a table may be called so, too")
+  @Test("{{line}} is the entire line of a text file, or a table's column of that name")
   func lines() throws {
     let words = Array("one\n\n two, \"three\" \n".utf8)
     let template = #"{"task":"echo","args":"{{line}}"}"#
@@ -44,7 +44,7 @@ import Testing
     #expect(try made(Array("one\n".utf8), flow, as: "words.txt").lines[0].contains("http://a/one"))
   }
 
-  @Test("leaves a flow's own names to the flow, and braces in cells are no names for it")
+  @Test("a flow's own variables are left unchanged, and braces in cells are escaped")
   func flow() throws {
     let file = Array("url,note\nhttp://a/,{{x}}\n".utf8)
     let template =
@@ -56,7 +56,7 @@ import Testing
   }
 
   @Test(
-    "that cannot be meant is refused before any row is read",
+    "an invalid template is rejected before any row is read",
     arguments: [
       (#"{"task":"echo","args":"{{urll}}"}"#, "the table has no column 'urll'; did you mean {{url}}?"),
       (#"{"task":"echo","args":"{{First name}}"}"#, "columns 2, 3 are all called 'First name'"),
@@ -72,7 +72,7 @@ import Testing
     #expect(why.contains(cause), "\(why)")
   }
 
-  @Test("fields that a row makes wrong are told with its line")
+  @Test("a task field that a row makes invalid is reported with the row's line number")
   func fields() {
     let why = refusal { () throws(TableError) in
       _ = try made(Array("t,u\n5,1\n-1,1\n".utf8), #"{"task":"echo","timeout_s":"{{t|number}}"}"#)
@@ -80,7 +80,7 @@ import Testing
     #expect(why.hasPrefix("line 3: /timeout_s: "), "\(why)")
   }
 
-  @Test("takes rows of JSON, a line each or all in one list, with their types")
+  @Test("JSON rows are read from NDJSON or from one array, and their values keep their types")
   func json() throws {
     let template = #"{"task":"echo","args":["{{a}}","{{b.c}}","{{a|number}}"]}"#
     let rows = #"{"a":1,"b":{"c":[2]}}"# + "\r\n\n" + #"{"b":{"c":null},"a":"3,5"}"#
@@ -100,7 +100,7 @@ import Testing
 }
 
 @Suite("Items of a pool") struct ItemTests {
-  @Test("each row is an object, each URL of a list a text, and JSON stays as it is")
+  @Test("a table row becomes an object, a URL of a list becomes a string, and JSON is unchanged")
   func items() throws {
     func items(_ text: String, _ name: String = "x") throws(TableError) -> [String] {
       try made(Array(text.utf8), as: name, items: true).lines

@@ -10,7 +10,7 @@ import Testing
   }
 
   @Test(
-    "a cell with one meaning keeps its bytes, on which a job's identity depends",
+    "an unambiguous cell is inserted unchanged, because a job's identity depends on its bytes",
     arguments: [
       ("{{c}}", "http://h/a/../b?c#d"), ("{{c}}/cancel", "http://h/a"), ("{{c}}&b=2", "http://h/?a=1"),
       ("http://{{c}}/a", "h:80/v1"), ("http://{{c}}", "h/a?b"), ("http://{{c}}.h/", "shop"), ("http://h:{{c}}/", "81"),

@@ -10,7 +10,7 @@ import Testing
   }
 
   @Test(
-    "the note names the column, and only differing sites next to one origin raise a doubt",
+    "the note names the URL column, and an unambiguous choice gives no warning",
     arguments: [
       ("source,article\na.test,http://a.test/1\nb.test,http://b.test/2", "'article'"),
       ("file,from\na.pdf,http://a.test/1\nb.pdf,http://a.test/2", "'from'"),
@@ -28,14 +28,14 @@ import Testing
     #expect(maker.urlColumnDoubt == nil)
   }
 
-  @Test("a crawl of URLs that name the sites only warns")
+  @Test("a crawl only warns if the chosen column's URLs contain the site names of another column")
   func archive() throws {
     let text = "domain,copy\nwww.a.test,http://n.test/2020/a.test\nb.test,http://n.test/2021/b.test"
     #expect(try maker(text, listsSites: true).urlColumnDoubt != nil)
   }
 
   @Test(
-    "a crawl refuses what a run only doubts",
+    "an ambiguous URL column is an error for a crawl, and only a warning for a run",
     arguments: [
       "Domain,Profile\na.test,https://n.test/a\nb.test,https://n.test/b",
       "Domain,Profile\n,https://n.test/a\nhttp://h:81,\nhttp://h:82,https://N.test/c",

@@ -3,7 +3,7 @@ import Testing
 @testable import Tables
 
 @Suite("A list of URLs") struct URLListTests {
-  @Test("gives a task a line, and passes over blanks and comments")
+  @Test("each line becomes a task, and empty lines and comments are skipped")
   func list() throws {
     let file = "\u{feff}# mine\r\n\r\n  http://a.example/?x=1,2;3 \r\n#http://no/\r\nb.example/ä\r\n"
     #expect(
@@ -15,7 +15,7 @@ import Testing
   }
 
   @Test(
-    "takes what is plainly a host for one",
+    "a line that is clearly a host gets an http:// prefix",
     arguments: [
       "example.com", "example.com/a?b", "localhost/x", "localhost:8080", "shop:81/a", "10.0.0.1", "[::1]:80/a",
       "münchen.de",
@@ -24,7 +24,7 @@ import Testing
   func hosts(_ line: String) { #expect(URLLine(Array(line.utf8)[...]) == .url(Array("http://\(line)".utf8))) }
 
   @Test(
-    "refuses what is none",
+    "a line that is not a valid URL is rejected",
     arguments: [
       "hello", "12.50", "a,b", "ftp://a/", "http://", "http:///x", "http:/a.example", "http://a.example,Ann",
       "ann@b.example",
@@ -39,7 +39,7 @@ import Testing
     #expect(why.hasPrefix("line 2: "), "\(why)")
   }
 
-  @Test("names no task by a password that is in its URL")
+  @Test("a password in a URL appears neither in the generated task ID nor in errors")
   func passwords() throws {
     let url = "http://ann:S3CRET@a.example/x@y"
     let task = #"{"task":"http","id":"http://a.example/x@y","args":{"url":"\#(url)"}}"#
@@ -56,7 +56,7 @@ import Testing
     }
   }
 
-  @Test("is known whatever a spreadsheet does to it")
+  @Test("a URL list is recognized even after a spreadsheet program has saved it")
   func saved() throws {
     let urls = ["http://a.example/1", "http://b.example/x,y"]
     for (text, name) in [
@@ -73,7 +73,7 @@ import Testing
     #expect(try made(utf16("http://a.example/1\r\nhttp://b.example/x,y\r\n")).lines.count == 2)
   }
 
-  @Test("takes the rest of the task from a template, which need not say where the URL goes")
+  @Test("a template supplies the task's other fields, and needs no placeholder for the URL")
   func template() throws {
     let list = Array("http://a/\nb.example".utf8)
     #expect(
@@ -85,7 +85,7 @@ import Testing
       try made(list, #"{"task":"echo","args":"{{url}}"}"#).lines[1] == #"{"task":"echo","args":"b.example"}"#)
   }
 
-  @Test("{{1}} is the first cell where there are several, and else the URL")
+  @Test("{{1}} is the first cell if a line has several, and otherwise the URL")
   func firstCell() throws {
     let template = #"{"task":"echo","args":"{{1}}"}"#
     func first(_ text: String) throws(TableError) -> String? { try made(Array(text.utf8), template).lines.first }

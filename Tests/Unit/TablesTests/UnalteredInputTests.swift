@@ -22,7 +22,7 @@ import Testing
     #expect(urls(try tasks("t,b,base,query\nC++ %41&,>>>>,http://b/?x=1+2,a=1+2&b=3\n", fetching(template))) == [url])
   }
 
-  @Test("the same holds for a flow's steps and for rows of JSON")
+  @Test("cells are also percent-encoded in the queries of flow steps, and when they come from JSON rows")
   func otherQueries() throws {
     let flow = order(#"{"task":"flow","args":{"steps":[{"get":"http://a/?q={{t}}"}]}}"#)
     #expect(try tasks("t,n\nC++,1\n", flow)[0].text.contains("http://a/?q=C%2B%2B"))
@@ -48,7 +48,7 @@ import Testing
   }
 
   @Test(
-    "a JSON list of strings is one row for each",
+    "each string of a JSON array is one row",
     arguments: [#"["http://a/","b.example"]"#, "[\n \"http://a/\",\n \"b.example\"\n]\n"])
   func jsonList(_ text: String) throws {
     for order in [order(), fetching("{{1}}"), fetching("{{url}}"), order(#"{"task":"http","args":{"method":"HEAD"}}"#)]
@@ -57,7 +57,7 @@ import Testing
     }
   }
 
-  @Test("one array is one row only if the template takes all of its elements")
+  @Test("a single array is one row only if the template uses all of its elements")
   func oneRow() throws {
     let template = order(#"{"task":"echo","args":"{{1}} {{2}}"}"#)
     #expect(try tasks(#"["a","b"]"#, template).count == 1)

@@ -3,7 +3,7 @@ import Testing
 @testable import Tables
 
 /// Tests encoding detection for tables that were saved in a regional encoding, which the file does not declare.
-@Suite("Windows-1252 is told from what looks like it") struct WesternTextTests {
+@Suite("Windows-1252 is distinguished from similar encodings") struct WesternTextTests {
   private func bytes(_ text: String, _ letters: [Character: UInt8]) -> [UInt8] {
     text.flatMap { letter in letters[letter].map { [$0] } ?? Array(String(letter).utf8) }
   }
@@ -16,7 +16,7 @@ import Testing
     })
 
   @Test(
-    "names and words of western Europe are read",
+    "western European names and words are detected as Windows-1252",
     arguments: [
       "Jürgen Groß, Köln–Bonn", "François, l’été, cœur, Œ".replacing("Œ", with: "œuvre"), "Señor Núñez, Coruña, ¿Qué?",
       "São Paulo, João, Camões, irmã", "Niccolò, Forlì, città", "Søren, Ærø".replacing("Æ", with: "æ"),
@@ -26,7 +26,7 @@ import Testing
   func western(text: String) { #expect(WesternText.isLikely(bytes(text, Self.western)[...]), "\(text)") }
 
   @Test(
-    "those of elsewhere are not, for each letter would be another one",
+    "text in other encodings is not detected as Windows-1252, which would give the wrong characters",
     arguments: [
       // Windows-1250: Polish, Czech, Hungarian, Croatian, Romanian.
       [0x50, 0x61, 0x77, 0x65, 0xb3], [0x47, 0x64, 0x61, 0xf1, 0x73, 0x6b], [0x4a, 0x69, 0xf8, 0xed],

@@ -27,7 +27,7 @@ import Testing
     return picture
   }
 
-  @Test("the page says first what is wrong, then how much there is, the nodes and the batches")
+  @Test("the page shows problems first, then task counts, nodes and batches")
   func page() throws {
     let lines = TopPage(picture: try Self.picture(Self.frame)).lines()
     #expect(
@@ -40,7 +40,7 @@ import Testing
     #expect(lines[7].hasPrefix("BATCH  NAME    STATE    DONE") && lines[8].contains("46%") && lines.count == 10)
   }
 
-  @Test("an older coordinator's problem has its kind and fields, and many problems leave space for the rest")
+  @Test("a problem from an older coordinator is shown by kind and fields, and a long problem list is shortened")
   func problems() throws {
     let old = #"{"kind":"task_type","tasks":2,"since":"…","ends_in_s":null,"type":"render"}"#
     let new = #"{"kind":"paused","tasks":1,"name":"orders","message":"queue orders is paused"}"#
@@ -61,7 +61,7 @@ import Testing
     #expect(page.lines()[1] == "  no node has render. Start one that has it  (batch nightly)")
   }
 
-  @Test("nodes with a problem come first, then the busiest, and a low terminal gets fewer")
+  @Test("nodes with a problem come first, then the busiest, and a short terminal shows fewer nodes")
   func nodes() throws {
     let frame = #"""
       {"full":true,"names":["idle","busy","dead","old","full","mute"],
@@ -85,7 +85,7 @@ import Testing
     #expect(cells[3...4] == ["7", "9+"] && cells[7] == "grows")
   }
 
-  @Test("what has changed takes the place of what was there")
+  @Test("an incremental frame replaces only the parts that have changed")
   func changes() throws {
     let picture = try Self.picture(
       Self.frame,
@@ -96,7 +96,7 @@ import Testing
     #expect(TopPage(picture: picture).lines().first == "● all is well  (c1)")
   }
 
-  @Test("the page fits its terminal, and shows nothing that the terminal would obey")
+  @Test("the page fits the terminal and contains no escape sequences from the data")
   func fits() throws {
     var page = TopPage(picture: try Self.picture(Self.frame))
     page.doubt = "no news for 3 s"
@@ -106,7 +106,7 @@ import Testing
     #expect(TopPage(picture: try Self.picture(odd)).lines().allSatisfy { !$0.contains("\u{1b}") })
   }
 
-  @Test("it is shown once where the output is no terminal")
+  @Test("a single frame is shown if the output is not a terminal")
   func once() throws {
     let text = try FakeCoordinator.serve { exchange, _ in
       exchange.startStream(status: 200, headers: ["Content-Type": "text/event-stream"])
