@@ -85,7 +85,7 @@ enum Socket {
   }
 
   /// Enables TCP keepalive. Probes start after 60 idle seconds and are sent every 15 seconds. The connection fails
-  /// after four unanswered probes.
+  /// after four probes without a response.
   static func enableKeepAlive(_ descriptor: Int32) {
     setOption(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
     setOption(descriptor, Int32(IPPROTO_TCP), TCP_KEEPIDLE, 60)
@@ -94,7 +94,7 @@ enum Socket {
   }
 
   /// Returns whether this machine has a source address for the destination. It tests this by connecting a UDP socket,
-  /// which sends nothing. If no socket or local port is available for the test, the answer is unknown and the result is
+  /// which sends nothing. If no socket or local port is available for the test, the outcome is unknown and the result is
   /// true.
   static func hasSourceAddress(for destination: SocketAddress) -> Bool {
     guard let descriptor = try? open(destination, stream: false) else { return true }

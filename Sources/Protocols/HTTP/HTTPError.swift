@@ -1,6 +1,6 @@
 /// The reason why an HTTP message was rejected: a status code and a description of the cause.
 ///
-/// For a rejected request, the server must respond with `status` and close the connection, because it cannot tell where
+/// For a rejected request, the server must respond with `status` and close the connection, because it cannot know where
 /// the next request starts. For a response that `HTTPResponseParser` rejects, `status` is always 502 (Bad Gateway).
 package struct HTTPError: Error, Equatable, Sendable, CustomStringConvertible {
   package let status: Int

@@ -2,7 +2,7 @@
 /// paragraph. `MainContent` does this before it converts a page to Markdown.
 ///
 /// A page usually lists all tab names before the first panel. If the extracted text kept that order, a reader could not
-/// tell which panel belongs to which tab.
+/// find out which panel belongs to which tab.
 ///
 /// A `work` parameter is the remaining work budget, which bounds the CPU time per page. Each function subtracts its
 /// cost from that budget.

@@ -78,7 +78,7 @@ extension HTMLDocument {
     name(of: node) == Tag.script.name && attribute(Tag.type.name, of: node)?.starts(with: "math/tex".utf8) == true
   }
 
-  /// Returns whether the node is a MathJax preview: an element that stands in for the formula script after it until
+  /// Returns whether the node is a MathJax preview: an element that replaces the formula script after it until
   /// MathJax has loaded.
   func isFormulaPreview(_ node: Node) -> Bool {
     kind(of: node) == .element && nextSibling(of: node).map(isFormulaScript) == true

@@ -8,7 +8,7 @@ package import Loop
 /// each redirect or authentication retry. The client owns the components that all transfers share: `OriginTable` maps a
 /// URL to its `Route` (the origin and the proxy, if any), `ConnectionSlots` limits concurrency, and one of two engines
 /// performs each hop. The built-in `HTTP1Engine` handles nearly all hops and the libcurl-based `CurlEngine` the rest;
-/// callers cannot tell which one ran.
+/// callers cannot see which one ran.
 ///
 /// Guarded by: the event loop's thread; each entry point from another module asserts it.
 package final class HTTPClient: @unchecked Sendable {

@@ -22,7 +22,7 @@ struct SCRAMExchange {
   }
 
   private let nonce: String
-  /// The GS2 header, which tells the server whether channel binding is used.
+  /// The GS2 header, which informs the server whether channel binding is used.
   private let header: String
   private let bindingData: [UInt8]
   /// RFC 5802's client-first-message-bare: the first message without `header`.
