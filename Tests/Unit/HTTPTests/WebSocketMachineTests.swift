@@ -102,7 +102,7 @@ struct WebSocketMachineTests {
     #expect(heard.client == [.closed(.goingAway, reason: "")])
   }
 
-  @Test("an empty close is answered with an empty close and reported as 1005")
+  @Test("an empty close gets an empty close in reply and is reported as 1005")
   func emptyClose() {
     var server = WebSocketMachine(role: .server)
     var (place, output) = (0, [UInt8]())

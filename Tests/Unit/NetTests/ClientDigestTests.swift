@@ -12,7 +12,7 @@ struct ClientDigestTests {
     "GET": "97a1e59ec0667a9f77b096d390454801", "POST": "5dfae501ddcee275f02c2a53ea0d3729",
   ]
 
-  @Test("a challenge is answered with a second request, and both requests carry the body")
+  @Test("a challenge leads to a second request, and both requests carry the body")
   func answered() async throws {
     try await withClient { loop, client in
       let server = try Self.server(loop)

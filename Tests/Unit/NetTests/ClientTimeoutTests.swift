@@ -95,7 +95,7 @@ struct ClientTimeoutTests {
   }
 
   @Test(
-    "an unanswered connection attempt fails with a timeout and is safe to retry", arguments: Engines.allCases)
+    "a connection attempt without a response fails with a timeout and is safe to retry", arguments: Engines.allCases)
   func connect(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let full = try FullListener()

@@ -29,7 +29,7 @@ extension Pattern {
   func first(in text: String) throws -> PatternMatch? { try firstMatch(in: Array(text.utf8).span) }
 }
 
-@Suite("Patterns against known answers")
+@Suite("Patterns against known results")
 struct KnownAnswerTests {
   @Test("matches and capture groups agree with Python's re module")
   func known() throws {

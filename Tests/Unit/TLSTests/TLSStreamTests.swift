@@ -34,7 +34,7 @@ struct TLSStreamTests {
     #expect(second.client.isResumed)
   }
 
-  @Test("close_notify is reported to the peer, so that it can tell a complete response from a truncated one")
+  @Test("close_notify is reported to the peer, so that it distinguishes a complete response from a truncated one")
   func end() throws {
     var pair = try Pair(to: "localhost")
     try pair.shakeHands()
