@@ -94,8 +94,8 @@ enum Socket {
   }
 
   /// Returns whether this machine has a source address for the destination. It tests this by connecting a UDP socket,
-  /// which sends nothing. If no socket or local port is available for the test, the outcome is unknown and the result is
-  /// true.
+  /// which sends nothing. If no socket or local port is available for the test, the outcome is unknown and the result
+  /// is true.
   static func hasSourceAddress(for destination: SocketAddress) -> Bool {
     guard let descriptor = try? open(destination, stream: false) else { return true }
     defer { close(descriptor) }
