@@ -1,4 +1,4 @@
-/// What a target asserts. A property that does not hold ends the process, and libFuzzer keeps the input.
+/// Asserts a property in a fuzz target. A failure crashes the process, so that libFuzzer saves the input.
 func require(_ holds: Bool, _ property: @autoclosure () -> String, file: StaticString = #file, line: UInt = #line) {
   if !holds { fatalError(property(), file: file, line: line) }
 }
@@ -10,19 +10,20 @@ func unwrap<Value>(
   return value
 }
 
-/// libFuzzer's input as an array of its own.
+/// Copies libFuzzer's input into an array.
 func input(_ start: UnsafePointer<UInt8>?, _ count: Int) -> [UInt8] {
   Array(UnsafeBufferPointer(start: start, count: count))
 }
 
-/// How an input is cut into the pieces that a parser is given, each an array of its own, so that the address checks see
-/// a step beyond it.
+/// A way to split an input into the chunks that a streaming parser receives. Each chunk is a separate array, so that
+/// AddressSanitizer detects a read past its end.
 enum Cut {
   case whole, uneven
-  /// Byte by byte, as far as that is cheap.
+  /// One byte at a time for the first `singles` bytes, and then the remainder as one chunk, which keeps long inputs
+  /// fast.
   case single
 
-  /// The uneven cut depends on the input alone, so that a crash repeats.
+  /// Splits the input. The `uneven` chunk sizes are derived from a hash of the input, so that a crash is reproducible.
   func pieces(_ bytes: [UInt8]) -> [[UInt8]] {
     switch self {
     case .whole: return [bytes]

@@ -4,14 +4,17 @@ import HTTP
 import Loop
 import Testing
 
-/// A cluster of ours and theirs on this machine. When its story fails, what every one of them said is told with the
-/// cause: one side's words alone rarely say who was wrong.
+/// A local gossip cluster for one interop test. It mixes Ignareo members ("ours") with peers that run HashiCorp's
+/// memberlist ("theirs"). A failure is reported with every member's output, because one side's log rarely shows which
+/// side is wrong.
 final class Scene: Sendable {
+  /// The members that the test has started.
   private struct Cast {
     var speakers: [(name: String, text: @Sendable () -> String)] = []
     var endings: [@Sendable () async -> Void] = []
   }
 
+  /// The number of trailing output lines that a failure report shows for each member.
   private static let shownLines = 60
 
   private let cast = Lock(Cast())
@@ -22,12 +25,12 @@ final class Scene: Sendable {
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
   }
 
-  /// Plays a story to its end, and ends whoever is still there.
+  /// Runs a test body in a new cluster, stops all remaining members, and records an issue if the body threw.
   static func play(_ story: (Scene) async throws -> Void) async throws {
     if let failure = try await outcome(of: story) { Issue.record("\(failure)") }
   }
 
-  /// - Returns: why the story failed, and what everybody said; nil when all went well.
+  /// - Returns: the error that the body threw, followed by every member's output, or nil if the body succeeded.
   static func outcome(of story: (Scene) async throws -> Void) async throws -> String? {
     let scene = try Scene()
     var failure: String?
@@ -37,7 +40,7 @@ final class Scene: Sendable {
     return failure
   }
 
-  /// A member of ours in this process.
+  /// Starts an Ignareo gossip member inside the test process.
   func ours(
     _ name: String, join: Authority? = nil, key: [UInt8]? = nil, compresses: Bool = false, label: String = ""
   ) async throws -> OurMember {
@@ -47,7 +50,7 @@ final class Scene: Sendable {
     return member
   }
 
-  /// A whole process of ours.
+  /// Starts an Ignareo node or coordinator as a separate process.
   func process(
     _ name: String, role: String = "node", join: Authority? = nil, key: [UInt8]? = nil, profile: String = "local"
   ) async throws -> OurProcess {
@@ -61,7 +64,7 @@ final class Scene: Sendable {
     return process
   }
 
-  /// A real memberlist node.
+  /// Starts a real memberlist peer. `more` holds additional command-line arguments.
   func theirs(
     _ name: String, join: Authority? = nil, key: [UInt8]? = nil, at gossip: Authority? = nil, more: [String] = []
   ) async throws -> Peer {
@@ -71,6 +74,7 @@ final class Scene: Sendable {
     return peer
   }
 
+  /// Registers a member, with closures that return its output and stop it.
   func add(_ name: String, _ text: @escaping @Sendable () -> String, _ ending: @escaping @Sendable () async -> Void) {
     cast.withLock {
       $0.speakers.append((name, text))
@@ -92,19 +96,20 @@ final class Scene: Sendable {
   }
 }
 
-/// What a member should have seen or said and did not.
+/// An error for an expectation that a test did not see fulfilled.
 struct Unmet: Error, CustomStringConvertible {
   let description: String
   init(_ description: String) { self.description = description }
 }
 
-/// Asks again and again until it holds; the wait is patience, never the length of anything that is asserted.
+/// Polls until the condition holds, and throws the given message after 60 seconds. The timeout only prevents a hang and
+/// is not an assertion about timing.
 func eventually(_ what: @autoclosure () async -> String, _ holds: () async throws -> Bool) async throws {
   let deadline = ContinuousClock.now + .seconds(60)
   while ContinuousClock.now < deadline {
     if try await holds() { return }
     try await Task.sleep(for: .milliseconds(20))
   }
-  // In a busy process the wait itself may have been much longer than what was waited for.
+  // In a busy process the last sleep may have run far past the deadline, so check once more.
   guard try await holds() else { throw Unmet(await what()) }
 }

@@ -2,7 +2,7 @@ import Foundation
 import HTTP
 import Loop
 
-/// Debian's serf, which is memberlist with an application of its own on it.
+/// A process that runs Debian's build of Serf, HashiCorp's cluster membership tool built on memberlist.
 final class SerfAgent: Sendable {
   static let program: URL? = ["/usr/bin/serf", "/usr/local/bin/serf"].map { URL(filePath: $0) }
     .first { FileManager.default.isExecutableFile(atPath: $0.path) }
@@ -29,7 +29,7 @@ final class SerfAgent: Sendable {
 
   var words: String { output.text }
 
-  /// Whether its port takes streams.
+  /// Whether the agent's gossip port accepts TCP connections.
   var isListening: Bool {
     let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
     defer { close(descriptor) }
@@ -43,7 +43,7 @@ final class SerfAgent: Sendable {
 
   func kill9() { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
 
-  /// One that was free a moment ago: serf takes no port 0.
+  /// Returns a port that was free a moment ago. Serf does not accept port 0.
   private static func freePort() throws -> UInt16 {
     let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
     defer { close(descriptor) }

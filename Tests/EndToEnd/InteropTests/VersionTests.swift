@@ -9,7 +9,8 @@ import Testing
 struct VersionTests {
   init() { Endurance.shared.begin() }
 
-  /// Speaking version 1, memberlist pads what it encrypts, and dials its own port whatever others say of theirs.
+  /// With protocol version 1, memberlist pads encrypted messages, and it contacts peers on its own port number
+  /// regardless of the ports that they advertise.
   @Test("a peer that speaks version 1 and encrypts as of old is met, probed, and found dead")
   func oldest() async throws {
     try await Scene.play { scene in

@@ -1,7 +1,8 @@
 import Batch
 
-/// Backups: the pieces make no difference, no name leaves the directory, and what was written is read back unless a
-/// byte of it is changed.
+/// Fuzzes the reader and writer of backup archives. The result must not depend on how the input is chunked, and no
+/// member name may escape the target directory. A written archive must be read back intact, and a changed byte must be
+/// detected.
 func fuzzBackups(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let whole = extract(bytes, .whole)
@@ -16,13 +17,13 @@ func fuzzBackups(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   archive[bytes.reduce(0) { ($0 * 31 + Int($1)) % archive.count }] ^= 1
   require((try? extract(archive, .whole).get()) == nil, "a changed byte is not noticed")
 
-  // A valid header around any name, which mutation alone would hardly find.
+  // Put an arbitrary name into a valid header, which mutation alone would rarely produce.
   writer.addMember(String(decoding: bytes.prefix(100), as: UTF8.self), [])
   _ = extract(writer.takeOutput(), .whole)
   return 0
 }
 
-/// Names and contents, joined.
+/// Returns the names and contents of the archive's members, concatenated.
 private func extract(_ bytes: [UInt8], _ cut: Cut) -> Result<[UInt8], BackupReader.Failure> {
   var reader = BackupReader()
   var joined: [UInt8] = []

@@ -2,8 +2,8 @@ import Batch
 import JSON
 import Messages
 
-/// The body of a `PATCH`: a queue's settings are read back from the journal as they were given, and its changed
-/// defaults are valid fields of a task.
+/// Fuzzes the body of a `PATCH` request that changes a batch or queue. A queue's settings must survive a round trip
+/// through their journal encoding, and its changed defaults must be valid task fields.
 func fuzzBatchChanges(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard let value = try? JSONValue.parse(input(start, count)), value.kind == .object,
     let change = try? BatchChange(value)

@@ -3,11 +3,11 @@ import JSON
 
 @testable import Batch
 
-/// A batch's two logs, in any state. Whatever they hold is read without a trap, in any pieces alike, and what comes of
-/// it holds together: each task has one place and one state, and no task has two results.
+/// Fuzzes recovery from a batch's two journal logs (tasks and results). Reading must never trap or depend on how a log
+/// is chunked. The recovered state must be consistent: each task has one entry and one state, and at most one result.
 ///
-/// A record with a wrong checksum is never looked into, and no mutation finds a right one: so the input's first byte
-/// says whether the rest is the bytes of a log, or payloads that are framed here. A payload begins with its length.
+/// Records with a wrong checksum are never parsed, and mutation cannot find a correct checksum. So the input's first
+/// byte selects whether the remainder is raw log bytes, or length-prefixed payloads that this target frames as records.
 func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let form = bytes.first else { return 0 }
@@ -19,7 +19,7 @@ func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(scan(tasks, cut) == whole, "pieces of a log are read otherwise than the whole")
   }
   checkSearch(tasks, whole)
-  // More tasks than a small input can hold come from indices alone: they cost memory and show nothing.
+  // Skip records with huge task indexes or counts, which cost memory without exercising more code.
   guard !(whole.records + scan(results, .whole).records).contains(where: { isFar($0.payload) }) else { return 0 }
   checkRecovery(tasks, results)
   return 0
@@ -27,7 +27,7 @@ func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 
 private let mostTasks = 2_000
 
-/// The same input as the journal's `term` file.
+/// Parses the input as the journal's `term` file, which identifies the coordinator process that owns the journal.
 private func checkTerm(_ bytes: [UInt8]) {
   guard let term = JournalTerm(text: String(decoding: bytes, as: UTF8.self)) else { return }
   require(JournalTerm(text: term.text) == term, "a term reads otherwise once written")
@@ -36,7 +36,8 @@ private func checkTerm(_ bytes: [UInt8]) {
   require(next.earlier.count <= JournalTerm.earlierKept && next.doubt == term.doubt, "the next term's history")
 }
 
-/// A search skips records without verifying them, and must still find only intact ones, and miss none of a sound log.
+/// A search skips records without verifying them. It must still return only intact records, and must miss none in an
+/// uncorrupted log.
 private func checkSearch(_ log: [UInt8], _ scanned: Scanned) {
   func index(_ record: JournalRecord?) -> Int? { if case .task(let task)? = record { Int(task.index) } else { nil } }
   let indexes = scanned.records.compactMap { index(JournalRecord($0.payload[...])) }
@@ -51,21 +52,21 @@ private func checkSearch(_ log: [UInt8], _ scanned: Scanned) {
   require(!isSound || found == wanted, "a search misses a record of a sound log")
 }
 
-/// Two bytes say where the second log begins.
+/// Splits the input into two logs. The first two bytes determine where the second log begins.
 private func halves(_ bytes: [UInt8]) -> ([UInt8], [UInt8]) {
   guard bytes.count >= 2 else { return (bytes, []) }
   let place = (Int(bytes[0]) << 8 | Int(bytes[1])) % (bytes.count - 1)
   return (Array(bytes[2...].prefix(place)), Array(bytes[2...].dropFirst(place)))
 }
 
-/// Payloads, each behind a byte with its length, as a log of records.
+/// Converts payloads, each prefixed with a length byte, into a log of records.
 private func framed(_ bytes: [UInt8]) -> [UInt8] {
   var log: [UInt8] = []
   var rest = bytes[...]
   while let length = rest.popFirst() {
     let payload = rest.prefix(Int(length))
     rest = rest.dropFirst(Int(length))
-    // Length 0 is none: the bytes stand there as damage does.
+    // A length of 0 adds a stray zero byte instead of a record, which simulates corruption.
     log += payload.isEmpty ? [length] : RecordFrame.framed(Array(payload))
   }
   return log
@@ -108,7 +109,7 @@ private func scan(_ log: [UInt8], _ cut: Cut) -> Scanned {
   return scanned
 }
 
-/// What is written reads again to the same.
+/// Checks that a record survives a round trip through its encoding.
 private func checkRecord(_ payload: [UInt8]) {
   guard let record = JournalRecord(payload[...]) else { return }
   var writer = RecordWriter()
@@ -120,6 +121,7 @@ private func checkRecord(_ payload: [UInt8]) {
   require(writer.bytes == written, "\(record) reads otherwise once written")
 }
 
+/// Whether the record implies more than `mostTasks` tasks.
 private func isFar(_ payload: [UInt8]) -> Bool {
   switch JournalRecord(payload[...]) {
   case .task(let task)?: task.index > mostTasks
@@ -144,7 +146,7 @@ private func checkRecovery(_ tasks: [UInt8], _ results: [UInt8]) {
   takeOver(recovery)
 }
 
-/// A scheduler gets it, and ends it.
+/// Hands the recovered batch to a scheduler, cancels it, and checks that every task ends with exactly one result.
 private func takeOver(_ recovery: BatchRecovery) {
   guard let manifest = recovery.manifest else { return }
   let held = recovery.sent.values.prefix(3).map {
@@ -186,4 +188,5 @@ private func takeOver(_ recovery: BatchRecovery) {
   require(results == total, "\(results) results of \(total) tasks")
 }
 
+/// The number of tasks that have a result. `seqs` holds each task's result sequence number, or 0 if it has no result.
 private func given(_ recovery: BatchRecovery) -> Int { recovery.seqs.count { $0 > 0 } }

@@ -2,8 +2,9 @@ import Clockwork
 import Fetch
 import HTTP
 
-/// A cache file after its first line, whose checksum anyone can compute. A valid one is read back as it was written,
-/// has no more bytes than it describes, and keeps the baseline of a job that stores a response.
+/// Fuzzes the file format of the response cache. The input follows a valid first line, which holds the checksum. A
+/// decoded entry must survive a round trip, and no body may be longer than its recorded size. Storing a response must
+/// not replace the job's baseline (the cached version against which that job reports changes).
 func fuzzCacheEntries(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   _ = CacheFormat.decode(bytes)

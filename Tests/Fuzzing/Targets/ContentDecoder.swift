@@ -1,7 +1,7 @@
 import HTTP
 
-/// An answer's packed body: neither the pieces it comes in nor a reader's pauses make a difference, nor what the
-/// decoder read before, and it comes out in bounded pieces.
+/// Fuzzes the decompression of response bodies. The output must come in bounded chunks, and must not depend on how the
+/// input is chunked, on pauses by the consumer, or on what a reused decoder processed before.
 func fuzzContentDecoder(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for coding in ["gzip", "deflate", "deflate, gzip"] {
@@ -18,6 +18,7 @@ func fuzzContentDecoder(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   return 0
 }
 
+/// A summary of one decoder run: the FNV-1a hash and length of the output, and any error.
 private struct Said: Equatable {
   var hash: UInt64 = 0xcbf2_9ce4_8422_2325
   var count = 0

@@ -3,9 +3,10 @@ import HTML
 import JSON
 import Messages
 
-/// robots.txt and sitemaps: rules survive their text form and keep to their budget, and the first line, as a path, has
-/// one key and one verdict however it is escaped. As a page at that path, the input yields only steps
-/// that a node can read.
+/// Fuzzes the crawler's parsing of robots.txt, sitemaps and pages. Robots rules must survive a round trip through text,
+/// and matching must stay within its work budget. The first line is also used as a URL path, whose deduplication key
+/// and robots verdict must not depend on percent-encoding. Parsed as a page at that URL, the input must yield only
+/// follow-up tasks that a node can parse.
 func fuzzCrawl(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let file = RobotsFile(bytes, agents: ["ignareo"])
@@ -41,7 +42,8 @@ private func follow(_ page: [UInt8], at url: CrawlURL) {
   }
 }
 
-/// The evidence of a page survives its JSON, and any input may be a result.
+/// Checks that a page's link evidence (the links that it contributes to a search for dead links) survives a round trip
+/// through JSON, and that the link checker accepts any JSON as a task result.
 private func checkLinks(of page: [UInt8], at url: CrawlURL) {
   let found = PageReferences(page)
   var evidence = LinkEvidence()

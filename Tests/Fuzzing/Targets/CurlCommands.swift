@@ -1,7 +1,8 @@
 import Fetch
 import JSON
 
-/// Any text is refused or makes a task that uploads only if the command says so. Quoting keeps its words.
+/// Fuzzes the conversion of curl commands to tasks. Quoting must preserve a command's words, and the resulting task
+/// must upload a file only if the command names one.
 func fuzzCurlCommands(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let command = input(start, count)
   guard let words = try? BashWords.split(command) else { return 0 }

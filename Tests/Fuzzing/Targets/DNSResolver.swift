@@ -2,8 +2,8 @@ import Clockwork
 
 @testable import DNS
 
-/// The input is each configuration file, and each response of the name server. Whatever it holds, a lookup ends once,
-/// with valid addresses and a bounded TTL, and releases its query ids.
+/// Fuzzes the DNS resolver, using the input as every configuration file and as every response of the name server. A
+/// lookup must finish exactly once, with valid addresses and a bounded TTL, and must release its query IDs.
 func fuzzDNSResolver(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let text = String(decoding: bytes, as: UTF8.self)

@@ -1,7 +1,8 @@
 import Batch
 
-/// The name of a dead letter log, or the key of a retry: either is read again as it is written, and a key names a
-/// bounded number of items, each once.
+/// Fuzzes the identifiers for dead letters (copies of a queue's failed tasks): the name of their log, and the
+/// idempotency key that lists the ones to retry. Both must survive a round trip, and a key must list a bounded number
+/// of items without duplicates.
 func fuzzDeadLetterKeys(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let text = String(decoding: input(start, count), as: UTF8.self)
   if let name = DeadLetterLogName(text) { require(DeadLetterLogName(name.text) == name, "a name has changed") }

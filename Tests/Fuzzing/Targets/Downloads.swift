@@ -1,7 +1,8 @@
 import Fetch
 import HTTP
 
-/// What a download parses: paths, URLs, range headers, S3's XML and AWS's files. No name leaves its store.
+/// Fuzzes the parsers that downloads use: destination paths, URLs, range headers, S3's XML and AWS configuration files.
+/// No path may escape the download destination.
 func fuzzDownloads(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let text = String(decoding: bytes, as: UTF8.self)

@@ -4,7 +4,9 @@ import HTTP
 import JSON
 import Messages
 
-/// Any arguments compile or are refused, the same way with a warm cache, and the outline agrees with the plan.
+/// Fuzzes the arguments of HTTP tasks. Any arguments must either compile or be rejected, with the same result when the
+/// compiler's cache is warm. The coordinator's summary of a task (`FetchOutline`) must agree with the node's compiled
+/// plan on whether the request can be resent.
 func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard let arguments = try? JSONValue.parse(input(start, count)) else { return 0 }
   let compiler = FetchCompiler(urls: URLRules(target: { URLTarget(url: $0, host: "h:80") }, proxy: { $0 }))

@@ -1,7 +1,8 @@
 import Flags
 import JSON
 
-/// No value of a document becomes another flag or an operand.
+/// Fuzzes the JSON file of `--flags-from`, which holds a command line. No value in it may be interpreted as another
+/// flag or as an operand.
 func fuzzFlagDocuments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let forms: [Flag.ValueKind] = [.boolean, .value("JSON"), .list("NAME"), .repeated("K=V"), .repeated("K: V")]
   let declared = zip("abcde", forms).map { Flag(String($0), $1, "", readsEnvironment: false) }

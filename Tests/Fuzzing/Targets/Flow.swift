@@ -2,8 +2,9 @@ import Clockwork
 import Flow
 import JSON
 
-/// A flow, a NUL, and the body of every answer: what is refused is refused with its pointer; what runs says only what
-/// is JSON, waits for no time before now, and ends as it should.
+/// Fuzzes flows (tasks that run a scripted sequence of HTTP requests). The input is a flow, a NUL byte, and the body
+/// for every response. A rejected flow must have an error with a JSON pointer to the cause. A running flow must produce
+/// only valid JSON, never wait for a time in the past, and name the failing step if it fails.
 func fuzzFlow(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let arguments = try? JSONValue.parse(bytes.prefix { $0 != 0 }) else { return 0 }
@@ -20,7 +21,8 @@ func fuzzFlow(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   return 0
 }
 
-/// Of `http` as far as a flow knows it; what is odd about a URL or a field is refused by its first byte.
+/// A stub of the validation of `http` arguments. It checks only that the URL starts with "http" and that the timeout is
+/// a number.
 private var rules: RequestRules {
   RequestRules(
     fields: [
@@ -34,7 +36,7 @@ private var rules: RequestRules {
   }
 }
 
-/// What a flow writes was never parsed: it must be JSON all the same.
+/// Checks that a value is valid JSON. A flow builds its values without passing them through the parser.
 private func check(_ written: JSONValue) {
   let read = try? JSONValue.parse(Array(written.bytes), depthLimit: 2 * JSONLimits.depth)
   require(read?.bytes.count == written.bytes.count, "a flow writes what is no JSON: \(written)")
@@ -45,11 +47,11 @@ private func run(_ plan: FlowPlan, body: [UInt8]) {
   _ = run(&machine, body: body)
 }
 
-/// - Returns: nil if the machine has not ended.
+/// - Returns: the flow's outcome, or nil if the flow has not finished within the iteration limit.
 private func run(_ machine: inout FlowMachine, body: [UInt8]) -> Result<Void, FlowFailure>? {
   var input = FlowMachine.Input.start
   var now = Instant.zero
-  // A poll may go on for ever.
+  // Limit the iterations, because a polling step may repeat forever.
   for turn in 0..<40 {
     switch machine.handle(input, at: now) {
     case .request(let request):

@@ -1,18 +1,21 @@
 import HTTP
 
-/// Gzip: the pieces make no difference, the output comes in bounded ones, and nothing is read twice or left behind. The
-/// same bytes are read as a file and as the data of one.
+/// Fuzzes the gzip reader. The output must come in bounded chunks and must not depend on how the input is chunked, and
+/// every input byte must be consumed exactly once. The input is read both as a gzip file and as the DEFLATE data after
+/// a valid header.
 func fuzzGzip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for bytes in [bytes, [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3] + bytes] {
     let whole = said(bytes, .whole)
     require(said(bytes, .single) == whole, "single bytes say something else")
     require(said(bytes, .uneven) == whole, "uneven pieces say something else")
+    // DEFLATE's maximum compression ratio is 1,032 to 1.
     require(whole.count <= 1_032 * bytes.count + 1_032, "more came out than DEFLATE can hold")
   }
   return 0
 }
 
+/// A summary of one reader run: the FNV-1a hash and length of the output, and any error.
 private struct Said: Equatable {
   var hash: UInt64 = 0xcbf2_9ce4_8422_2325
   var count = 0
@@ -47,6 +50,7 @@ private func said(_ bytes: [UInt8], _ cut: Cut) -> Said {
   return said
 }
 
+/// Returns the error that a failed reader throws when it receives more input.
 private func again(_ reader: GzipReader) -> GzipError? {
   var place = 0
   do throws(GzipError) {

@@ -1,8 +1,9 @@
 import HTML
 import JSON
 
-/// HTML: any input gives a well-formed tree of bounded size, also below more elements than the parser keeps open.
-/// Its first line, if it is a selector, splits the elements with its negation, and gives all its values or none.
+/// Fuzzes the HTML parser and CSS selectors. Any input must yield a well-formed tree of bounded size, even if it nests
+/// deeper than the parser's limit on open elements. If the first line is a selector, each element must match either
+/// that selector or its negation, and a search must return all values or none when its work budget is small.
 func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   checkTree(HTMLDocument(bytes), of: bytes)
@@ -23,7 +24,8 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   return 0
 }
 
-/// A link check sees the links of a crawl, except in templates, and lists no more text than the page has.
+/// The link checker must find the same links as the crawler, unless the page has a `<template>`. The asset URLs and IDs
+/// that it lists must not be longer in total than the page.
 private func checkReferences(of page: [UInt8], links: PageLinks) {
   let found = PageReferences(page)
   let hasTemplate = String(decoding: page, as: UTF8.self).lowercased().utf8.contains("<template".utf8)
@@ -32,7 +34,8 @@ private func checkReferences(of page: [UInt8], links: PageLinks) {
   require(size <= page.count, "\(page.count) bytes have assets and ids of \(size)")
 }
 
-/// The tree of XML is well-formed too, and a selector with a value in the tree of the HTML parser still has one.
+/// The XML parser's tree must also be well-formed, and a selector that matches the page as HTML must still match when
+/// the page is treated as XML.
 private func checkXML(_ text: String, on page: [UInt8]) {
   guard let document = try? HTMLDocument(xml: page) else { return }
   checkTree(document, of: page)
@@ -42,7 +45,8 @@ private func checkXML(_ text: String, on page: [UInt8]) {
   require(trees.values(of: selector, limit: 1, work: &work) { url, _ in url } != [], "a selector has lost its match")
 }
 
-/// Choosing the content never loses all of the text, and the steps bound the size.
+/// Extracting the main content must never drop all of the text, and the size of the Markdown must be bounded by the
+/// work spent.
 private func checkMarkdown(of page: [UInt8], isXML: Bool) {
   let (document, steps) = (HTMLDocument(page, isXHTML: isXML), 10_000_000)
   var work = steps
@@ -55,7 +59,8 @@ private func checkMarkdown(of page: [UInt8], isXML: Bool) {
   require(!content.isEmpty || !hasText, "a page with text has no content")
 }
 
-/// With every element as an item, the first value is the same as in a search that remembers nothing.
+/// Evaluates a selector relative to every element. A search that is reused across elements must return the same first
+/// value as a new search.
 private func checkField(_ text: String, on page: [UInt8]) {
   var work = 1_000_000
   guard let field = try? ItemSelector(text), let items = try? Selector("*").items(in: HTMLDocument(page), work: &work)
@@ -92,7 +97,8 @@ private func checkSelector(_ text: String, on page: [UInt8]) {
   require((matching + others).sorted() == every.sorted(), "a selector and its negation do not add up")
 }
 
-/// Leading spaces move the parser's first checkpoint into the page.
+/// Parsing only until the first match must yield the same value as parsing the whole page. Leading spaces shift the
+/// page so that the parser's first check for an early stop falls inside it.
 private func checkStart(_ text: String, on page: [UInt8]) {
   guard let selector = try? Selector(text), !selector.looksAhead else { return }
   func first(in document: HTMLDocument) -> String? {

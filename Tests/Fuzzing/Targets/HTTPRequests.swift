@@ -1,6 +1,7 @@
 import HTTP
 
-/// Requests: the pieces make no difference, and what is parsed and written parses again to the same.
+/// Fuzzes the HTTP request parser. The events must not depend on how the input is chunked, and parsed requests must
+/// survive a round trip through serialization.
 func fuzzHTTPRequests(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = HTTPLimits()
@@ -81,7 +82,8 @@ private func said(_ bytes: [UInt8], _ cut: Cut, _ limits: HTTPLimits) -> [Said] 
   return all
 }
 
-/// Whole requests of HTTP/1.1 as they are read, and as they are written.
+/// Serializes the leading complete HTTP/1.1 requests, and returns the bytes with the events that parsing them must
+/// yield.
 private func rewritten(_ all: [Said]) -> (events: [Said], bytes: [UInt8]) {
   var (events, bytes): ([Said], [UInt8]) = ([], [])
   var rest = all[...]
@@ -107,7 +109,7 @@ private func rewritten(_ all: [Said]) -> (events: [Said], bytes: [UInt8]) {
   return (events, bytes)
 }
 
-/// What may be relied on in every head that was let through.
+/// Checks the invariants of every request head that the parser accepts.
 private func check(_ head: HTTPRequestHead) {
   let lengths = head.headers.values("Content-Length")
   require(lengths.count <= 1, "two lengths passed")
@@ -135,6 +137,7 @@ private func check(_ head: HTTPRequestHead) {
   }
 }
 
+/// Returns the error that a failed parser throws when it receives more input.
 private func repeated(by parser: inout HTTPRequestParser) -> HTTPError? {
   let more: [UInt8] = [0x41]
   var place = 0

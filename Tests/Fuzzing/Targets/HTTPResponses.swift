@@ -1,8 +1,8 @@
 import HTTP
 import Pagination
 
-/// Responses: the pieces make no difference, and what is parsed and written parses again to the same. So do
-/// the links of a `Link` field.
+/// Fuzzes the HTTP response parser. The events must not depend on how the input is chunked. Parsed responses, and the
+/// links of a `Link` header, must survive a round trip through serialization.
 func fuzzHTTPResponses(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for method in ["GET", "HEAD", "CONNECT"] {
@@ -50,7 +50,7 @@ private enum Said: Equatable {
   }
 }
 
-/// Without what the writer decides.
+/// Removes the framing and connection headers, which the serializer sets itself.
 private func kept(_ headers: HTTPHeaders) -> HTTPHeaders {
   var headers = headers
   for name in ["Content-Length", "Transfer-Encoding", "Connection"] { headers.remove(name) }
@@ -94,13 +94,14 @@ private func append(_ event: HTTPResponseParser.Event, _ piece: [UInt8], _ all: 
   }
 }
 
-/// Its connection ends for what was wrong with it, which the writer does not repeat.
+/// Whether the connection closes because of an irregularity in the response, which the serializer would not reproduce.
 private func isDoubtful(_ head: HTTPResponseHead) -> Bool {
   let words = (head.headers["connection"] ?? "").lowercased().split { $0 == "," || $0 == " " || $0 == "\t" }
   return !head.keepsAlive && head.framing != .untilClose && words != ["close"]
 }
 
-/// Whole responses of HTTP/1.1 as they are read, and as they are written.
+/// Serializes the leading complete HTTP/1.1 responses, and returns the bytes with the events that parsing them must
+/// yield.
 private func rewritten(_ all: [Said]) -> (events: [Said], bytes: [UInt8]) {
   var (events, bytes): ([Said], [UInt8]) = ([], [])
   var rest = all[...]

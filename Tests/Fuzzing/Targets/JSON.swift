@@ -1,6 +1,8 @@
 import JSON
 
-/// The scanner: places within bounds, errors that more text does not change, parts that lead back to the whole.
+/// Fuzzes the JSON parser and writer. Offsets must be within the input, and appending text must not change an error
+/// other than an unexpected end. Values must survive round trips, and JSON pointers must resolve to their nested
+/// values.
 func fuzzJSON(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   checkEscaping(bytes)
@@ -44,7 +46,8 @@ private func checkError(_ error: JSONError, _ bytes: [UInt8]) {
   }
 }
 
-/// No name on the way here is another member's, too, so the pointer leads back.
+/// Checks that `pointer` resolves to `value` in `whole`, and recurses into nested values. Members with duplicate names
+/// are skipped, because a pointer to them is ambiguous.
 private func checkParts(of value: JSONValue, at pointer: JSONPointer, in whole: JSONValue) {
   require(whole.at(pointer)?.bytes == value.bytes, "\(pointer) leads elsewhere")
   require((try? JSONPointer(pointer.description)) == pointer, "a pointer reads otherwise once written")
@@ -79,7 +82,7 @@ private func checkNumber(_ value: JSONValue) {
   require(try! JSONValue.parse(String(int)) == value, "an Int that is not its number")
 }
 
-/// By its parts, each made anew from what it means where that loses nothing.
+/// Writes a value recursively, re-encoding each part from its decoded form where that is lossless.
 private func rewrite(_ value: JSONValue, _ writer: inout JSONWriter) {
   switch value.kind {
   case .object:
@@ -104,7 +107,7 @@ private func checkCopy(of value: JSONValue) {
   require((try? JSONValue.parse(writer.bytes)) == value, "a copy reads otherwise")
 }
 
-/// Through the Codable bridge and back. Doubles may lose digits, so numbers are let alone.
+/// Checks a round trip through `Codable`. Numbers stay raw JSON values, because a `Double` may lose digits.
 private func checkCodable(_ value: JSONValue) {
   guard let tree = try? value.decode(Tree.self) else { fatalError("a value that does not decode") }
   guard let again = try? JSONValue.encoding(tree) else { fatalError("a tree that does not encode") }

@@ -1,7 +1,8 @@
 import Batch
 import JSON
 
-/// Whatever is read as a job's state is written back unchanged, and an amended task is JSON.
+/// Fuzzes the saved state of a job (a resumable run over an input file). Stored rows, job records and retry links must
+/// survive a round trip, and applying an amendment to a task must yield valid JSON.
 func fuzzJobState(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if let start, count >= MemoryLayout<StoredRow.Words>.size {
     let words = UnsafeRawPointer(start).loadUnaligned(as: StoredRow.Words.self)

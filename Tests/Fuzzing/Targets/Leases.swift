@@ -1,6 +1,7 @@
 import Messages
 
-/// Lease messages, batch overrides and claim records: whatever parses is unchanged after a round trip.
+/// Fuzzes the parsers of lease messages, batch overrides and claim records (which name the coordinator process that a
+/// node accepts requests from). Every parsed value must survive a round trip.
 func fuzzLeases(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   if let message = LeaseMessage(bytes) {

@@ -3,8 +3,9 @@ import JSON
 import Messages
 import Pagination
 
-/// The first line is the argument `next`, and each further line a page. Every page fails, ends its listing or adds one.
-/// What follows a tab in a page's line is its `Content-Range`.
+/// Fuzzes pagination. The input's first line is the task argument `next`, which configures pagination. Each further
+/// line is a page's body, optionally followed by a tab and its `Content-Range`. Every page must fail, end the listing,
+/// or add a task for the next page.
 func fuzzListings(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let lines = input(start, count).split(separator: 0x0a).map(Array.init)
   guard var next = try? JSONValue.parse(lines.first ?? []), next.kind == .object else { return 0 }

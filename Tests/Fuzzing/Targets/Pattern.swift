@@ -1,7 +1,7 @@
 @testable import Pattern
 
-/// A pattern, a NUL, and a text: what is refused is refused at a place inside it, searches stay within their budget,
-/// and what they find is what plain backtracking finds.
+/// Fuzzes the regular expression engine. The input is a pattern, a NUL byte, and a text. A syntax error must have an
+/// offset inside the pattern. Searches must stay within their step budget and agree with a naive backtracking matcher.
 func fuzzPattern(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let text = Array(bytes.drop { $0 != 0 }.dropFirst())
@@ -22,7 +22,7 @@ func fuzzPattern(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 
 private let budget = 300_000
 
-/// nil: there is none, or the budget was too small.
+/// Returns the first match, or nil if there is no match or the step budget ran out.
 private func search(_ pattern: Pattern, _ text: [UInt8]) -> PatternMatch? {
   var stepsLeft = budget
   do throws(PatternError) {
@@ -36,7 +36,8 @@ private func search(_ pattern: Pattern, _ text: [UInt8]) -> PatternMatch? {
   } catch {
     require(error.code == .tooManySteps && (0...text.count).contains(error.offset), "an odd failure: \(error)")
     require(stepsLeft <= 0, "a search was given up with \(stepsLeft) steps left")
-    // What one scalar may cost: every instruction, its groups' copies, and every class.
+    // A search may exceed its budget by the cost of one Unicode scalar, which can involve every instruction, copies of
+    // the capture groups, and every character class.
     require(stepsLeft > -200 * (PatternLimits.maxProgramSize + text.count), "a search went on by \(-stepsLeft) steps")
     return nil
   }
@@ -62,7 +63,7 @@ private func checkNaive(_ pattern: Pattern, _ text: [UInt8]) {
   guard !patience.isOver else { return }
   let found = search(pattern, text)?.groups
   if node.hasNullableLoop {
-    // There the order of preference is this engine's own.
+    // If a loop can match the empty string, the engine may prefer a different match, so compare only the start.
     require(found?[0]?.lowerBound == expected?[0]?.lowerBound, "another start: \(found as Any), \(expected as Any)")
   } else {
     require(found == expected, "another match: \(found as Any) and not \(expected as Any)")

@@ -1,8 +1,8 @@
 import Postgres
 
-/// The input is a connection URL, its options, a password file, and all that a server sends. A valid URL's description
-/// names the same hosts, user and database. A session has the same effects however the bytes are split, and none after
-/// it has failed.
+/// Fuzzes the PostgreSQL client, using the input as a connection URL, its options, a password file, and the server's
+/// byte stream. A valid URL's description must name the same hosts, user and database. A session's effects must not
+/// depend on how the bytes are chunked, and no effect may follow a failure.
 func fuzzPostgresWire(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   if let url = try? PostgresURL(String(decoding: bytes, as: UTF8.self), environment: [:]) {
@@ -12,7 +12,7 @@ func fuzzPostgresWire(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var configured = url.withPassword(for: url.hosts[0], from: bytes)
   configured.options = String(decoding: bytes, as: UTF8.self)
   require(configured.searchPath?.isEmpty != true, "an empty search path")
-  // The shell reacts between two reads, so each split must end a read where a message ends.
+  // The caller reacts to effects between reads, so every chunking must end a read at each message boundary.
   let messages = frames(bytes)
   let effects = [Cut.whole, .uneven, .single].map { run(messages.flatMap($0.pieces)) }
   require(effects[0] == effects[1] && effects[0] == effects[2], "the effects depend on the split")

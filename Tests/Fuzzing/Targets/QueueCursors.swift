@@ -1,8 +1,9 @@
 import Batch
 import Clockwork
 
-/// A cursor without its checksum, which a client could compute: a valid one is written as it was read, and cannot make
-/// a queue read outside its results, loop, or release an unfinished segment.
+/// Fuzzes the cursors with which consumers read a queue's results. The target appends a valid checksum to the input, as
+/// any client could. A valid cursor must serialize to the same text. It must not make the queue read outside its
+/// results, loop, or release an unfinished segment (one of the batches that make up the queue) for deletion.
 func fuzzQueueCursors(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let body = String(decoding: bytes, as: UTF8.self)

@@ -3,8 +3,8 @@ import Gate
 import HTTP
 import Messages
 
-/// Rate-limit headers, one a line, with `|` between responses: quotas are few and finite, and stop a host for at most
-/// an hour.
+/// Fuzzes the handling of rate-limit headers. The input has one header per line, with `|` between responses. The parsed
+/// quotas must be finite and limited in number, and may pause requests to a host for at most an hour.
 func fuzzQuotas(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var limit = AdaptiveLimit(ceiling: TaskLimit(isAuto: true))
   var now = Instant.zero

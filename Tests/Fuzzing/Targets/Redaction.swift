@@ -3,7 +3,8 @@ import JSON
 
 @testable import Messages
 
-/// Any text can be scanned, and any JSON document is still valid JSON after redaction.
+/// Fuzzes the redaction of credentials. The scanner must accept any text, and any JSON document must still be valid
+/// after redaction.
 func fuzzRedaction(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for isRequest in [false, true] {

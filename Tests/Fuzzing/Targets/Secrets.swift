@@ -2,7 +2,9 @@ import Clockwork
 import JSON
 import Messages
 
-/// A secret, a line break, and a text: filling and masking keep JSON valid, and no echo survives. Also start times.
+/// Fuzzes the substitution and masking of secrets. The input is a secret, a line break, and a text. Both operations
+/// must keep JSON valid, and masking must remove every occurrence of the secret. The text is also parsed as an RFC 3339
+/// timestamp.
 func fuzzSecrets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let lines = bytes.split(separator: 10, maxSplits: 1).map { String(decoding: $0, as: UTF8.self) }
@@ -17,7 +19,7 @@ func fuzzSecrets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require((try? JSONValue.parse(filled.bytes)) != nil, "filling makes invalid JSON")
     require((try? JSONValue.parse(secrets.mask.value(filled).bytes)) != nil, "masking makes invalid JSON")
   }
-  // The mask itself is not ASCII.
+  // Check only ASCII secrets, which cannot occur in the non-ASCII replacement text.
   guard secret.utf8.count >= 4, secret.utf8.allSatisfy({ $0 < 0x80 }) else { return 0 }
   let masked = unwrap(secrets.mask.value(.string(text + secret + text)).string, "a string is none after masking")
   require(Array(masked.utf8).firstRange(of: Array(secret.utf8)) == nil, "an echo survives")

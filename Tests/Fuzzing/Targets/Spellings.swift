@@ -1,6 +1,7 @@
 import Tables
 
-/// Any cell can be normalized, whatever spaces surround it, and its digest survives the stored form.
+/// Fuzzes the normalization of table cells, which gives a row the same digest after a spreadsheet reformats it.
+/// Surrounding spaces must not change the digest, and the digest must survive a round trip through its stored form.
 func fuzzSpellings(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var (plain, padded, order) = (NormalizedRow(), NormalizedRow(), DateOrder())
   let cell = Array(input(start, count))

@@ -1,10 +1,11 @@
 import Clockwork
 import Swim
 
-/// What strangers send, decoded as the shell decodes it, meets a running machine: whatever comes in whatever order, it
-/// goes on, its packets fit, its own incarnation never falls, and what it holds is bounded by what came.
+/// Fuzzes the SWIM gossip state machine with untrusted messages, decoded as in production. For any sequence of inputs,
+/// the machine must not trap, its packets must fit the size limit, its own incarnation number must never decrease, and
+/// it must not list more members than the received messages could name.
 ///
-/// The input is steps: a kind, a length in two bytes, and so many bytes.
+/// The input is a sequence of steps. Each step is a kind byte, a two-byte length, and a payload of that length.
 func fuzzSwimMachine(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var bench = Bench()
   var rest = input(start, count)[...]
@@ -19,12 +20,15 @@ func fuzzSwimMachine(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   return 0
 }
 
+/// Drives one `Swim` state machine in virtual time, and checks the invariants after each input.
 private struct Bench {
   private var swim = Swim(name: "me", address: address(0), configuration: .local, seed: 5)
   private var now = Instant.zero
   private var wakeAt: Instant?
+  /// The TCP exchanges that the machine has opened and that await a response.
   private var open: [Swim.OutgoingExchange] = []
   private var incoming: UInt64 = 0
+  /// The number of messages and member states received, which bounds the number of members.
   private var heard = 0
   private var incarnation: UInt32 = 0
 
@@ -66,7 +70,7 @@ private struct Bench {
     case 5: feed(.lagged(.milliseconds(bytes.reduce(0) { $0 + Int($1) })))
     case 6: feed(.leave)
     default:
-      // A process that stands still.
+      // Simulate a stalled process, in which time passes without timers firing.
       now += .milliseconds(100 * bytes.count)
       feed(.wake)
     }

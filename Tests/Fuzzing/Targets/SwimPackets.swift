@@ -1,6 +1,7 @@
 import Swim
 
-/// Datagrams: whatever they hold is either a message or a fault, and a message that is written reads again to the same.
+/// Fuzzes the decoding of SWIM gossip datagrams. Every datagram must yield at least one message or error, and each
+/// message must survive a round trip.
 func fuzzSwimPackets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let contents = Packet.decode(bytes)

@@ -1,6 +1,7 @@
 import Swim
 
-/// Streams: the pieces make no difference, and a message that is written reads again to the same.
+/// Fuzzes the decoding of SWIM gossip's TCP streams. The events must not depend on how the input is chunked, and each
+/// message must survive a round trip.
 func fuzzSwimStreams(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for readsLabel in [true, false] {
@@ -18,7 +19,7 @@ func fuzzSwimStreams(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
       }
     }
   }
-  // What a frame holds, once it is decrypted, reads as it would in the clear.
+  // The decrypted contents of a frame must decode to the same message as an unencrypted stream.
   let inner: Heard
   do throws(WireError) {
     inner = .event(.message(try StreamDecoder.decode(decrypted: bytes).message))

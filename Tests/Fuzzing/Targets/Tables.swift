@@ -1,9 +1,10 @@
 import JSON
 import Tables
 
-/// Files of people: what is made of one is JSON, a line each, and the same in whatever pieces the file comes.
+/// Fuzzes the conversion of users' input files, such as CSV, to tasks. The output must be one JSON value per line, and
+/// must not depend on how the file is chunked.
 ///
-/// The first byte says how the file is called and what is to be made of it.
+/// The input's first byte selects the file's name, its format and the conversion options.
 func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let choice = bytes.first else { return 0 }
@@ -12,7 +13,7 @@ func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   order.format = FileFormat.allCases[Int(choice & 0xf) % FileFormat.allCases.count]
   order.makesItems = choice & 0x10 != 0
   if !order.makesItems, choice & 0x20 != 0 { order.template = choice & 0x40 == 0 ? byName : byPlace }
-  // The low bits choose among fewer formats than they could.
+  // The low four bits have more values than there are formats, so the higher values enable additional options.
   if choice & 0xf >= 6, !order.makesItems {
     (order.skipsInvalid, order.keepsColumns, order.digestsRows) = (true, true, true)
     if choice & 0x60 == 0x40 { order.template = typed }

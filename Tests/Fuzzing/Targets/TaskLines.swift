@@ -3,13 +3,14 @@ import Fetch
 import JSON
 import Messages
 
-/// A task is the same, or is refused the same, whether it is read alone, after similar lines, or from a shard.
+/// Fuzzes the parsing of task lines. A line must yield the same task, or be rejected alike, whether it is parsed alone
+/// or after similar lines. Tasks must also survive a round trip through a shard's encoding.
 func fuzzTaskLines(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var reader = TaskSpecReader(defaults: nil)
   var tasks: [ArraySlice<UInt8>] = []
   for line in input(start, count).split(separator: 0x0a) {
     let alone = try? TaskSpec(parsing: line)
-    // The second reading may make it the model.
+    // Read the line three times, because the second read may cache it as the template for later lines.
     for _ in 0..<3 {
       let read = try? reader.read(line)
       require(read?.bytes == alone?.bytes && read?.id == alone?.id, "an earlier line changed a task")

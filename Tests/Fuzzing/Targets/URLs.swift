@@ -1,6 +1,7 @@
 @testable import HTTP
 
-/// A link, a line break, and its base: a serialization parses to itself, and the fast paths change no result.
+/// Fuzzes the URL parser. The input is a link, a line break, and a base URL. A serialized URL must parse to the same
+/// URL, and the fast paths must agree with the full parser.
 func fuzzURLs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let lines = input(start, count).split(separator: 10, maxSplits: 1, omittingEmptySubsequences: false)
   let (link, baseText) = (Array(lines[0]), Array(lines.last ?? []))

@@ -1,8 +1,8 @@
 import Clockwork
 import HTTP
 
-/// Frames: the pieces make no difference, limits hold, what is read and written reads again to the same, and a machine
-/// says only what its peer understands.
+/// Fuzzes WebSocket framing. The events must not depend on how the input is chunked, must respect the limits, and must
+/// survive a round trip. The server's state machine must send only valid frames.
 func fuzzWebSocket(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = WebSocketLimits()
@@ -97,7 +97,7 @@ private func checkMachine(_ bytes: [UInt8]) {
   }
 }
 
-/// The input as a text of three fragments: taken when the standard library takes it.
+/// Sends the input as a text message in three fragments. The reader must accept it exactly if it is valid UTF-8.
 private func checkText(_ payload: [UInt8]) {
   guard payload.count < 126 else { return }
   let cuts = [0, payload.count / 3, payload.count / 3 * 2, payload.count]
@@ -116,6 +116,7 @@ private func checkText(_ payload: [UInt8]) {
   }
 }
 
+/// Returns the error that a failed reader throws when it receives more input.
 private func repeated(by reader: inout WebSocketReader) -> WebSocketError? {
   let more: [UInt8] = [0x41]
   var place = 0

@@ -3,8 +3,9 @@ import Gate
 import JSON
 import Messages
 
-/// The lines of a worker's output: what a node keeps of one is bounded and valid, a pause lasts at most an hour, and
-/// half a line is never taken for a value.
+/// Fuzzes the parsing of the output lines of a worker (a subprocess that runs tasks for a node). Parsed values must be
+/// valid and bounded in size, a requested pause must not exceed an hour, and a line that is truncated in the middle of
+/// its JSON must never count as a successful result.
 func fuzzWorkerLines(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let now = Timestamp(milliseconds: 1_709_251_200_000)
   for line in input(start, count).split(separator: 0x0a) {
@@ -30,6 +31,8 @@ private func requirePause(_ pause: Duration?) {
   require((.zero ... .seconds(3_600)).contains(pause ?? .zero), "a pause is negative or longer than an hour")
 }
 
+/// Checks a message about a permit (the node's permission for a worker to send one request to a host) by feeding it to
+/// a `HostGate`, which enforces the per-host limits.
 private func check(_ message: PermitMessage) {
   var (gate, effects) = (HostGate(leasesExpire: false), [HostGate.Effect]())
   func enter(_ request: PermitRequest) -> Claim {

@@ -1,7 +1,8 @@
 import Tables
 import XML
 
-/// XML and sitemaps: the outcome is the same in whatever pieces the input arrives, and text never expands.
+/// Fuzzes the XML scanner and the sitemap reader. The outcome must not depend on how the input is chunked, and the
+/// decoded text must never be longer than the input.
 func fuzzXML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let (whole, urls) = (events([bytes]), sitemap([bytes]))

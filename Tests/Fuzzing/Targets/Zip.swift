@@ -1,9 +1,10 @@
 import Tables
 
-/// Zip archives and workbooks: an entry yields exactly its declared size or an error, and an error is one line.
+/// Fuzzes the readers of ZIP archives and Excel workbooks. An entry must yield exactly its declared size or an error,
+/// and an error message must be one line.
 ///
-/// No mutation survives a CRC check, so any input that is not an archive is wrapped in a valid workbook: its parts,
-/// separated by zero bytes, are the sheet, the shared strings, the styles and a table.
+/// Mutated archives fail the CRC check, so any input that is not an archive is wrapped in a valid workbook. The input's
+/// parts, separated by zero bytes, become the sheet, the shared strings, the styles and a table.
 func fuzzZip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   do throws(TableError) {
@@ -41,6 +42,7 @@ private func workbook(_ bytes: [UInt8]) -> [UInt8] {
 
 private let crcTable = (0..<256).map { (0..<8).reduce(UInt32($0)) { crc, _ in crc >> 1 ^ (crc & 1) * 0xedb8_8320 } }
 
+/// Builds a ZIP archive whose entries are not compressed.
 private func stored(_ files: [(String, [UInt8])]) -> [UInt8] {
   func fields(_ values: (value: Int, bytes: Int)...) -> [UInt8] {
     values.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }

@@ -1,4 +1,4 @@
-/// What a rule has against a line of the tree, and what to do instead.
+/// A violation of a style rule at one line of the repository. `text` states the problem and how to fix it.
 struct Complaint: CustomStringConvertible, Equatable {
   let file: String
   let line: Int
@@ -7,12 +7,12 @@ struct Complaint: CustomStringConvertible, Equatable {
   var description: String { "\(file):\(line): \(text)" }
 }
 
-/// A file of the tree: its path from the package's root, its text, and that text's lines.
+/// A text file of the repository. `path` is relative to the package root.
 struct TreeFile {
   let path: String
   let text: String
   let lines: [String]
-  /// Code and comments apart; empty for what is not Swift.
+  /// The file's code and comments, separated from each other, or nil if it is not a Swift file.
   let swift: SourceText?
 
   init(_ path: String, _ text: String) {
@@ -34,7 +34,7 @@ struct TreeFile {
 
   func complain(_ line: Int, _ text: String) -> Complaint { Complaint(file: path, line: line, text: text) }
 
-  /// A complaint for each line of code that `says` answers with a text; lines count from 1.
+  /// Returns a violation for each line of code for which `says` returns a message. Line numbers start at 1.
   func complaints(aboutCode says: (String) -> String?) -> [Complaint] {
     (swift?.code ?? []).enumerated().compactMap { index, line in says(line).map { complain(index + 1, $0) } }
   }

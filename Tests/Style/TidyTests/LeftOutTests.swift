@@ -23,7 +23,7 @@ import Testing
     #expect(leftOut.isSubset(of: suites.map(\.name)))
     #expect(leftOut.isSuperset(of: suites.filter { $0.folder.hasPrefix("Tests/EndToEnd/") }.map(\.name)))
     #if !TESTS_RUN
-      // After the runner's last line: a skipped test's line would be one among thousands.
+      // Print after the runner's last line, because a skipped test's message would be lost among thousands of lines.
       atexit { print(LeftOutTests.notice) }
     #endif
   }

@@ -1,40 +1,43 @@
 import Foundation
 
-/// The targets that Package.swift declares and their arrows, read from its text.
+/// The targets that Package.swift declares and their dependencies, parsed from its text.
 struct Manifest: Equatable {
-  /// A program is one like a user's, outside Sources; what is shared is of use to tests alone.
+  /// A `program` is an executable outside `Sources`, like one that a user would write. A `shared` target contains
+  /// support code for tests.
   enum Kind { case system, product, program, shared, test }
 
   struct Target: Equatable {
     let name: String
     let kind: Kind
     let arrows: [String]
-    /// Where its files lie.
+    /// The target's directory, relative to the package root.
     let folder: String
     /// The line of Package.swift that declares it.
     let line: Int
+    /// Whether the target is declared with `machine(…)`. Such a target does no I/O and imports no system modules.
     var isPure = false
   }
 
+  /// A directory of `Sources`. Its targets may depend only on targets of the same layer or a lower one.
   struct Layer: Equatable {
     let name: String
     let targets: [String]
   }
 
   let targets: [Target]
-  /// Lowest first.
+  /// The layers, lowest first.
   let layers: [Layer]
 
   func layerIndex(of target: String) -> Int? { layers.firstIndex { $0.targets.contains(target) } }
 
   func target(_ name: String) -> Target? { targets.first { $0.name == name } }
 
-  /// The target that a file belongs to: `Sources/IO/Net/Server/HTTPServer.swift` to `Net`.
+  /// Returns the target that contains a file, such as `Net` for `Sources/IO/Net/Server/HTTPServer.swift`.
   func target(of file: TreeFile) -> Target? { targets.first { file.path.hasPrefix($0.folder + "/") } }
 
   init(_ text: String) {
     let code = SourceText(text).code.joined(separator: "\n")
-    // Comments are blank in `code` and stand at the same offsets, so an opening found there is no comment's.
+    // In `code`, comments are replaced by spaces and offsets are unchanged, so a match there is never inside a comment.
     let (all, shape) = (Array(text.utf8), Array(code.utf8))
     let layers = Self.layers(in: text)
     var found: [Target] = []
@@ -43,7 +46,7 @@ struct Manifest: Equatable {
         let end = Self.closing(from: start, in: shape)
         let call = String(decoding: all[start..<end], as: UTF8.self)
         let names = Self.literals(call)
-        // The manifest's own functions have no name as a literal, but may have a default value.
+        // Skip the manifest's helper functions. They have no literal name, but may have a string as a default value.
         guard let name = names.first, !call.contains("name: String"), !call.contains("name: name") else { continue }
         let line = 1 + all[..<start].count { $0 == UInt8(ascii: "\n") }
         let full = kind == .test ? name + "Tests" : name
@@ -69,6 +72,7 @@ struct Manifest: Equatable {
     return table.matches(of: /"(\w+)": \[([^\]]*)\]/).map { Layer(name: String($0.1), targets: literals(String($0.2))) }
   }
 
+  /// The text that starts each kind of target declaration.
   private static let openings: [(String, Kind)] = [
     (".systemLibrary(", .system), ("machine(", .product), ("target(\"", .product),
     ("target(\n      \"", .product), (".executableTarget(", .product),

@@ -1,5 +1,5 @@
-/// A Swift file split in two texts of equal shape: its code without comments and without what string literals say, and
-/// its comments alone. Every byte that belongs to the other side is a space, so lines and columns stay the file's own.
+/// A Swift file split into two views: its code (without comments and the contents of string literals) and its comments.
+/// Each view replaces the omitted bytes with spaces, so lines and columns match the original file.
 struct SourceText {
   let code: [String]
   let comments: [String]
@@ -12,8 +12,9 @@ struct SourceText {
   }
 }
 
-/// One pass over a file's bytes. Knows nested block comments, raw and multi-line strings, interpolations (code again)
-/// and regex literals; a string that is not closed ends with its line, so that one slip does not hide a whole file.
+/// A single-pass scanner over a file's bytes. It handles nested block comments, raw and multi-line strings,
+/// interpolations (which count as code) and regex literals. An unterminated string ends at the end of its line, so that
+/// one mistake does not hide the remainder of the file.
 private struct Scan {
   let bytes: [UInt8]
   var place = 0
@@ -106,7 +107,7 @@ private struct Scan {
     }
   }
 
-  /// A slash opens a regex where an operand is expected and no blank follows; elsewhere it divides.
+  /// A slash starts a regex literal if an operand is expected and no whitespace follows. Any other slash is a division.
   private func startsRegex() -> Bool {
     guard at(1) != UInt8(ascii: " "), at(1) != UInt8(ascii: "\n") else { return false }
     var before = place - 1

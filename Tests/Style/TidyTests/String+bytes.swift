@@ -1,6 +1,7 @@
 import Glibc
 
-/// The rules read every line of the tree, which takes a minute by characters, or through unoptimized generics.
+/// Fast byte-based string helpers. The style rules read every line of the repository, which takes a minute with
+/// `Character` operations or unoptimized generics.
 extension String {
   func mentions(_ word: String) -> Bool {
     strlen(self) == utf8.count ? strstr(self, word) != nil : contains(word)

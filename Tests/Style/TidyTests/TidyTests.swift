@@ -1,6 +1,6 @@
 import Testing
 
-/// Each rule over the whole tree. What a rule means and how it can fail stands in RuleTests.
+/// Applies each style rule to the whole repository. The tests in `RuleTests` show what each rule accepts and rejects.
 @Suite struct TidyTests {
   let tree = Tree.package
 

@@ -1,14 +1,16 @@
 import Foundation
 
-/// The package as it lies on disk, without what .gitignore leaves out.
+/// The package's text files on disk, excluding those that .gitignore matches.
 struct Tree {
   let files: [TreeFile]
   let manifest: Manifest
+  /// The names of the entries in the package root.
   let topLevel: [String]
-  /// The entries of each layer of `Sources` and each kind of `Tests`, and the files beside those directories.
+  /// The paths directly below each subdirectory of `Sources` and `Tests` (such as `Sources/IO/Net`), and the files
+  /// directly in `Sources` and `Tests`.
   let grouped: [String]
 
-  /// Read once for all rules; the package's root is four directories above this file.
+  /// This package, read once for all rules. Its root is four levels above this file.
   static let package = Tree(
     root: URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
       .deletingLastPathComponent())
@@ -28,7 +30,7 @@ struct Tree {
         if isFolder.boolValue {
           read(path)
         } else if let text = try? String(contentsOf: root.appending(path: path), encoding: .utf8) {
-          // What is no UTF-8 is a picture or a capture: no rule here reads those.
+          // Files that are not valid UTF-8 (images and captures) are skipped, because no rule reads them.
           found.append(TreeFile(path, text))
         }
       }
@@ -43,7 +45,7 @@ struct Tree {
 
   var swift: [TreeFile] { files.filter { $0.swift != nil } }
 
-  /// What people write and read as code: Swift, C, and the scripts, which have no ending.
+  /// The source files: Swift, C, Go and shell files, and scripts that start with a shebang.
   var code: [TreeFile] {
     files.filter { file in
       [".swift", ".h", ".c", ".go", ".sh"].contains { file.name.hasSuffix($0) }
@@ -52,7 +54,7 @@ struct Tree {
   }
 }
 
-/// The few pattern forms that the project's .gitignore uses: `name`, `name/`, `name*`, `*name`.
+/// Matches names against the few pattern forms that the project's .gitignore uses: `name`, `name/`, `name*`, `*name`.
 struct Ignored {
   private let patterns: [String]
 

@@ -1,24 +1,27 @@
 import COpenSSL
 
-/// A certificate authority that tests make for themselves, in a moment and in memory.
+/// An in-memory certificate authority (CA) for tests.
 ///
-/// Guarded by: nothing changes once it is made.
+/// Guarded by: immutability after initialization.
 package final class TestAuthority: @unchecked Sendable {
+  /// An issued certificate with its private key.
   package struct Issued: Sendable {
-    /// The certificate, what vouches for it besides the root, and its key, in PEM form.
+    /// The certificate, any intermediate CA certificates, and the private key, concatenated in PEM format.
     package let text: String
-    /// The same in two, for programs that want files.
+    /// The certificates without the key, in PEM format, for programs that read the chain and the key from separate
+    /// files.
     package let chain: String
     package let key: String
   }
 
-  /// Who is believed by those who believe this authority, in PEM form.
+  /// The CA's own certificate in PEM format. Clients add it to their trusted roots.
   package let certificate: String
+  /// The CA's own certificate as an OpenSSL `X509`.
   private let own: OpaquePointer
   private let key: OpaquePointer
   private let issuer: TestAuthority?
 
-  /// - Parameter issuer: who vouches for this one; nil: it stands for itself.
+  /// - Parameter issuer: the CA that signs this CA's certificate, or nil for a self-signed root.
   package init(_ name: String = "Tests", under issuer: TestAuthority? = nil) {
     self.issuer = issuer
     let key: OpaquePointer = shim_make_key()
@@ -33,11 +36,13 @@ package final class TestAuthority: @unchecked Sendable {
     EVP_PKEY_free(key)
   }
 
+  /// Issues a leaf certificate signed by this CA.
+  ///
   /// - Parameters:
-  ///   - names: `DNS:localhost`, `IP:127.0.0.1`.
-  ///   - start: when it becomes valid, in seconds from this moment.
-  ///   - end: when it is over.
-  ///   - showsIssuers: whether the chain holds the authorities between it and the root.
+  ///   - names: subject alternative names, such as `DNS:localhost` and `IP:127.0.0.1`.
+  ///   - start: when the certificate becomes valid, in seconds from the current time.
+  ///   - end: when the certificate expires, in seconds from the current time.
+  ///   - showsIssuers: whether the chain includes the intermediate CA certificates.
   package func issue(
     _ names: [String] = ["DNS:localhost", "IP:127.0.0.1"], subject: String = "server", from start: Int = -3600,
     to end: Int = 86_400, showsIssuers: Bool = true
@@ -52,7 +57,7 @@ package final class TestAuthority: @unchecked Sendable {
     return Issued(text: chain + one.key, chain: chain, key: one.key)
   }
 
-  /// A certificate that nobody vouches for but itself.
+  /// Issues a self-signed leaf certificate.
   package static func issueAlone(_ names: [String]) -> Issued {
     issue(names, subject: "alone", from: -3600, to: 86_400, by: nil)
   }

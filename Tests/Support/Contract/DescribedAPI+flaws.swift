@@ -1,6 +1,6 @@
 import JSON
 
-/// What is to hold of a role's description, whatever it describes.
+/// Consistency checks for the OpenAPI document of a coordinator or node. Each check returns one message per problem.
 extension DescribedAPI {
   private var operations: [(path: String, method: String, operation: JSONValue)] {
     items.flatMap { path, item in
@@ -8,7 +8,8 @@ extension DescribedAPI {
     }
   }
 
-  /// Where it has other paths or methods than the role, or a path's parameters otherwise than in the path.
+  /// Reports paths and methods that differ from the server's actual `routes`, ambiguous path templates, and path
+  /// parameters that do not match their template.
   package func routeFlaws(_ routes: [(path: String, methods: [String])]) -> [String] {
     var flaws: [String] = []
     if items.keys.sorted() != routes.map(\.path).sorted() { flaws.append("its paths are \(items.keys.sorted())") }
@@ -27,7 +28,8 @@ extension DescribedAPI {
     return flaws
   }
 
-  /// Operations without a name of their own, a summary, or an answer for when all goes well.
+  /// Reports operations that lack a unique ID, a summary, a success response or one of the common error responses. Also
+  /// reports unsorted statuses, responses without a description, and `HEAD` responses with content.
   package var operationFlaws: [String] {
     let names = operations.compactMap { $0.operation["operationId"]?.string }
     var flaws = Set(names).count == operations.count ? [] : ["operations lack names of their own"]
@@ -35,7 +37,7 @@ extension DescribedAPI {
       let statuses = (operation["responses"]?.members ?? []).map(\.key.string)
       let isWhole =
         operation["summary"]?.string?.isEmpty == false && statuses == statuses.sorted()
-        // A form's answer is the page to go on to.
+        // A form submission succeeds with a 303 redirect.
         && statuses.contains { $0 < "300" || $0 == "303" }
         && ["403", "408", "414", "431", "503"].allSatisfy(statuses.contains)
       if !isWhole { flaws.append("\(method) \(path) lacks a part: \(statuses)") }
@@ -47,7 +49,7 @@ extension DescribedAPI {
     return flaws
   }
 
-  /// References that lead nowhere.
+  /// The `$ref` values that do not resolve within the document.
   package var referenceFlaws: [String] {
     var flaws: [String] = []
     walk(document) { value in
@@ -58,7 +60,7 @@ extension DescribedAPI {
     return flaws
   }
 
-  /// Examples that are not as their schemas say.
+  /// Validates the document's examples against their schemas. `seen` is the number of examples checked.
   package var exampleFlaws: (seen: Int, flaws: [String]) {
     var (seen, flaws): (Int, [String]) = (0, [])
     func check(_ example: JSONValue, _ schema: JSONValue) {

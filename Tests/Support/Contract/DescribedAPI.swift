@@ -1,12 +1,16 @@
 package import HTTP
 package import JSON
 
-/// A role's `/openapi.json`, to hold its answers against.
+/// The OpenAPI document (`/openapi.json`) of a coordinator or node, against which tests validate requests and
+/// responses. Each check returns one message per violation.
+///
+/// Two extensions describe streamed bodies: `x-line` is the schema of each NDJSON line, and `x-data` is the schema of
+/// each server-sent event's data.
 package final class DescribedAPI: Sendable {
-  /// An answer as a client has it.
+  /// A response as the client received it, with the method and path of its request.
   package struct Answer {
     let method: String
-    /// With its query.
+    /// The request's path, including the query.
     let path: String
     let status: Int
     let headers: HTTPHeaders
@@ -19,13 +23,15 @@ package final class DescribedAPI: Sendable {
   }
 
   package let document: JSONValue
-  /// By path.
+  /// The OpenAPI path items, keyed by path template.
   package let items: [String: JSONValue]
   package let schemas: [String: JSONValue]
   private let responses: [String: JSONValue]
   private let headers: [String: JSONValue]
   private let parameters: [String: JSONValue]
+  /// Validates response bodies, in which every member must be documented.
   private let written: SchemaChecker
+  /// Validates requests and response headers, and allows undocumented members.
   private let taken: SchemaChecker
 
   package init(_ document: JSONValue) {
@@ -41,9 +47,9 @@ package final class DescribedAPI: Sendable {
     taken = SchemaChecker(schemas: schemas, isStrict: false)
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
-  /// What the answer has that the description has not, or the other way round.
+  /// Reports how a response's status, headers and body differ from the document.
   package func faults(of answer: Answer) -> [String] {
     guard let (_, item) = item(for: answer.path) else { return problemFaults(of: answer, statuses: [403, 404]) }
     guard let operation = item[answer.method.lowercased()] else {
@@ -58,7 +64,7 @@ package final class DescribedAPI: Sendable {
     return headerFaults(of: answer, response) + contentFaults(of: answer, response)
   }
 
-  /// The item whose path is the request's, with its template.
+  /// Returns the OpenAPI path item that matches a request's path, with the item's path template.
   package func item(for path: String) -> (template: String, item: JSONValue)? {
     let parts = path.prefix { $0 != "?" }.split(separator: "/", omittingEmptySubsequences: false)
     return items.first { template, _ in
@@ -124,7 +130,8 @@ package final class DescribedAPI: Sendable {
     faults(of: body, by: .object { $0.member("$ref", "#/components/schemas/\(schema)") })
   }
 
-  /// Of what a client says: what is not described may be refused, and need not be.
+  /// Validates a request value against the named schema. Undocumented members are allowed unless the schema forbids
+  /// them.
   package func faults(inRequest value: JSONValue, as schema: String) -> [String] {
     taken.faults(of: value, by: .object { $0.member("$ref", "#/components/schemas/\(schema)") })
   }
@@ -135,7 +142,7 @@ package final class DescribedAPI: Sendable {
 
   // MARK: Requests
 
-  /// What was taken and is not described so.
+  /// Reports the query parameters and body content of an accepted request that do not match the document.
   package func faults(inRequest body: [UInt8], as type: String?, of answer: Answer) -> [String] {
     guard answer.status < 300, let item = item(for: answer.path)?.item, let operation = item[answer.method.lowercased()]
     else { return [] }
@@ -162,7 +169,7 @@ package final class DescribedAPI: Sendable {
     (try? JSONValue.parse(bytes)).map { taken.faults(of: $0, by: schema) } ?? []
   }
 
-  /// Without the optimizer, `split` takes seconds for a large body.
+  /// Splits a body into its non-empty lines. In an unoptimized build, `split` takes seconds for a large body.
   private static func lines(of body: [UInt8]) -> [ArraySlice<UInt8>] {
     var (lines, rest) = ([ArraySlice<UInt8>](), body[...])
     while !rest.isEmpty {
@@ -173,7 +180,7 @@ package final class DescribedAPI: Sendable {
     return lines
   }
 
-  /// Of thousands of lines, what lies between is like its ends.
+  /// Returns only the first and last 20 lines, which are representative of a long body.
   private static func some(of lines: [ArraySlice<UInt8>]) -> ArraySlice<ArraySlice<UInt8>> {
     lines.count <= 40 ? lines[...] : lines[..<20] + lines[(lines.count - 20)...]
   }

@@ -1,22 +1,23 @@
 package import JSON
 import Synchronization
 
-/// Holds values against JSON Schema (2020-12), as far as the roles' own descriptions go: a keyword that is not known
-/// here is a fault too.
+/// Validates values against JSON Schema (2020-12). Only the keywords that Ignareo's OpenAPI documents use are
+/// supported, and any other keyword is reported as a violation.
 package struct SchemaChecker: Sendable {
-  /// By their names in the document's components.
+  /// The schemas in the OpenAPI document's `components`, keyed by name.
   let schemas: [String: JSONValue]
-  /// Whether a member that no schema names is a fault: of what a role writes, everything is to be described.
+  /// Whether an object member that no schema declares is a violation. Everything that a server sends must be
+  /// documented.
   let isStrict: Bool
 
   package init(schemas: [String: JSONValue], isStrict: Bool) { (self.schemas, self.isStrict) = (schemas, isStrict) }
 
-  /// What one schema says of one value.
+  /// The result of validating one value against one schema.
   private struct Verdict {
     var faults: [String] = []
-    /// The members of the object that it has named.
+    /// The members of the object that the schema declares.
     var named: Set<String> = []
-    /// Whether it names members at all: where it does not, any may stand.
+    /// Whether the schema has `properties`. If not, any member is allowed even in strict mode.
     var namesMembers = false
 
     static func += (sum: inout Verdict, part: Verdict) {
@@ -122,7 +123,7 @@ package struct SchemaChecker: Sendable {
     guard let elements = value.elements else { return verdict }
     switch keyword {
     case "items":
-      // Of a list of thousands, what lies between is like its ends.
+      // Check only the first and last 20 elements, which are representative of a long array.
       for (place, element) in elements.enumerated() where place < 20 || place >= elements.count - 20 {
         verdict.faults += faults(of: element, by: rule, at: "\(pointer)/\(place)")
       }
@@ -132,7 +133,7 @@ package struct SchemaChecker: Sendable {
     return verdict
   }
 
-  /// Of what has no parts.
+  /// Checks a keyword that has no subschemas. Returns a message, or nil if the value is valid.
   private static func fault(_ value: JSONValue, _ keyword: String, _ rule: JSONValue) -> String? {
     switch keyword {
     case "type":
@@ -160,7 +161,7 @@ package struct SchemaChecker: Sendable {
     }
   }
 
-  /// By their source, because compiling one takes far longer than matching it.
+  /// Compiled patterns, keyed by source, because compiling takes far longer than matching.
   private static let patterns = Mutex<[String: Regex<AnyRegexOutput>]>([:])
 
   private static func matches(_ text: String, _ source: String) throws -> Bool {

@@ -6,15 +6,15 @@ import Testing
 
 @testable import Coordinator
 
-/// What every engine of the journal must do. `CoordinatorTests` checks memory and files, and
-/// `DatabaseTests` checks PostgreSQL.
+/// The conformance checks that every storage engine of the journal must pass. `CoordinatorTests` runs them on the
+/// memory and file engines, and `DatabaseTests` runs them on PostgreSQL.
 enum EngineRule: CaseIterable, Sendable {
   case reads, cuts, drops, order, smallBesideLarge, looks
 
   static let batch = UUIDv7("0197a000-0000-7000-8000-000000000001")!
   static let log = LogID(batch, .results)
 
-  /// Call it on the engine's loop, with an engine that has no logs yet.
+  /// Must be called on the engine's event loop, with an engine that has no logs yet.
   func check(_ engine: TestEngine) async throws {
     switch self {
     case .reads: await checkReads(engine)
@@ -71,6 +71,7 @@ enum EngineRule: CaseIterable, Sendable {
     #expect(engine.engine.end(of: Self.log) == 0)
   }
 
+  /// Durability callbacks run in the order in which they were requested.
   private func checkOrder(_ engine: TestEngine) async {
     engine.engine.create(Self.log)
     let told = Told()
@@ -85,6 +86,7 @@ enum EngineRule: CaseIterable, Sendable {
     #expect(told.count == 20)
   }
 
+  /// A small write to one log becomes durable without waiting for a large write to another log.
   private func checkSmallBesideLarge(_ engine: TestEngine) async {
     let other = LogID(UUIDv7("0197a000-0000-7000-8000-000000000002")!, .results)
     for log in [Self.log, other] { engine.engine.create(log) }
@@ -94,13 +96,14 @@ enum EngineRule: CaseIterable, Sendable {
     engine.engine.makeDurable(Self.log) { told.count += 1 }
     engine.engine.append([2], to: other)
     await engine.makeDurable(other)
-    // Memory is done at once with all.
+    // The memory engine completes every write immediately.
     #expect(told.count == (engine.engine is MemoryEngine ? 1 : 0))
     await engine.makeDurable(Self.log)
     #expect(told.count == 1 && engine.engine.pendingBytes == 0)
     #expect(await engine.read(Self.log, from: 0, count: large.count) == large)
   }
 
+  /// The transform of a large read runs off the event loop, and reads still complete in order.
   private func checkLooks(_ engine: TestEngine) async throws {
     engine.engine.create(Self.log)
     engine.engine.append(Array(repeating: 1, count: 100_000), to: Self.log)

@@ -1,6 +1,6 @@
 import Glibc
 
-/// A folder of a test's own.
+/// A unique temporary directory for one test. The test must call `remove()`.
 struct TemporaryFolder: Sendable {
   let path: String
 

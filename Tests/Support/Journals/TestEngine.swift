@@ -3,15 +3,17 @@ import Loop
 
 @testable import Coordinator
 
+/// Counts how often a callback has run.
+///
 /// Guarded by: the loop's thread.
 final class Told: @unchecked Sendable {
   var count = 0
 }
 
-/// A condition that did not come true in time.
+/// The error thrown when a test times out waiting for a condition.
 struct Missed: Error { let text: String }
 
-/// An engine as a test's story uses it.
+/// Wraps the callback API of a journal storage engine in async functions for tests.
 ///
 /// Guarded by: the loop's thread.
 final class TestEngine: @unchecked Sendable {
@@ -30,6 +32,7 @@ final class TestEngine: @unchecked Sendable {
     }
   }
 
+  /// Polls until the condition holds, and throws after about 10 seconds.
   func until(_ isThere: () -> Bool) async throws {
     for _ in 0..<2_000 {
       if isThere() { return }

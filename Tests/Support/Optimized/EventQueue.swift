@@ -1,6 +1,6 @@
 package import Clockwork
 
-/// Actions in virtual time. Those of one instant keep the order in which they were added.
+/// A queue of actions scheduled in virtual time. Actions that are due at the same instant keep their insertion order.
 package struct EventQueue {
   private struct Entry: Comparable {
     let due: Instant

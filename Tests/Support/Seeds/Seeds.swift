@@ -1,6 +1,7 @@
 /// The seeds that a slow simulation or property test tries.
 package enum Seeds {
-  /// All of them under `Tests/run`. `swift test` does not optimize the state machines, and tries the first tenth.
+  /// Returns all seeds under `Tests/run`. Under `swift test`, which does not optimize the state machines, returns only
+  /// the first tenth.
   package static func of<Seed>(_ all: some Collection<Seed>) -> [Seed] {
     #if TESTS_RUN
       Array(all)

@@ -2,9 +2,9 @@
 import Glibc
 import Testing
 
-/// Where the program of all tests begins. The one that the package manager writes finds XCTest's cases in the
-/// compiler's index, which takes a third of the build; there are none here. `Tests/run` puts it where the package
-/// manager looks, for the time of its build alone: `swift test` runs nothing with it.
+/// The entry point of the test executable. SwiftPM's generated entry point discovers XCTest cases in the compiler's
+/// index, which takes a third of the build time, and this package has no XCTest cases. `Tests/run` installs this file
+/// where SwiftPM looks for an entry point, but only during its own build, because `swift test` runs no tests with it.
 @main enum XCTMain {
   static func main() async { await Testing.__swiftPMEntryPoint() as Never }
 }

@@ -1,11 +1,13 @@
-/// Imports are held against the manifest: pure targets stay pure, and every arrow is there and used.
+/// Style rules that compare imports with Package.swift: every import must be a declared dependency, and every
+/// dependency must be imported. A pure target (one without I/O) may not import system modules. The messages call a
+/// dependency an "arrow".
 enum Arrows {
-  /// What comes with the compiler and the system, for the targets that are not pure.
+  /// The toolchain and system modules, which only targets that are not pure may import.
   static let outside: Set = [
     "Swift", "Foundation", "FoundationEssentials", "Dispatch", "Glibc", "Synchronization", "RegexBuilder",
   ]
 
-  /// Imports that a pure target may not have, or that are no arrow of Package.swift.
+  /// Reports imports that Package.swift does not declare as dependencies, except for the allowed system modules.
   static func missing(_ file: TreeFile, _ manifest: Manifest) -> [Complaint] {
     guard let target = manifest.target(of: file) else { return [] }
     let name = target.name
@@ -29,7 +31,7 @@ enum Arrows {
     }
   }
 
-  /// Dependencies on a higher layer than the target's own.
+  /// Reports dependencies on a higher layer (a directory of `Sources`) than the target's own.
   static func upward(_ manifest: Manifest) -> [Complaint] {
     manifest.targets.flatMap { target in
       target.arrows.compactMap { arrow in
@@ -43,7 +45,7 @@ enum Arrows {
     }
   }
 
-  /// Arrows of the manifest that no file of the target imports.
+  /// Reports declared dependencies that no file of the target imports.
   static func unused(_ files: [TreeFile], _ manifest: Manifest) -> [Complaint] {
     var used: [String: Set<String>] = [:]
     for file in files {

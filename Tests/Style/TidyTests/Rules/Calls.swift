@@ -1,7 +1,7 @@
-/// Calls that have one home: tasks are born on a loop, standard output belongs to the program, and the file layer makes
-/// the system calls that decide whether data is durable.
+/// Style rules that confine certain calls to one part of the code. Only the event loop creates Swift tasks, only the
+/// `Main` target prints, and only the file layer makes the system calls that affect durability.
 enum Calls {
-  /// `Task { }`, `Task(…)`, `Task.detached`, `Task.immediate` and `Task.sleep` outside Sources/IO/Loop.
+  /// Reports `Task { }`, `Task(…)`, `Task.detached`, `Task.immediate` and `Task.sleep` outside Sources/IO/Loop.
   static func bareTask(_ file: TreeFile) -> [Complaint] {
     guard file.path.hasPrefix("Sources/"), file.target != "Loop" else { return [] }
     return file.complaints(aboutCode: { line in
@@ -19,7 +19,7 @@ enum Calls {
     })
   }
 
-  /// `print(`, `debugPrint(` and `dump(` in the sources outside Sources/Program/Main.
+  /// Reports `print(`, `debugPrint(` and `dump(` in the sources outside Sources/Program/Main.
   static func print(_ file: TreeFile) -> [Complaint] {
     guard file.path.hasPrefix("Sources/"), file.target != "Main" else { return [] }
     return file.complaints(aboutCode: { line in
@@ -36,7 +36,7 @@ enum Calls {
     "fdopendir",
   ]
 
-  /// The system calls of the file layer in the sources outside Sources/IO/Loop/Files.
+  /// Reports the `fileCalls` in the sources outside the file layer, Sources/IO/Loop/Files.
   static func fileSystem(_ file: TreeFile) -> [Complaint] {
     guard file.path.hasPrefix("Sources/"), !file.path.hasPrefix("Sources/IO/Loop/Files/") else { return [] }
     return file.complaints(aboutCode: { line in
@@ -50,7 +50,8 @@ enum Calls {
 
   private static func opensCall(_ rest: Substring) -> Bool { rest.first == "(" }
 
-  /// What follows each place where `word` stands alone and is no member of something (`x.word`).
+  /// Returns the remainder of the line after each occurrence of `word` as a complete identifier. Member accesses
+  /// (`x.word`) do not count.
   static func occurrences(of word: String, in line: String) -> [Substring] {
     guard line.mentions(word) else { return [] }
     var found: [Substring] = []

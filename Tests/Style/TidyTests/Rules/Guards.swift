@@ -1,6 +1,7 @@
-/// What the compiler no longer checks, a comment must: who guards it, who owns it, how long it lives.
+/// Style rules that require a comment where the compiler cannot check safety. Unchecked concurrency must state what
+/// guards it, and a stored unsafe pointer must state its owner or lifetime.
 enum Guards {
-  /// Lines above a declaration, and below its first line, in which the comment may stand.
+  /// How many lines above and below a declaration's first line are searched for the comment.
   static let linesAbove = 14
   static let linesBelow = 4
 
@@ -12,7 +13,7 @@ enum Guards {
       text: "the compiler no longer checks this: say in a comment what does (\"Guarded by: the loop's thread; …\")")
   }
 
-  /// Variables and constants that keep an unsafe pointer. Pointers that live for one closure are not meant.
+  /// Reports variables and constants that store an unsafe pointer without a comment. Closure parameters are exempt.
   static func pointers(_ file: TreeFile) -> [Complaint] {
     guard file.path.hasPrefix("Sources/") else { return [] }
     return file.complaints(
@@ -25,7 +26,7 @@ enum Guards {
     guard line.mentions("Unsafe"), let range = line.firstRange(of: "Unsafe") else { return false }
     let rest = line[range.lowerBound...].prefix { $0.isLetter }
     guard rest.hasSuffix("Pointer") else { return false }
-    // A declaration puts the type or the making of the pointer right behind its own name.
+    // In a declaration, the pointer's type or initializer directly follows the variable's name.
     let words = line[..<range.lowerBound].split(separator: " ")
     guard let place = words.lastIndex(where: { $0 == "let" || $0 == "var" }) else { return false }
     let between = words[(place + 1)...]
@@ -34,6 +35,7 @@ enum Guards {
 }
 
 extension TreeFile {
+  /// Reports each matching line of code that has none of `words` in a nearby comment.
   fileprivate func complaints(
     aboutCode concerns: (String) -> Bool, without words: [String], text: String
   ) -> [Complaint] {

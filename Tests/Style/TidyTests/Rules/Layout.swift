@@ -1,12 +1,13 @@
-/// The shape of the tree: what may stand at the top, and that folders and targets are one and the same.
+/// Style rules for the repository's layout: which entries may be at the top level, and that directories and targets
+/// correspond one to one.
 enum Layout {
   static let top: Set = ["Package.swift", "Sources", "Tests", "Cluster", "README.md", "Benchmarks"]
-  /// Entries of Tests that may hold scripts, data and tests in other languages.
+  /// Entries of `Tests` that may contain scripts, data and tests in other languages, which need no target.
   static let besides: Set<Substring> = [
     "Applications", "EndToEnd", "Endurance", "Fuzzing", "Release", "Simulation", "Support", "package", "run",
   ]
 
-  /// A case-insensitive file system cannot check out both of such paths.
+  /// Reports paths that differ only in case, because a case-insensitive file system cannot check out both.
   static func caseCollisions(_ files: [String]) -> [Complaint] {
     let paths = files.flatMap { file in
       let names = file.split(separator: "/")
@@ -26,7 +27,8 @@ enum Layout {
     }
   }
 
-  /// Folders without a target, targets without a folder, and targets without tests.
+  /// Reports directories without a target, targets without a directory or without tests, unit test suites without a
+  /// target to test, and support targets that fewer than two suites use.
   static func folders(_ entries: [String], _ manifest: Manifest) -> [Complaint] {
     let products = manifest.targets.filter { $0.kind == .product || $0.kind == .system }
     let suites = manifest.targets.filter { $0.kind == .test }

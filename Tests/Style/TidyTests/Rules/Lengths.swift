@@ -1,4 +1,4 @@
-/// What fits a head and a screen: files, functions and lines of a readable length.
+/// Style rules that limit the length of files, functions and lines.
 enum Lengths {
   static let linesInFile = 500
   static let linesInFunction = 90
@@ -34,12 +34,14 @@ enum Lengths {
 
   struct Function: Equatable {
     let name: String
+    /// The line on which the declaration starts.
     let line: Int
+    /// The length of the declaration, in lines.
     let lines: Int
   }
 
-  /// Every function, initializer, subscript and computed property that has a body, with its length from its first
-  /// word to its closing brace.
+  /// Returns every function, initializer, subscript and computed property that has a body, with its length from its
+  /// keyword to its closing brace.
   static func functions(_ file: TreeFile) -> [Function] {
     guard let code = file.swift?.code else { return [] }
     var found: [Function] = []
@@ -55,11 +57,12 @@ enum Lengths {
   }
 }
 
-/// Words and single signs of code with their lines.
+/// A tokenizer that splits code into identifiers and single punctuation characters, with their line numbers.
 private struct Tokens {
   struct Token {
     let text: String
     let line: Int
+    /// The byte that precedes the token.
     let before: UInt8
   }
 
@@ -82,8 +85,8 @@ private struct Tokens {
     return Token(text: String(decoding: bytes[start..<place], as: UTF8.self), line: line, before: before)
   }
 
-  /// Goes on behind the brace that opens the declaration's body; false where it has none: a protocol's requirement, or
-  /// a variable with a value or without accessors.
+  /// Advances past the brace that opens the declaration's body. Returns false if there is no body, as for a protocol
+  /// requirement or a variable with an initial value or without accessors.
   mutating func skipToBody(ofVariable isVariable: Bool) -> Bool {
     var depth = 0
     var lastLine = line
@@ -104,7 +107,7 @@ private struct Tokens {
     return false
   }
 
-  /// The line of the brace that closes the one just passed.
+  /// Advances past the brace that closes the current block, and returns that brace's line.
   mutating func skipBraces() -> Int? {
     var depth = 1
     while let token = next() {

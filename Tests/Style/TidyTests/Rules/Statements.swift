@@ -1,10 +1,10 @@
-/// One statement makes one assignment, so that a reader need not pair two lists by counting.
+/// A style rule that allows only one assignment per statement, so that a reader need not pair two lists by counting.
 enum Statements {
   /// The directories that the rule covers.
   static let directories = ["Primitives", "Formats", "Protocols", "IO", "Members/Gossip", "Members/Role"]
 
-  /// Assignments and declarations such as `(a, b) = (x, y)`. Destructuring a function's result is allowed, and so is a
-  /// swap, in which a value reads an earlier target.
+  /// Reports assignments and declarations such as `(a, b) = (x, y)`. Destructuring a function's result is allowed, and
+  /// so is a swap, in which a value reads a variable that is assigned earlier in the list.
   static func packedAssignment(_ file: TreeFile) -> [Complaint] {
     guard directories.contains(where: { file.path.hasPrefix("Sources/\($0)/") }), let code = file.swift?.code else {
       return []
@@ -21,7 +21,7 @@ enum Statements {
     }
   }
 
-  /// Judges the code before and after one `=`.
+  /// Whether the code before and after one `=` forms a tuple assignment that the rule forbids.
   private static func isPacked(left: Substring, right: Substring) -> Bool {
     guard var targets = Tuple(endOf: left), let values = Tuple(startOf: right.drop(while: \.isWhitespace)) else {
       return false
@@ -47,7 +47,7 @@ enum Statements {
 /// A parenthesized list at one end of a piece of code.
 private struct Tuple {
   let elements: [String]
-  /// The rest of that code.
+  /// The code before or after the list.
   let outside: Substring
 
   init?(startOf text: Substring) {

@@ -1,6 +1,7 @@
-/// Words that have no place in the tree. The needles are put together here, so that this file holds none of them.
+/// Style rules that ban certain words from the repository. The search strings are concatenated from parts, so that this
+/// file does not violate its own rules.
 enum Words {
-  /// Folders of one machine: they break the clone of everyone else.
+  /// Machine-specific directories, which would break every other checkout.
   static let machinePaths = ["wo" + "rk", "ro" + "ot", "ho" + "me", "Us" + "ers", "tmp/w" + "t"].map { "/\($0)/" }
   static let registries = [
     "proxy.gol" + "ang.org", "pypi" + ".org", "registry.npm" + "js", "crat" + "es.io", "gh" + "cr.io",
@@ -46,8 +47,8 @@ enum Words {
     return []
   }
 
-  /// `HTTPConnection+closeUtils.swift` is `HTTPConnection`, `close`, `Utils`, `swift`: a new word at each capital that
-  /// follows a small letter or a digit.
+  /// Splits a name at punctuation and at each uppercase letter that follows a lowercase letter or a digit. For example,
+  /// `HTTPConnection+closeUtils.swift` yields `HTTPConnection`, `close`, `Utils` and `swift`.
   static func words(in name: String) -> [String] {
     var words = [""]
     var previous: Character = " "
