@@ -3,7 +3,7 @@ import Testing
 
 @Suite("A foreign WebSocket client", .timeLimit(.minutes(5))) struct SocketTests {
   @Test(
-    "registers, gets its results, cancels, and is refused with reasons by a whole node",
+    "a third-party client submits tasks to a node process, gets results, cancels, and gets errors with reasons",
     .enabled("Debian's python3-websockets is missing: Tests/run --all installs it") {
       await ForeignPython.has("websockets")
     })

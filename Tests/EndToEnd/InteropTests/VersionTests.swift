@@ -11,7 +11,7 @@ struct VersionTests {
 
   /// With protocol version 1, memberlist pads encrypted messages, and it contacts peers on its own port number
   /// regardless of the ports that they advertise.
-  @Test("a peer that speaks version 1 and encrypts as of old is met, probed, and found dead")
+  @Test("a peer that uses protocol version 1 and its legacy encryption joins, is probed, and is detected as dead")
   func oldest() async throws {
     try await Scene.play { scene in
       let key: [UInt8] = Array(0..<16)
@@ -26,7 +26,7 @@ struct VersionTests {
   }
 
   @Test(
-    "a serf agent speaks versions that are not ours: neither takes the other in, and ours says why",
+    "a Serf agent with incompatible protocol versions is not joined, and the member logs the reason",
     .enabled(if: SerfAgent.program != nil, "Debian's serf is missing: Tests/run --all installs it"))
   func serf() async throws {
     try await Scene.play { scene in

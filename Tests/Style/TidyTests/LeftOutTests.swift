@@ -16,7 +16,7 @@ import Testing
       Tests/run --all also runs \(listed("serverTests").joined(separator: ", ")), and the tests in Python.
     """
 
-  @Test("what swift test leaves out exists, has every end-to-end target, and is named when the run ends")
+  @Test("the targets that swift test skips exist, include all end-to-end targets, and are listed when the run ends")
   func leftOut() {
     let leftOut = Set(Self.listed("timedTests") + Self.listed("serverTests"))
     let suites = Tree.package.manifest.targets.filter { $0.kind == .test }

@@ -8,7 +8,7 @@ import Testing
     for complaint in complaints { Issue.record(Comment(rawValue: complaint.description)) }
   }
 
-  @Test("the tree and its manifest were found and read")
+  @Test("the repository's files and its manifest can be read")
   func found() {
     #expect(tree.swift.count > 20)
     #expect(tree.manifest.target("Net")?.arrows.contains("Loop") == true)
@@ -16,19 +16,19 @@ import Testing
     #expect(tree.manifest.target("Batch")?.isPure == true)
   }
 
-  @Test("every import is an arrow of the manifest, and pure targets import nothing from outside")
+  @Test("every import is a declared dependency, and pure targets import no system modules")
   func arrows() { expectNone(tree.swift.flatMap { Arrows.missing($0, tree.manifest) }) }
 
-  @Test("every arrow of the manifest is used")
+  @Test("every declared dependency is imported")
   func unusedArrows() { expectNone(Arrows.unused(tree.swift, tree.manifest)) }
 
   @Test("no target depends on a higher layer")
   func layers() { expectNone(Arrows.upward(tree.manifest)) }
 
-  @Test("tasks are born on a loop")
+  @Test("Swift tasks are only spawned on an event loop")
   func tasks() { expectNone(tree.swift.flatMap(Calls.bareTask)) }
 
-  @Test("only the program prints")
+  @Test("only the Main target prints to standard output")
   func printing() { expectNone(tree.swift.flatMap(Calls.print)) }
 
   @Test("only the file layer creates, renames, syncs and lists files")
@@ -46,24 +46,24 @@ import Testing
   @Test("lines have a readable length")
   func lines() { expectNone(tree.code.flatMap(Lengths.line)) }
 
-  @Test("no file holds a path of one machine or a registry's host")
+  @Test("no file contains a machine-specific path or the host of a package registry")
   func machinePaths() { expectNone(tree.files.flatMap(Words.machinePath)) }
 
-  @Test("no work is put off in the text")
+  @Test("no file contains a marker for postponed work")
   func postponedWork() { expectNone(tree.files.flatMap(Words.postponedWork)) }
 
-  @Test("no file is named as a drawer")
+  @Test("no file or directory has a catch-all name")
   func vagueNames() { expectNone(tree.files.flatMap(Words.vagueName)) }
 
-  @Test("what the compiler does not check, a comment guards")
+  @Test("unchecked concurrency and stored unsafe pointers have a comment that explains their safety")
   func guards() { expectNone(tree.swift.flatMap { Guards.unchecked($0) + Guards.pointers($0) }) }
 
-  @Test("the top level holds only what it should")
+  @Test("the top-level directory contains only the allowed entries")
   func topLevel() { expectNone(Layout.topLevel(tree.topLevel)) }
 
   @Test("no two paths differ only in case")
   func caseCollisions() { expectNone(Layout.caseCollisions(tree.files.map(\.path))) }
 
-  @Test("folders and targets are one and the same, and each target has tests")
+  @Test("directories and targets correspond one to one, and each target has tests")
   func folders() { expectNone(Layout.folders(tree.grouped, tree.manifest)) }
 }

@@ -13,7 +13,7 @@ import Testing
     ]
     """)
 
-  @Test("a dependency may stay in its layer or point down, but not up")
+  @Test("a target may depend on its own layer or a lower one, but not on a higher one")
   func upward() {
     #expect(Arrows.upward(manifest).isEmpty)
     let inverted = Manifest("target(\"A\", [\"B\"]),\nlet layers = [\"Low\": [\"A\"], \"High\": [\"B\"],\n]")
@@ -21,7 +21,7 @@ import Testing
   }
 
   @Test(
-    "an import is found in every spelling",
+    "every form of import declaration is recognized",
     arguments: [
       ("import A", "A"), ("package import A", "A"), ("@testable import A", "A"), ("import struct A.B", "A"),
       ("@preconcurrency public import A // why", "A"),
@@ -30,11 +30,11 @@ import Testing
     #expect(Arrows.imports(TreeFile("Sources/X/X.swift", line)).map(\.module) == [module])
   }
 
-  @Test("what only looks like an import is none", arguments: ["// import A", "\"import A\"", "let import1 = 2"])
+  @Test("text that only resembles an import is ignored", arguments: ["// import A", "\"import A\"", "let import1 = 2"])
   func noImport(_ line: String) { #expect(Arrows.imports(TreeFile("Sources/X/X.swift", line)).isEmpty) }
 
   @Test(
-    "a pure target may import what it has an arrow to, and nothing from outside",
+    "a target may import its declared dependencies, and system modules only if it is not pure",
     arguments: [
       ("Sources/Machines/Batch/A.swift", "import JSON", nil),
       ("Sources/Machines/Batch/A.swift", "import Foundation", "is pure"),
@@ -59,7 +59,7 @@ import Testing
     }
   }
 
-  @Test("an arrow that nobody imports is reported at its target's line")
+  @Test("a dependency that no file imports is reported at the line of its target")
   func unused() {
     let files = [
       TreeFile("Sources/Machines/Batch/A.swift", "let a = 1"), TreeFile("Sources/IO/Loop/A.swift", "import CLinux"),
@@ -77,23 +77,23 @@ import Testing
     Layout.folders(entries, Manifest(targets + "\nlet layers = [\"Low\": [\"A\", \"B\"],\n]"))
   }
 
-  @Test("the top level holds the allowed entries and dot files, no others")
+  @Test("only the allowed entries and dotfiles may be at the top level")
   func topLevel() {
     #expect(Layout.topLevel(["Package.swift", "Sources", ".gitignore", "README.md", ".ci"]).isEmpty)
     #expect(Layout.topLevel(["notes.txt", "docs", "Sources"]).map(\.file) == ["notes.txt", "docs"])
   }
 
-  @Test("a file collides with a directory of the same name in another case")
+  @Test("a file collides with a directory whose name differs only in case")
   func caseCollisions() {
     #expect(Layout.caseCollisions(["Tests/Fuzz/a", "Tests/Fuzz/b", "Tests/fuzz"]).map(\.file) == ["Tests/fuzz"])
   }
 
-  @Test("a tree whose folders and targets agree has no complaint")
+  @Test("a tree whose directories match its targets has no violations")
   func agree() {
     #expect(complaints(entries + ["Tests/run", "Tests/Simulation/Scenarios"], targets).isEmpty)
   }
 
-  @Test("stray folders, targets without a folder and suites without a target are reported")
+  @Test("stray directories, targets without a directory and test suites without a target are reported")
   func disagree() {
     let stray = ["Sources/Low/B", "Sources/High/A", "Tests/Unit/B", "Tests/EndToEnd/BTests", "Tests/script"]
     #expect(complaints(entries + stray, targets).map(\.file) == stray)
@@ -102,7 +102,7 @@ import Testing
     #expect(texts.count == 2 && texts[0].contains("has no tests") && texts[1].contains("tests no target"))
   }
 
-  @Test("what tests share has a folder beside theirs, and is of use to two of them at least")
+  @Test("a test support target needs a directory in Tests/Support and at least two suites that use it")
   func shared() {
     func folders(_ second: String, _ support: [String] = ["Tests/Support/S"]) -> [String] {
       let targets =
@@ -116,7 +116,7 @@ import Testing
     #expect(folders("\"S\"", []).map { $0.contains("no folder") } == [true])
   }
 
-  @Test("what .gitignore leaves out is left out", arguments: [".build", ".build-x", "a.swp", "cache"])
+  @Test("names that match .gitignore are ignored", arguments: [".build", ".build-x", "a.swp", "cache"])
   func ignored(_ name: String) {
     let ignored = Ignored(".build/\n.build-*/\n*.swp\ncache\n")
     #expect(ignored.contains(name) && !ignored.contains("Sources") && !ignored.contains("build"))

@@ -2,7 +2,7 @@ import Testing
 
 @Suite struct CallRuleTests {
   @Test(
-    "a bare task is reported",
+    "a Swift task that is created outside the Loop target is reported",
     arguments: [
       "Task { await f() }", "let t = Task{ }", "Task(priority: .high) { }", "Task.detached { }", "Task.immediate { }",
       "Task<Void, Never> { }", "_ = try await Task.sleep(for: .seconds(1))",
@@ -13,7 +13,7 @@ import Testing
   }
 
   @Test(
-    "what only looks like a bare task is not",
+    "code that only resembles the creation of a Swift task is allowed",
     arguments: [
       "loop.spawn { }", "Task.isCancelled", "try Task.checkCancellation()", "let task: Task<Void, Never>",
       "struct TaskSpec { }", "runTask()", "withTaskGroup(of: X.self) { }", "// Task { }", "log(\"Task { }\")",
@@ -24,17 +24,17 @@ import Testing
     #expect(complaints.isEmpty || line.hasPrefix("func"))
   }
 
-  @Test("printing is reported outside the program", arguments: ["print(x)", "  debugPrint(x)", "{ dump(x) }"])
+  @Test("printing is reported outside the Main target", arguments: ["print(x)", "  debugPrint(x)", "{ dump(x) }"])
   func printing(_ line: String) {
     #expect(Calls.print(TreeFile("Sources/IO/Net/A.swift", line)).count == 1)
     #expect(Calls.print(TreeFile("Sources/Program/Main/A.swift", line)).isEmpty)
   }
 
-  @Test("other calls are no printing", arguments: ["fingerprint(x)", "table.print(x)", "let print = 1", "// print(x)"])
+  @Test("print look-alikes pass", arguments: ["fingerprint(x)", "table.print(x)", "let print = 1", "// print(x)"])
   func noPrinting(_ line: String) { #expect(Calls.print(TreeFile("Sources/IO/Net/A.swift", line)).isEmpty) }
 
   @Test(
-    "a system call of the file layer is reported elsewhere",
+    "a file system call outside the file layer is reported",
     arguments: [
       "mkstemp(&name)", "mkdir(a, 0)", "if rename(a, b) == 0 {}", "Glibc.fsync(a)", "_ = fdatasync(a)",
       "pwrite(a, b, c, d)", "opendir(a)", "mkdirat(a, b, 0)",
@@ -45,13 +45,13 @@ import Testing
   }
 
   @Test(
-    "other uses of those names pass", arguments: ["key.rename(a)", "func rename(a)", "let rename = 1", "// fsync(2)"])
+    "system call look-alikes pass", arguments: ["key.rename(a)", "func rename(a)", "let rename = 1", "// fsync(2)"])
   func noFileCall(_ line: String) { #expect(Calls.fileSystem(TreeFile("Sources/IO/Net/A.swift", line)).isEmpty) }
 }
 
 @Suite struct GuardRuleTests {
   @Test(
-    "unchecked code without a guard's comment is reported",
+    "unchecked concurrency without a comment on what guards it is reported",
     arguments: ["final class A: @unchecked Sendable {", "nonisolated(unsafe) var count = 0"])
   func unchecked(_ line: String) {
     #expect(Guards.unchecked(TreeFile("Sources/IO/Net/A.swift", "import Loop\n" + line)).map(\.line) == [2])
@@ -60,7 +60,7 @@ import Testing
   }
 
   @Test(
-    "a kept pointer without its owner's comment is reported",
+    "a stored unsafe pointer without an ownership comment is reported",
     arguments: [
       "let base: UnsafeMutableRawPointer", "var all: [UnsafePointer<Int8>] = []",
       "let slots = UnsafeMutablePointer<Int>.allocate(capacity: 4)", "private var base: UnsafeRawBufferPointer?",
@@ -71,7 +71,7 @@ import Testing
   }
 
   @Test(
-    "a pointer in passing needs no comment",
+    "an unsafe pointer that is not stored needs no comment",
     arguments: ["func write(_ bytes: UnsafeRawBufferPointer) {", "let n = send(UnsafeRawPointer(p))", "let a = 1"])
   func passing(_ line: String) { #expect(Guards.pointers(TreeFile("Sources/IO/Net/A.swift", line)).isEmpty) }
 }

@@ -4,21 +4,21 @@ import Testing
   private func file(_ text: String) -> TreeFile { TreeFile("Sources/IO/Net/A.swift", text) }
   private func lines(_ count: Int) -> String { Array(repeating: "  x()", count: count).joined(separator: "\n") }
 
-  @Test("a file is long from its 501st line on")
+  @Test("a file of more than 500 lines is reported")
   func fileLength() {
     #expect(Lengths.file(file(lines(500))).isEmpty)
     #expect(Lengths.file(file(lines(500) + "\n")).isEmpty)
     #expect(Lengths.file(file(lines(501))).map(\.line) == [501])
   }
 
-  @Test("a line is long from its 121st column on, counted in characters")
+  @Test("a line of more than 120 characters is reported")
   func lineLength() {
     #expect(Lengths.line(file(String(repeating: "ä", count: 120))).isEmpty)
     #expect(Lengths.line(file("\n" + String(repeating: "a", count: 121))).map(\.line) == [2])
   }
 
   @Test(
-    "a function is long from its 91st line on, whatever kind it is",
+    "any kind of function of more than 90 lines is reported",
     arguments: [
       "func f() {", "init(a: Int = { 1 }()) throws {", "deinit {", "subscript(place: Int) -> Int {", "var sum: Int {",
       "package static func f<T: P>(\n  _ x: T\n) async throws(E) -> [T] where T: Q {",
@@ -29,7 +29,7 @@ import Testing
     #expect(Lengths.function(file("\n\(head)\n\(lines(91 - headLines - 1))\n}")).map(\.line) == [2])
   }
 
-  @Test("declarations without a body are not measured, and those behind them are")
+  @Test("declarations without a body are not measured, but the declarations after them are")
   func noBody() {
     let text = """
       protocol P {
@@ -52,7 +52,7 @@ import Testing
 }
 
 @Suite struct WordRuleTests {
-  @Test("a folder of one machine and a registry's host are reported with their line")
+  @Test("a machine-specific path or the host of a package registry is reported with its line")
   func machinePath() {
     for needle in Words.machinePaths + Words.registries {
       #expect(Words.machinePath(TreeFile("Cluster/demo", "#!\ncat \(needle)x")).map(\.line) == [2])
@@ -60,7 +60,7 @@ import Testing
     #expect(Words.machinePath(TreeFile("Cluster/demo", "cat /usr/share/doc /tmp/x \"$HOME/x\"")).isEmpty)
   }
 
-  @Test("postponed work is reported in any file, and the phrase for it in comments")
+  @Test("markers for postponed work are reported in any file, and phrases for it only in comments")
   func postponed() {
     for needle in Words.postponed {
       #expect(Words.postponedWork(TreeFile("README.md", "a\n\(needle): b")).map(\.line) == [2])
@@ -73,7 +73,7 @@ import Testing
     #expect(Words.postponedWork(TreeFile("Sources/IO/Net/A.swift", "let mastodon = 1")).isEmpty)
   }
 
-  @Test("a name that is a drawer is reported, in files and folders")
+  @Test("a catch-all name of a file or directory is reported")
   func vagueName() {
     for name in Words.vagueNames {
       #expect(Words.vagueName(TreeFile("Sources/IO/Net/\(name).swift", "")).count == 1)

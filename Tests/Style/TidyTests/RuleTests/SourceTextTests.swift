@@ -2,7 +2,7 @@ import Testing
 
 @Suite struct SourceTextTests {
   @Test(
-    "code keeps neither comments nor what strings say, and keeps its columns",
+    "the code view replaces comments and string contents with spaces, which preserves columns",
     arguments: [
       ("let a = 1 // print(", "let a = 1          "),
       ("a /* x /* y */ z */ b", "a                   b"),
@@ -15,19 +15,19 @@ import Testing
     ])
   func code(_ text: String, _ code: String) { #expect(SourceText(text).code == [code]) }
 
-  @Test("a string of several lines ends at its three quotes, not at one")
+  @Test("a multi-line string ends at three quotes, not at one")
   func multiline() {
     let text = SourceText("let a = \"\"\"\n  print(\"x\")\n  \"\"\"\nlet b = 2")
     #expect(text.code == ["let a = \"\"\"", "            ", "  \"\"\"", "let b = 2"])
   }
 
-  @Test("comments stand alone in their own text")
+  @Test("the comment view contains only comments")
   func comments() {
     #expect(SourceText("let a = \"//\" // why").comments == ["             // why"])
     #expect(SourceText("/* a\nb */ c").comments == ["/* a", "b *" + "/  "])
   }
 
-  @Test("a string that is not closed ends with its line")
+  @Test("an unterminated string ends at the end of its line")
   func unclosed() { #expect(SourceText("let a = \"x\nprint(1)").code.last == "print(1)") }
 }
 
@@ -54,7 +54,7 @@ import Testing
     ]
     """
 
-  @Test("targets and arrows are read from the manifest's text, comments left out")
+  @Test("targets and dependencies are parsed from the manifest's text, ignoring comments")
   func targets() {
     let manifest = Manifest(text)
     #expect(

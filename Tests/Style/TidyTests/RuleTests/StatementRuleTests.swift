@@ -6,7 +6,7 @@ import Testing
   }
 
   @Test(
-    "packed assignments and declarations are reported",
+    "tuple assignments and declarations that set several variables are reported",
     arguments: [
       "(self.a, self.b) = (a, b)", "init(a: Int) { (self.a, b) = (a, f(a, 1)) }", "case .x: (a, b[0]) = (nil, [1, 2])",
       "let (a, b) = (f(), g())", "var (a, b): (Int, Int) = (0, 0)", "(a, b) = (\n  1, 2\n)", "(a, b) =\n  (1, 2)",
