@@ -108,7 +108,7 @@ import Testing
       #expect(try await cluster.ask("batch", id)["state"]?.string == "running")
 
       let following = try cluster.start(["results", id, "--follow"])
-      // Its answer does not wait for a slow node for ever.
+      // The `cancel` command does not wait indefinitely for a slow node.
       #expect(try await cluster.ask("cancel", id)["id"]?.string == id)
       #expect(try await following.exitStatus() == 1)
       #expect(following.outputLines.count == 20)
@@ -168,7 +168,7 @@ import Testing
       cluster.up.send(SIGINT)
       let drains = try await Program.wait { cluster.up.errors.contains("draining") }
       #expect(drains && Program.isRunning(Int(cluster.up.pid)))
-      // Signals close together mean the same, so another one is sent until it is taken for a second wish.
+      // Signals that arrive close together count as one, so repeat SIGINT until it counts as a second Ctrl-C.
       let hasEnded = try await Program.wait {
         cluster.up.send(SIGINT)
         return !Program.isRunning(Int(cluster.up.pid))

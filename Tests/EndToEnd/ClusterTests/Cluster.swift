@@ -2,13 +2,16 @@ import Foundation
 import JSON
 import Testing
 
-/// A cluster that `ignareo up` runs, and commands that speak to it.
+/// A local cluster started with `ignareo up`, with helpers that run CLI commands against it.
 struct Cluster {
+  /// The `ignareo up` process, which is the parent of the coordinator and the nodes.
   let up: Program
+  /// The JSON line that `up` prints once the cluster is ready.
   let ready: JSONValue
+  /// A temporary directory for the test's input and output files.
   let folder: URL
 
-  /// Starts one, hands it to `body`, and ends it whatever happens.
+  /// Starts a cluster, passes it to `body`, and stops it afterward, even if `body` throws.
   static func run(
     nodes: Int = 3, environment: [String: String] = [:], _ body: (Cluster) async throws -> Void
   ) async throws {
@@ -30,6 +33,7 @@ struct Cluster {
 
   var url: String { ready["coordinator"]?.string ?? "" }
 
+  /// A coordinator or node process that `up` started.
   struct Child {
     let role: String
     let name: String
@@ -47,24 +51,26 @@ struct Cluster {
     try Program(arguments, environment: ["IGNAREO_COORDINATOR": url], input: input)
   }
 
-  /// Runs a command to its end.
+  /// Runs a command and waits for it to exit.
   func command(_ arguments: [String], input: String = "") async throws -> (status: Int32, program: Program) {
     let program = try start(arguments, input: input)
     return (try await program.exitStatus(), program)
   }
 
-  /// What a command answers with `--json`.
+  /// Runs a command with `--json` and returns its parsed output.
   func ask(_ arguments: String...) async throws -> JSONValue {
     let (_, program) = try await command(arguments + ["--json"])
     return try JSONValue.parse(program.output)
   }
 
+  /// Writes a file in the temporary directory and returns its path.
   func write(_ name: String, _ text: String) throws -> String {
     let file = folder.appending(path: name)
     try Data(text.utf8).write(to: file)
     return file.path
   }
 
+  /// Parses an NDJSON file in the temporary directory.
   func read(_ name: String) throws -> [JSONValue] {
     try String(contentsOf: folder.appending(path: name), encoding: .utf8).split(separator: "\n")
       .map { try JSONValue.parse(String($0)) }
@@ -73,5 +79,5 @@ struct Cluster {
   func path(_ name: String) -> String { folder.appending(path: name).path }
 }
 
-/// So many lines of one task.
+/// Returns NDJSON that repeats `task` on `count` lines.
 func lines(_ count: Int, _ task: String) -> String { String(repeating: task + "\n", count: count) }

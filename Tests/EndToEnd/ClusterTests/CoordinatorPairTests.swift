@@ -44,7 +44,7 @@ import Testing
       #expect(isKnown, "\(url) does not know the node")
     }
 
-    // Alone, the first one's batch takes six seconds, and the second one's half a second.
+    // Run alone, the first coordinator's batch would take six seconds, and the second coordinator's half a second.
     var ids: [String] = []
     for (url, count) in zip(urls, [960, 80]) {
       let file = folder.appending(path: "tasks-\(count)")

@@ -5,15 +5,15 @@ import Loop
 import Net
 import Testing
 
-/// A coordinator and nodes as processes that a test kills and starts again, each under its name and on its ports.
+/// A coordinator and nodes, each a separate process that a test can kill and restart with the same name and ports.
 ///
-/// Guarded by: one test's task, on the loop of its client.
+/// Guarded by: one test's task, which runs on the event loop of `client`.
 final class Crew: @unchecked Sendable {
   struct Member {
     let role: String
     let name: String
     var program: Program
-    /// The flags that bring it back to where it was.
+    /// The flags that restart the member with the same name and ports.
     let flags: [String]
   }
 
@@ -22,9 +22,10 @@ final class Crew: @unchecked Sendable {
   private let client: HTTPClient
   let coordinatorURL: String
 
-  /// The coordinator's place in `members`.
+  /// The coordinator's index in `members`.
   static let coordinator = 0
 
+  /// Starts a coordinator and `nodes` nodes, passes them to `body`, and kills them afterward, even if `body` throws.
   static func run(
     on loop: EventLoop, nodes: Int, nodeFlags: [String] = [], _ body: (Crew) async throws -> Void
   ) async throws {
@@ -53,7 +54,7 @@ final class Crew: @unchecked Sendable {
     }
   }
 
-  /// Starts one on free ports, which it then keeps.
+  /// Starts a member on free ports, and records those ports in its flags for later restarts.
   private static func start(
     _ role: String, _ name: String, _ flags: [String], _ folder: URL
   ) async throws -> (Member, (http: String, gossip: String)) {
@@ -78,7 +79,7 @@ final class Crew: @unchecked Sendable {
     try await members[place].program.exitStatus()
   }
 
-  /// Returns once it says that it is ready.
+  /// Restarts a killed member and waits for it to report that it is ready.
   func startAgain(_ place: Int) async throws {
     members[place].program = try Self.launch(members[place].role, members[place].flags, folder)
     _ = try await members[place].program.firstLine()
@@ -91,9 +92,9 @@ final class Crew: @unchecked Sendable {
     }
   }
 
-  // MARK: What the coordinator says
+  // MARK: Requests to the coordinator
 
-  /// Nil while it is not there, or says no.
+  /// Returns the body of a GET response, or nil if the coordinator is unreachable or the status is not 200.
   func ask(_ path: String) async -> [UInt8]? {
     guard let answer = try? await client.fetch(HTTPClientRequest(coordinatorURL + path)) else { return nil }
     return answer.status == 200 ? answer.body : nil
@@ -103,7 +104,7 @@ final class Crew: @unchecked Sendable {
     await ask(path).flatMap { try? JSONValue.parse($0) }
   }
 
-  /// Submits lines of tasks; gives the batch's path.
+  /// Submits NDJSON tasks as a batch and returns the batch's URL path.
   func submit(_ lines: String) async throws -> String {
     let request = HTTPClientRequest(
       coordinatorURL + "/batches", method: "POST", headers: ["Content-Type": "application/x-ndjson"],

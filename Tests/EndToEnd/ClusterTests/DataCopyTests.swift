@@ -5,11 +5,15 @@ import Loop
 import Net
 import Testing
 
-/// Coordinators on copies of one data directory, with POSTs counted at the server.
+/// Runs coordinators on copies of one data directory, and checks at the target server that no POST is sent twice.
+///
+/// A coordinator's `standing` in `GET /status` is `active`, `twin_active` (a coordinator with a copy of the same data
+/// is running), `deposed` (such a coordinator has taken over) or `stale` (its data is an outdated copy).
 @Suite(.timeLimit(.minutes(2))) struct DataCopyTests {
-  /// A coordinator on the directory `first`, one node, and a batch of POSTs that is under way.
+  /// A coordinator on the data directory `first`, one node, and a running batch of POSTs to `ledger`, a server that
+  /// counts requests.
   ///
-  /// Guarded by: one test's task, on the ledger's loop.
+  /// Guarded by: one test's task, which runs on the event loop of `ledger`.
   private final class Scene: @unchecked Sendable {
     typealias Member = (program: Program, url: String, gossip: String)
 
@@ -60,7 +64,8 @@ import Testing
       try await start(["coordinator", "--data", directory.appending(path: name).path, "--join", nodeGossip])
     }
 
-    /// Leaves the coordinator frozen.
+    /// Stops the coordinator with SIGSTOP and copies its data directory to `name`. The caller must send SIGCONT to
+    /// resume the coordinator.
     func snapshot(_ first: Member, as name: String) async throws {
       first.program.send(SIGSTOP)
       let status = "/proc/\(first.program.pid)/status"
@@ -96,6 +101,7 @@ import Testing
       #expect(try await Program.wait { member.program.errors.contains(event) })
     }
 
+    /// Waits until the batch is done on `member`, and returns the batch's status.
     func ended(on member: Member) async throws -> JSONValue {
       let path = "/batches/\(batch)"
       let has = try await Program.wait { try await send("GET", path, to: member).json["state"]?.string == "done" }

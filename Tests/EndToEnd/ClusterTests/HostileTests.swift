@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  /// A thousand each hundredth of a second, half to each; as many as this machine gets sent.
+  /// Sends 500 garbage packets to each target every 10 ms, 200 times. A slow machine sends them at a lower rate.
   private func flood(_ targets: [SocketAddress], on loop: EventLoop) async throws {
     try await loop.spawn {
       let socket = try UDPSocket(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { _, _ in }

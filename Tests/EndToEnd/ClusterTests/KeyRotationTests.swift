@@ -3,7 +3,7 @@ import JSON
 import Testing
 
 @Suite("Keys of a running cluster of processes", .timeLimit(.minutes(5))) struct KeyRotationTests {
-  /// A node with a key file of its own.
+  /// A coordinator or node process with its own gossip key file.
   private struct Member {
     let name: String
     let file: String
@@ -16,7 +16,7 @@ import Testing
 
   private let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-rotation-\(UUID())")
 
-  /// - Parameter key: what its key file begins with; nil leaves the file as it is.
+  /// - Parameter key: the initial content of the member's key file. Nil leaves the existing file unchanged.
   private func start(
     _ role: String, _ name: String, key: String?, at gossip: String = "127.0.0.1:0", join: [Member] = []
   ) async throws -> Member {
@@ -49,6 +49,7 @@ import Testing
     return Dictionary(uniqueKeysWithValues: nodes.map { ($0["name"]?.string ?? "", $0["state"]?.string ?? "") })
   }
 
+  /// Waits until every member lists all of `members` as alive.
   private func meet(_ members: [Member]) async throws {
     let all = Dictionary(uniqueKeysWithValues: members.map { ($0.name, "alive") })
     for member in members {
@@ -72,7 +73,8 @@ import Testing
     var members = [first]
     for name in ["n1", "n2"] { members.append(try await start("node", name, key: old, join: [first])) }
     try await meet(members)
-    // The orders go to a node, not only to the coordinator; the new key comes from standard input.
+    // The `keys` commands go to a node, to show that they do not need the coordinator. The new key is read from
+    // standard input.
     func keys(_ words: [String], input: String = "") async throws -> JSONValue {
       let (status, program) = try await run(
         ["keys"] + words + ["--json", "--coordinator", members[1].url, "--gossip-key-file", members[2].file],
@@ -93,13 +95,13 @@ import Testing
     _ = try await keys(["remove", fingerprints[0]])
     for member in members { try holds(member, [new]) }
     try await meet(members)
-    // A crash and a restart from the file that the member has written.
+    // Kill a node, and restart it with the key file that it wrote itself.
     members[2].program.send(SIGKILL)
     try await members[2].program.exitStatus()
     members[2] = try await start("node", "n2", key: nil, at: members[2].gossip, join: [first])
     try await meet(members)
     for member in members {
-      // Nobody but the one that was killed was ever suspected, while the keys changed or later.
+      // Only the killed node was ever suspected of having failed, during the rotation or afterward.
       let suspected = member.program.errors.split(separator: "\n").filter { $0.contains("member_suspected") }
       #expect(suspected.allSatisfy { $0.contains("name=n2") }, "\(suspected)")
       for key in [old, new] { #expect(!member.program.errors.contains(key)) }
@@ -154,7 +156,7 @@ import Testing
   }
 }
 
-/// Takes connections and never says a word.
+/// A TCP server that listens but never responds.
 private final class SilentServer {
   private let descriptor: Int32
   let port: UInt16
@@ -177,7 +179,7 @@ private final class SilentServer {
 
   deinit { close(descriptor) }
 
-  /// Whether somebody has connected; the connection stays in the queue.
+  /// Whether a client has connected. The connection stays in the listen backlog.
   var hasCaller: Bool {
     var interest = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     return poll(&interest, 1, 0) == 1

@@ -2,25 +2,27 @@ import HTTP
 import Loop
 import Net
 
-/// A server that counts what tasks did: each request names its task's index. Knows nothing of clusters.
+/// An HTTP server that tasks send requests to, so that a test can count how often each task really ran. The last path
+/// segment of a request is its task's index. The server is independent of the cluster.
 final class Ledger: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread.
   let loop: EventLoop
   private var server: HTTPServer!
   private let delay: Duration
-  /// By index, how often a request of its task has come.
+  /// The number of requests received, by task index.
   private(set) var counts: [Int: Int] = [:]
   private(set) var total = 0
-  /// By index, the addresses from which they came.
+  /// The source IP address of each request, by task index.
   private(set) var callers: [Int: [String]] = [:]
-  /// Requests whose answer waits for `release`; nil while none has to.
+  /// Requests whose responses are being withheld. Nil unless `hold` is in effect.
   private var held: [HTTPExchange]?
 
-  /// Opens one on a loop of its own, hands it to `body` there, and closes it whatever happens.
+  /// Starts a server on its own event loop, runs `body` on that loop, and closes the server afterward, even if `body`
+  /// throws.
   ///
   /// - Parameters:
-  ///   - delay: before each answer, in which whoever asked may die.
-  ///   - host: the address that it listens on.
+  ///   - delay: the wait before each response, during which a test may kill the requesting node.
+  ///   - host: the address to listen on.
   static func open(
     delay: Duration, host: String = "127.0.0.1", _ body: @escaping @Sendable (Ledger) async throws -> Void
   ) async throws {
@@ -56,18 +58,18 @@ final class Ledger: HTTPHandler, @unchecked Sendable {
 
   private static func answer(_ exchange: HTTPExchange) { exchange.respond(json: Array("{}".utf8)) }
 
-  // MARK: Answers that wait for the test
+  // MARK: Withholding responses
 
-  /// From now on each answer waits.
+  /// Withholds the responses to all further requests, until `answerHeld` or `release` is called.
   func hold() { held = held ?? [] }
 
-  /// Answers those that wait; the next ones wait again.
+  /// Responds to the requests held so far, and keeps holding later ones.
   func answerHeld() {
     for exchange in held ?? [] { Self.answer(exchange) }
     held = []
   }
 
-  /// Answers all, from now on too.
+  /// Responds to all held requests and stops holding new ones.
   func release() {
     answerHeld()
     held = nil

@@ -6,7 +6,8 @@ import Loop
 import Net
 import Testing
 
-/// A site that records when requests arrive. Under other loopback addresses it only redirects to itself.
+/// An HTTP server that records when requests arrive. It can listen on further loopback addresses, whose URLs only
+/// redirect to the main URL.
 private final class CountingSite: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread.
   private let loop: EventLoop
@@ -53,7 +54,8 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
 
   func sleep(_ duration: Duration) async throws { try await loop.sleep(for: duration) }
 
-  /// The most requests in 800 ms. The rest of a second allows for delays in this process on a busy machine.
+  /// The largest number of requests in any 800 ms window. The window is shorter than a second to allow for delays in
+  /// this process on a busy machine.
   var busiestWindow: Int {
     arrivals.map { first in arrivals.count { $0 >= first && $0 < first + .milliseconds(800) } }.max() ?? 0
   }

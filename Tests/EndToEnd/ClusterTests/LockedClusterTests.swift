@@ -5,9 +5,11 @@ import Loop
 import Net
 import Testing
 
-/// A cluster of processes that the README's commands have secured. Each test is a threat in `reference/security.md`.
+/// Tests a cluster of real processes that is secured (mTLS, tokens) with the commands in the README. Each test covers a
+/// threat in `reference/security.md`.
 @Suite("A locked cluster", .timeLimit(.minutes(5))) struct LockedClusterTests {
   private let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-locked-\(UUID())").path
+  /// The directory with the cluster's certificates and tokens.
   private var cluster: String { folder + "/cluster" }
 
   private func run(_ arguments: [String], environment: [String: String] = [:], input: String = "") async throws
@@ -120,7 +122,7 @@ import Testing
       try await run(["token", "new", "--role", "submit", "--name", name, "--secure", cluster]).outputLines[0]
     }
     let (ann, bob) = (try await token("ann"), try await token("bob"))
-    // The member reads its folder again.
+    // SIGHUP makes the coordinator reload its credentials directory.
     boss.program.send(SIGHUP)
     let flags = ["--ca", cluster + "/authorities.pem", "--coordinator", boss.http]
     let isKnown = try await Program.wait {

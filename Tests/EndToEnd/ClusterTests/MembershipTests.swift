@@ -2,9 +2,9 @@ import Foundation
 import JSON
 import Testing
 
-/// The times are the product's promise; the machine that runs the tests may be busy, and still has to keep them.
+/// The time limits asserted here are product guarantees, so they must hold even on a busy test machine.
 @Suite("Members as processes", .serialized, .timeLimit(.minutes(5))) struct MembershipTests {
-  /// A role's process, with the addresses of its ready line.
+  /// A coordinator or node process, with the JSON line (including its addresses) that it printed when it became ready.
   private struct Role {
     let name: String
     let program: Program
@@ -12,7 +12,7 @@ import Testing
 
     var gossip: String { ready["gossip"]?.string ?? "" }
 
-    /// The states of all members by name, as `GET /nodes` of this process gives them.
+    /// The state of each member by name, as reported by this process's `GET /nodes`.
     func states() async throws -> [String: String] {
       let nodes = try Program(["nodes", "--json", "--coordinator", "http://" + (ready["http"]?.string ?? "")])
       try #require(try await nodes.exitStatus() == 0, "\(nodes.errors)")
@@ -28,7 +28,8 @@ import Testing
     return Role(name: name, program: program, ready: try JSONValue.parse(try await program.firstLine()))
   }
 
-  /// A coordinator and three nodes that know nothing but its address; hands them over once each sees all.
+  /// Starts a coordinator and three nodes that are given only its address. Runs `body` once every member lists all
+  /// members as alive.
   private func run(_ profile: String, _ body: ([Role]) async throws -> Void) async throws {
     let coordinator = try await start("coordinator", "c", profile)
     var roles = [coordinator]
@@ -111,7 +112,8 @@ import Testing
         #expect(hasLeft && seen.isSubset(of: ["alive", "left"]), "\(role.name) saw \(seen)")
       }
       let taken = ContinuousClock.now - start
-      // A good-bye takes a moment. A suspicion among four members lasts four seconds at least, before it is a death.
+      // A graceful leave is almost immediate. Failure detection would take longer, because among four members a suspect
+      // is declared dead after four seconds at the earliest.
       #expect(taken < .seconds(4), "it took \(taken)")
       #expect(try await roles[3].program.exitStatus() == 0)
       #expect(try await roles[0].states()["n3"] == "left")

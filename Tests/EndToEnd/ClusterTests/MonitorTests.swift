@@ -3,11 +3,12 @@ import JSON
 import Loop
 import Testing
 
-/// The example program on the library, `Cluster/examples/monitor`, as a real process.
+/// Runs `Cluster/examples/monitor`, an example program built on the library, as a real process. Its `monitor` task
+/// polls a shop until an item is in stock, and then orders the item for each customer.
 @Suite("A program of a user's own", .timeLimit(.minutes(5))) struct MonitorTests {
   private static let anywhere = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"]
 
-  /// Starts it, hands it to `body` with its address, and ends it whatever happens.
+  /// Starts the example program, passes it and its URL to `body`, and stops it afterward, even if `body` throws.
   private static func withProgram(
     _ shop: Shop, _ body: (_ program: Program, _ url: String) async throws -> Void
   ) async throws {
@@ -41,11 +42,11 @@ import Testing
         #expect(answer.status == 200 && result["status"]?.string == "ok", "\(result)")
         let purchases = try #require(result["value"]?.elements)
         #expect(purchases.map { $0["customer"]?.string } == customers)
-        // The number that a customer is told is that of his own order.
+        // Each customer receives the number of their own order.
         #expect(purchases.allSatisfy { shop.orders[($0["number"]?.int ?? 0) - 1] == $0["customer"]?.string })
         #expect(shop.orders.sorted() == customers.sorted() && shop.ordersTooEarly == 0)
         #expect(Set(shop.customers.values) == Set(customers) && shop.customers.count == customers.count)
-        // One of them looks for all.
+        // Only one customer polls the item, on behalf of all customers.
         #expect(shop.looks == 6 && shop.lookers == ["customer-0"])
       }
     }

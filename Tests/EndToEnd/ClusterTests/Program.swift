@@ -1,22 +1,24 @@
 import Foundation
 import Testing
 
-/// One run of a built program, as a user's shell would start it: of `ignareo`, or of one on the library. Its outputs
-/// are files in a folder of its own, so that nothing blocks and nobody else can hold them open; a coordinator's data go
-/// there too. A role listens at free ports unless its flags name others: a connection may hold a default one.
+/// A child process that runs a built executable, either `ignareo` or an example program, as a user's shell would.
+///
+/// Standard output and standard error go to files in a private temporary directory, because a pipe could block or be
+/// held open by another child. A coordinator's data directory is there too. Coordinators and nodes listen on free ports
+/// unless their flags specify others, because an unrelated connection may be using a default port.
 final class Program: Sendable {
-  /// How long a test waits for what must come; never the length of anything that is asserted.
+  /// How long a test waits for an expected event. No assertion measures a duration against this value.
   static let patience = Duration.seconds(60)
 
   let pid: pid_t
   private let folder: URL
 
-  /// The programs lie beside the tests.
+  /// The directory of the test executable, which also contains the built programs.
   private static let programs = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
 
   /// - Parameters:
-  ///   - host: the machine that it runs on; nil for the one that the test runs on.
-  ///   - input: what standard input holds.
+  ///   - host: the network namespace to run in, or nil for the test's own.
+  ///   - input: the content of standard input.
   init(
     _ arguments: [String], of name: String = "ignareo", on host: Network.Host? = nil,
     environment: [String: String] = [:], input: String = ""
@@ -33,13 +35,15 @@ final class Program: Sendable {
       let flags = number == 0 ? O_RDONLY : O_WRONLY | O_CREAT
       posix_spawn_file_actions_addopen(&actions, Int32(number), folder.appending(path: name).path, flags, 0o600)
     }
-    // Other tests of this process block signals on their threads; a child would inherit that.
+    // Clear the signal mask. Other tests in this process block signals on their threads, and the child would inherit
+    // that mask.
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     var none = sigset_t()
     sigemptyset(&none)
     posix_spawnattr_setsigmask(&attributes, &none)
-    // It would also inherit ignored signals, such as SIGINT in a script's background job.
+    // Reset all signal dispositions. The child would otherwise inherit ignored signals, such as SIGINT in a script's
+    // background job.
     var all = sigset_t()
     sigfillset(&all)
     posix_spawnattr_setsigdefault(&attributes, &all)
@@ -62,7 +66,8 @@ final class Program: Sendable {
     self.pid = pid
   }
 
-  /// `ip` becomes the program: it has the same process number.
+  /// Returns the command line that runs `program` on `host`. `ip netns exec` execs the program, so the process ID stays
+  /// the same.
   private static func command(_ program: String, on host: Network.Host?) throws -> [String] {
     guard let host else { return [program] }
     return [try #require(Network.tool, "there is no `ip`"), "netns", "exec", host.namespace, program]
@@ -76,7 +81,8 @@ final class Program: Sendable {
 
   func send(_ signal: Int32) { kill(pid, signal) }
 
-  /// The exit status, or 128 and the number of the signal that ended it. One that does not end is killed.
+  /// Waits for the process to exit, and returns its exit status, or 128 plus the number of the signal that ended it. If
+  /// the wait times out, records a test failure and kills the process.
   @discardableResult
   func exitStatus() async throws -> Int32 {
     var status: Int32 = 0
@@ -89,15 +95,15 @@ final class Program: Sendable {
     return status & 0x7f == 0 ? status >> 8 & 0xff : 128 + status & 0x7f
   }
 
-  /// The first line of standard output.
+  /// Waits for the first line of standard output and returns it.
   func firstLine() async throws -> String {
     let came = try await Self.wait { output.contains("\n") }
     try #require(came, "no line on standard output; on standard error: \(errors)")
     return outputLines[0]
   }
 
-  /// Asks until it holds, or patience is at its end. Asks a last time then: in a busy process the wait itself may have
-  /// been much longer than what was waited for.
+  /// Polls a condition until it is true or `patience` has elapsed, and returns whether it became true. Checks once more
+  /// after the deadline, because in a busy process a single sleep can overrun the deadline.
   static func wait(until holds: () async throws -> Bool) async throws -> Bool {
     let deadline = ContinuousClock.now + patience
     while ContinuousClock.now < deadline {
@@ -107,7 +113,7 @@ final class Program: Sendable {
     return try await holds()
   }
 
-  /// Whether a process of that number is there and no mere entry that its parent has not fetched yet.
+  /// Whether a process with this ID exists and is not a zombie.
   static func isRunning(_ pid: Int) -> Bool {
     guard let status = try? String(contentsOfFile: "/proc/\(pid)/stat", encoding: .utf8) else { return false }
     return status.split(separator: ")").last?.split(separator: " ").first != "Z"

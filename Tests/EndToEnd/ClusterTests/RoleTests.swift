@@ -66,7 +66,7 @@ import Testing
 
   @Test("a node whose --join reaches nobody goes on trying, and joins when somebody is there")
   func joinsLater() async throws {
-    // A port that was free a moment ago: its holder has ended.
+    // Find a free port by starting a node and stopping it again.
     let probe = try start("node")
     let address = try #require(try JSONValue.parse(try await probe.firstLine())["gossip"]?.string)
     probe.send(SIGTERM)
@@ -116,7 +116,7 @@ import Testing
   @Test("a cluster that cannot be reached makes the exit status 3 and names host, cause and way out")
   func unreachable() async throws {
     for arguments in [["nodes"], ["submit", "-"], ["batch", "x"], ["results", "x"], ["cancel", "x"], ["tasks"]] {
-      // Port 1 is nobody's.
+      // Nothing listens on port 1.
       let program = try Program(arguments + ["--coordinator", "http://127.0.0.1:1"], input: "{\"task\":\"echo\"}\n")
       #expect(try await program.exitStatus() == 3, "\(arguments)")
       #expect(program.output.isEmpty)

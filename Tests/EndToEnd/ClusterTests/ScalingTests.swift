@@ -4,7 +4,7 @@ import Testing
 @Suite("The scaling of a coordinator, as a program", .timeLimit(.minutes(2))) struct ScalingTests {
   @Test("a coordinator's figures beside so many nodes are one line of JSON; one node is always kept busy")
   func figures() async throws {
-    // With more nodes the figure depends on what else the machine does: that is for Benchmarks.
+    // With more nodes, throughput depends on the machine's other load, so only the benchmarks measure that case.
     let program = try Program(
       ["simulate", "batch", "--scenario", "scale-dispatch", "--nodes", "1", "--beside", "5", "--json"])
     #expect(try await program.exitStatus() == 0, "\(program.errors)")

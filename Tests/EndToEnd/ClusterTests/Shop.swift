@@ -3,27 +3,32 @@ import JSON
 import Loop
 import Net
 
-/// A shop that knows its visitors by their cookies, has the goods some time after it was first looked at, and counts
-/// what is ordered. Everything runs on its loop.
+/// A fake online shop for testing the monitor example. It identifies customers by cookie, reports its one item as in
+/// stock after a set number of polls, and records orders. All of its code runs on `loop`.
 final class Shop: HTTPHandler, @unchecked Sendable {
   // Guarded by: the loop's thread.
   let loop: EventLoop
   private let client: HTTPClient
   private var server: HTTPServer!
-  /// How often the goods are looked for in vain; nil: they never come.
+  /// How many polls find the item out of stock. Nil means that the item is never in stock.
   var looksInVain: Int?
-  /// Takes an order and says nothing: the connection breaks.
+  /// Whether the shop records an order and then closes the connection without responding.
   var isMute = false
+  /// How many times the item has been polled.
   private(set) var looks = 0
+  /// The customers who have polled the item.
   private(set) var lookers: Set<String> = []
-  /// By the cookie that a customer was given.
+  /// Customer names, keyed by the cookie issued at login.
   private(set) var customers: [String: String] = [:]
-  /// Their customers, in the order of their numbers.
+  /// The customer of each order, sorted by order number.
   private(set) var orders: [String] = []
+  /// The number of orders rejected because the item was out of stock.
   private(set) var ordersTooEarly = 0
+  /// The customers whose first login has already received a 503.
   private var failedOnce: Set<String> = []
 
-  /// Opens one on a loop of its own, hands it to `body` there, and closes it whatever happens.
+  /// Starts a shop on its own event loop, runs `body` on that loop, and closes the shop afterward, even if `body`
+  /// throws.
   static func open(looksInVain: Int?, _ body: @escaping @Sendable (Shop) async throws -> Void) async throws {
     let loop = try EventLoop.start(name: "shop")
     defer { loop.stop() }
@@ -48,7 +53,7 @@ final class Shop: HTTPHandler, @unchecked Sendable {
     server.close()
   }
 
-  /// One request to a node, and its answer as JSON.
+  /// Sends a request to a node, and returns the response's status and parsed JSON body.
   func ask(_ method: String, _ url: String, _ body: String? = nil) async throws -> (status: Int, json: JSONValue) {
     var request = HTTPClientRequest(url, method: method)
     if let body {
@@ -59,7 +64,7 @@ final class Shop: HTTPHandler, @unchecked Sendable {
     return (response.status, try JSONValue.parse(response.body))
   }
 
-  // MARK: What its visitors meet
+  // MARK: Request handling
 
   func handle(_ exchange: HTTPExchange) {
     let cookie = exchange.request.headers["cookie"] ?? ""
@@ -74,7 +79,7 @@ final class Shop: HTTPHandler, @unchecked Sendable {
 
   private func logIn(_ exchange: HTTPExchange, _ body: [UInt8]) {
     guard let customer = Query(body)["customer"] else { return exchange.respond(status: 400) }
-    // Every customer whose name ends so meets a busy shop first.
+    // The first login of each customer whose name ends in 7 gets a 503, to exercise retries.
     if customer.hasSuffix("7"), failedOnce.insert(customer).inserted { return exchange.respond(status: 503) }
     let cookie = "visitor=\(customers.count)"
     customers[cookie] = customer
@@ -87,7 +92,8 @@ final class Shop: HTTPHandler, @unchecked Sendable {
     guard let customer = customers[cookie] else { return exchange.respond(status: 401) }
     lookers.insert(customer)
     looks += 1
-    // Once the page cannot be had, unless no goods are to come: then a pause before another try might outlast the wait.
+    // The second poll fails, to exercise retries. Skip this failure if the item is never in stock, because the retry
+    // backoff might then outlast the task's timeout.
     if looks == 2, looksInVain != nil { return exchange.respond(status: 502) }
     exchange.respond(json: Array(#"{"sku":"42","available":\#(hasGoods)}"#.utf8))
   }
@@ -102,7 +108,8 @@ final class Shop: HTTPHandler, @unchecked Sendable {
     }
     orders.append(customer)
     guard isMute else { return exchange.respond(status: 201, json: Array(#"{"number":\#(orders.count)}"#.utf8)) }
-    // It is there again at once, for whoever would order a second time.
+    // Break the connection by closing the server. Listen again immediately, so that a duplicate order would be
+    // recorded.
     loop.execute { [self] in
       let address = server.localAddress
       server.close()

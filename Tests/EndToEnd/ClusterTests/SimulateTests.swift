@@ -1,7 +1,8 @@
 import Testing
 
 @Suite("The simulation as a program", .timeLimit(.minutes(5))) struct SimulateTests {
-  /// Within one process a dictionary has one order; another process seeds its hashes anew.
+  /// Uses separate processes because each process seeds its hashes differently, which exposes any dependence on
+  /// dictionary order.
   @Test("the same seed gives the same run in every process", arguments: ["chaos", "mass-restart"])
   func sameSeed(_ scenario: String) async throws {
     var reports: Set<String> = []

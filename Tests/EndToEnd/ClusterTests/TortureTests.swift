@@ -17,7 +17,7 @@ import Testing
         let url = ledger.url
         let path = try await crew.submit(
           (0..<Self.tasks).map { index in
-            // PUT may be made again (RFC 9110, section 9.2.2), POST may not.
+            // PUT is idempotent and may be repeated (RFC 9110, section 9.2.2). POST must not be repeated.
             let method = index % 2 == 0 ? "PUT" : "POST"
             return #"{"task":"http","args":{"url":"\#(url)/\#(index)","method":"\#(method)","want":["status"]}}"# + "\n"
           }.joined())
@@ -40,7 +40,8 @@ import Testing
         try #require(isDone, "seed \(seed): the batch does not end: \(last?.text ?? "no answer")")
         await seen.read(crew, path)
         let (counts, effects) = (ledger.counts, ledger.total)
-        // Two deaths make a suspect, and each task that is set aside takes one more.
+        // The scheduler quarantines (gives up on) a task that seems to crash nodes. It suspects a task after two node
+        // deaths, and each quarantined task takes one more death.
         let verdict = Verdict(seen.results, counts, mostSetAside: max(0, kills.nodes - 2))
         print(
           "torture: seed \(seed), \(kills.coordinator) kills of the coordinator, \(kills.nodes) of nodes; "
@@ -52,12 +53,13 @@ import Testing
     }
   }
 
-  /// The results that a reader has seen, by `seq`.
+  /// The result lines that a client has read so far, keyed by sequence number (`seq`).
   struct Seen {
     private(set) var results: [Int: String] = [:]
+    /// The sequence numbers of results that later changed or disappeared.
     private(set) var changed: [Int] = []
 
-    /// Reads all of them once more: what was there must be there still.
+    /// Reads all results again, and adds to `changed` every earlier result that is missing or different.
     mutating func read(_ crew: Crew, _ path: String) async {
       guard let bytes = await crew.ask("\(path)/results") else { return }
       var lines: [Int: String] = [:]
@@ -70,11 +72,13 @@ import Testing
     }
   }
 
-  /// What results and effects say together.
+  /// Checks each task's result against its effects, which are the requests that the server received from that task.
   struct Verdict: CustomStringConvertible {
     private(set) var problems: [String] = []
     private var byStatus: [String: Int] = [:]
+    /// The number of repeatable tasks whose request arrived more than once.
     private var twice = 0
+    /// The number of tasks that the scheduler quarantined.
     private var setAside = 0
 
     init(_ results: [Int: String], _ effects: [Int: Int], mostSetAside: Int) {
@@ -88,8 +92,8 @@ import Testing
         let isRepeatable = index % 2 == 0
         if isRepeatable {
           if count > 1 { twice += 1 }
-          // What ran on three nodes that died may have been the cause, and is not tried again. On a busy machine a
-          // request lasts long enough for that, now and then.
+          // A task that was running on three nodes when they died may have caused the crashes, so the scheduler
+          // quarantines it. On a busy machine, a request occasionally lasts long enough for this to happen.
           if status == "error", text.contains(#""code":"rejected""#), text.contains("nodes went down while it ran") {
             setAside += 1
             if setAside > mostSetAside { problems.append("PUT \(index): one too many, \(text)") }

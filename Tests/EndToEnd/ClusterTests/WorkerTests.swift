@@ -2,7 +2,7 @@ import Foundation
 import JSON
 import Testing
 
-/// The package's root is three folders above this file.
+/// The path of the example worker script. The package root is three levels above this file's directory.
 private let example = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
   .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Cluster/examples/fetch_worker.py").path
 
@@ -22,7 +22,7 @@ private let example = URL(filePath: #filePath).deletingLastPathComponent().delet
       #expect(results.allSatisfy { $0["value"]?["status"]?.int == 200 })
       #expect(Set(results.compactMap { $0["node"]?.string }).count == 2)
       let workers = cluster.children.flatMap { children(of: $0.pid) }
-      // Of each node its two, and the shell that would end what they leave behind.
+      // Each node has two worker processes, plus a watchdog shell that kills any processes left behind.
       #expect(workers.count == 2 * 3)
       cluster.up.send(SIGTERM)
       #expect(try await cluster.up.exitStatus() == 0)
@@ -38,7 +38,8 @@ private let example = URL(filePath: #filePath).deletingLastPathComponent().delet
       "--worker", "good=cat", "--worker-processes", "deaf=1", "--worker-processes", "good=1",
     ])
     _ = try await node.firstLine()
-    // The shell of the pipeline with its two processes, `cat`, and the shell that ends what a killed node leaves.
+    // Five processes: the pipeline's shell and its two commands, the `cat` worker, and the watchdog shell that cleans
+    // up after a killed node.
     let isUp = try await Program.wait { descendants(of: Int(node.pid)).count == 5 }
     #expect(isUp, "\(node.errors)")
     let workers = descendants(of: Int(node.pid))

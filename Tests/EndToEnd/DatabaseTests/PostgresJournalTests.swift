@@ -8,13 +8,18 @@ import Testing
 @testable import Coordinator
 @testable import Journals
 
-/// The promises of a journal in PostgreSQL, against a real server.
+/// Tests the guarantees of the PostgreSQL journal against a real server.
+///
+/// Several coordinators share the journal. The owner holds a lease in the database and writes through an engine (the
+/// journal's storage layer). The others are standbys, which replay the owner's commits into a cache (a local copy on
+/// files).
 @Suite struct PostgresJournalTests {
   typealias Story = @Sendable (_ make: (String) async throws -> TestCandidate, _ loop: EventLoop) async throws -> Void
 
   static let log = EngineRule.log
 
-  /// - Parameter story: gets a function that opens the journal with the data directory of that name.
+  /// Runs a test against a PostgreSQL server. The test's `make` argument opens the journal for one coordinator, given
+  /// the name of that coordinator's data directory.
   static func run(on server: PostgresServer? = nil, _ story: @escaping Story) async throws {
     let (server, folder) = (try server ?? PostgresServer(), TemporaryFolder())
     defer { folder.remove() }
@@ -76,7 +81,7 @@ import Testing
       for standby in [active, warm, cold] {
         try await standby.catchUp()
         for (log, bytes) in expected {
-          // Outside the macro, which would print megabytes.
+          // Compare outside `#expect`, which would print megabytes on failure.
           let isEqual = (standby.cached(log) ?? []) == bytes
           #expect(isEqual)
         }
@@ -104,7 +109,7 @@ import Testing
         }
         write()
         try await engine.until { acknowledged.count > round }
-        // The owner's commits renew the lease, so the test takes it without waiting for that.
+        // The owner's commits keep renewing the lease, so the test expires it by force instead of waiting.
         try await new.database.run(
           PostgresStatement("UPDATE ignareo_journals SET token = 'usurper', expires = '-infinity', address = 'new'"))
         let successor = try await new.win()
@@ -259,7 +264,7 @@ import Testing
       await engine.close()
       try await active.catchUp()
       #expect(active.cached(Self.log) == [1])
-      // Writer and follower have both noticed it.
+      // Both the writer and the follower detected the lost commit, but it is counted only once.
       let head = try await active.database.head()
       #expect(head.losses == 1 && head.hasUnhandledLoss)
       let data = String(active.follower.cache.folder.path.dropLast("/cache".count))

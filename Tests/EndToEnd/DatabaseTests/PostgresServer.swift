@@ -29,9 +29,10 @@ final class PostgresServer: Sendable {
   let port: UInt16
   private let directory: ServerDirectory
 
-  /// Includes the password and has no query.
+  /// The connection URL, with the password and without a query string.
   var url: String { Self.url(ports: [port]) }
-  /// With `tls`, the CA of the server's certificate, which is valid for `localhost` but not for `127.0.0.1`.
+  /// The CA certificate file of a server created with `tls`. The server's certificate is valid for `localhost` but not
+  /// for `127.0.0.1`.
   var caFile: String { "\(directory.path)/ca.pem" }
 
   static func url(ports: [UInt16]) -> String {
@@ -58,7 +59,7 @@ final class PostgresServer: Sendable {
     try sql("CREATE ROLE ignareo LOGIN PASSWORD '\(Self.password)'; CREATE DATABASE ignareo OWNER ignareo", "postgres")
   }
 
-  /// A streaming replica.
+  /// Starts a streaming replica of `primary`.
   init(replicaOf primary: PostgresServer) throws {
     (directory, port) = (try ServerDirectory(), try Self.freePort())
     let source = "-h \(primary.directory.path) -p \(primary.port) -U postgres"
@@ -70,7 +71,7 @@ final class PostgresServer: Sendable {
     try directory.run("pg_ctl start --wait -D data -l server.log -o '-p \(port) -k \(directory.path)'")
   }
 
-  /// - Parameter crash: skips the shutdown checkpoint, so that the next start recovers.
+  /// - Parameter crash: skips the shutdown checkpoint, so that the next start runs crash recovery.
   func stop(crash: Bool = false) throws {
     try directory.run("pg_ctl stop --wait -D data -m \(crash ? "immediate" : "fast")")
   }
@@ -86,12 +87,12 @@ final class PostgresServer: Sendable {
     return try directory.run("PGCLIENTENCODING=UTF8 psql \(server) -XqAt -v ON_ERROR_STOP=1 -f \(script) \(database)")
   }
 
-  /// Replaces the TCP lines of pg_hba.conf, from the next `start()` on.
+  /// Replaces the TCP rules in pg_hba.conf. They take effect at the next `start()`.
   func writeHostRules(_ rules: String) throws {
     try directory.write("local all all trust\nlocal replication all trust\n\(rules)\n", to: "data/pg_hba.conf")
   }
 
-  /// Starts pgbouncer in transaction mode with one server connection, and returns the URL that leads through it.
+  /// Starts pgbouncer in transaction mode with one server connection, and returns the URL for connecting through it.
   func startPgbouncer() throws -> String {
     let poolerPort = try Self.freePort()
     try directory.write("\"ignareo\" \"\(Self.password)\"\n", to: "users.txt")
@@ -121,8 +122,8 @@ final class PostgresServer: Sendable {
     return Self.url(ports: [poolerPort])
   }
 
-  /// A port that nothing listens on. It is below the ephemeral range, where a connection of another test could take it
-  /// while the server is stopped.
+  /// Returns a port that nothing listens on. The port is below the ephemeral range, so that another test's outgoing
+  /// connection cannot take it while the server is stopped.
   static func freePort() throws -> UInt16 {
     for _ in 0..<100 {
       let port = UInt16.random(in: 20_000..<32_000)

@@ -1,13 +1,16 @@
 import Foundation
 
-/// A temporary directory in which PostgreSQL's programs run. They refuse root, so root runs them as `postgres`.
+/// A temporary directory in which PostgreSQL's programs run. They refuse to run as root, so a test process that is root
+/// runs them as the user `postgres`.
 ///
 /// Guarded by: nothing changes after `init`.
 final class ServerDirectory: @unchecked Sendable {
-  /// Not under TMPDIR, which `postgres` may be unable to enter.
+  /// The directory is not under TMPDIR, because the user `postgres` may be unable to enter that.
   let path = "/tmp/ignareo-postgres-\(UUID())"
+  /// The user and group IDs of `postgres` if this process is root, otherwise nil.
   private let owner = geteuid() == 0 ? getpwnam("postgres").map { ($0.pointee.pw_uid, $0.pointee.pw_gid) } : nil
-  /// The input of a shell that cleans up when it is closed, which also happens if this process is killed.
+  /// The standard input of a shell that stops the servers and deletes the directory when this pipe closes. The pipe
+  /// also closes if this process is killed.
   private var watchdog: UnsafeMutablePointer<FILE>?
 
   /// Debian keeps the server's programs out of PATH, in a directory per version.

@@ -6,7 +6,10 @@ import Postgres
 @testable import Coordinator
 @testable import Journals
 
-/// The journal of one coordinator of a group, without the coordinator.
+/// One coordinator's connection to a shared PostgreSQL journal, without the rest of the coordinator.
+///
+/// Candidates compete for a lease in the database. The winner owns the journal and writes to it. The others replay its
+/// commits into their cache, a local copy of the journal on files.
 ///
 /// Guarded by: the loop's thread.
 final class TestCandidate: @unchecked Sendable {
@@ -16,6 +19,7 @@ final class TestCandidate: @unchecked Sendable {
   private let opening: JournalOpening
   private let loop: EventLoop
   private(set) var writer: FencedWriter?
+  /// The reason that this candidate lost ownership of the journal, or nil if it has not.
   private(set) var deposedBecause: String?
 
   init(_ url: String, in directory: String, on loop: EventLoop) async throws {
@@ -29,7 +33,7 @@ final class TestCandidate: @unchecked Sendable {
     try await database.create(identity: "test-\(FencedWriter.makeToken())")
   }
 
-  /// Waits for the lease, and returns an engine that writes under it.
+  /// Waits until this candidate wins the lease, and returns a storage engine that writes as the journal's owner.
   func win() async throws -> TestEngine {
     for _ in 0..<2_000 {
       guard case .elected(let mandate)? = try? await candidate.step() else {
@@ -48,7 +52,7 @@ final class TestCandidate: @unchecked Sendable {
     throw Missed(text: "the lease")
   }
 
-  /// Call it after `win`.
+  /// Loads the state that a newly elected coordinator needs to take over the journal. Call this after `win`.
   func succeed() async throws -> Succession {
     guard let writer else { throw Missed(text: "the lease") }
     return try await Succession(
@@ -56,20 +60,22 @@ final class TestCandidate: @unchecked Sendable {
       key: nil, on: loop, log: .silent)
   }
 
+  /// Replays all of the database's commits into the cache.
   func catchUp() async throws {
     let head = try await database.head()
     while try await !follower.advance(to: head) {}
     await follower.cache.settle()
   }
 
-  /// A log's content in the cache; nil if it has no such log.
+  /// A log's content in the cache, or nil if the cache has no such log.
   func cached(_ log: LogID) -> [UInt8]? { opening.folder.read(log, from: 0, count: 32 << 20) }
 
+  /// Counts rows. `rows` is a table name, optionally followed by a WHERE clause.
   func count(_ rows: String) async throws -> Int? {
     try await database.run(PostgresStatement("SELECT count(*) FROM \(rows)")).first?.integer(0)
   }
 
-  /// As if the owner had been silent for the whole lease.
+  /// Expires the lease, as if its owner had stopped renewing it.
   func expireLease() async throws {
     try await database.run(PostgresStatement("UPDATE ignareo_journals SET expires = now() - interval '1 s'"))
   }

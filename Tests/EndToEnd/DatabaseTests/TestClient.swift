@@ -3,7 +3,7 @@ import Net
 import Postgres
 import Testing
 
-/// A client on a loop of its own.
+/// A `PostgresClient` on its own event loop, with convenience methods for tests.
 final class TestClient: Sendable {
   let loop: EventLoop
   let client: PostgresClient
@@ -25,10 +25,11 @@ final class TestClient: Sendable {
     try await client.execute(statements, timeout: timeout)
   }
 
-  /// The first column of the first row.
+  /// Runs `sql` and returns the first column of the first row as text.
   @discardableResult
   func text(_ sql: String) async throws -> String? { try await run([PostgresStatement(sql)]).rows.first?.text(0) }
 
+  /// Runs `sql`, requires it to fail, and returns the error.
   func failure(_ sql: String = "SELECT 1", timeout: Duration = .seconds(60)) async throws -> PostgresError {
     try await #require(throws: PostgresError.self) { try await run([PostgresStatement(sql)], timeout: timeout) }
   }

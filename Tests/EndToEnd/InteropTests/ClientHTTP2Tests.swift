@@ -45,7 +45,8 @@ struct ClientHTTP2Tests {
       }
       for _ in 0..<50 { post() }
       try await eventually("all have ended") { results.count == 600 }
-      // nginx says what it has not handled, and reads on until the client has closed, too.
+      // No request is lost, because nginx's GOAWAY frame identifies the unprocessed requests, and nginx keeps reading
+      // until the client closes the connection too.
       let lost = results.compactMap { if case .failure(let error) = $0 { error } else { nil } }
       #expect(lost.isEmpty)
     }
@@ -73,16 +74,16 @@ struct ClientHTTP2Tests {
   }
 }
 
-/// nginx with TLS and HTTP/2; ends with this object.
+/// An nginx process that serves HTTP/2 over TLS. It is killed when this object is deinitialized.
 private final class Nginx: @unchecked Sendable {
-  // Guarded by: nobody writes after `init`.
+  // Guarded by: nothing changes after `init`.
   private(set) var port: UInt16 = 0
   private var process = Process()
   private let files: TestCertificate
 
   init(requestsPerConnection: Int = 1000) throws {
     files = try TestCertificate()
-    // nginx picks no port by itself, and one that was free a moment ago may be taken.
+    // nginx cannot pick a free port itself, and a port that was just free may be taken again, so try several times.
     for _ in 0..<5 {
       port = try Self.freePort()
       process = try Self.start(on: port, files, requestsPerConnection)
@@ -155,7 +156,7 @@ private final class Nginx: @unchecked Sendable {
   }
 
   deinit {
-    // Not waited for: Foundation's wait may miss the end, and then spins for ever.
+    // Do not wait for the process. Foundation's `waitUntilExit` can miss the exit and then spin forever.
     kill(process.processIdentifier, SIGKILL)
   }
 }

@@ -1,15 +1,18 @@
 import Foundation
 import Loop
 
-/// Clusters that stand for a minute beside all other tests here, and are looked at when it is over: so that the minute
-/// costs the suite little time of its own.
+/// A one-minute soak test of two clusters, one unencrypted and one encrypted. Each has an Ignareo process ("ours") and
+/// two nodes of HashiCorp's memberlist library ("theirs"), and no member may be declared dead.
+///
+/// The clusters run in the background during the other interoperability tests, so the minute adds little to the suite's
+/// duration.
 final class Endurance: Sendable {
   static let shared = Endurance()
 
   private static let length = Duration.seconds(60)
   private let running = Lock<[Task<String?, any Error>]>([])
 
-  /// Once, however often it is called.
+  /// Starts the clusters. Later calls do nothing.
   func begin() {
     running.withLock { running in
       guard running.isEmpty else { return }
@@ -17,7 +20,7 @@ final class Endurance: Sendable {
     }
   }
 
-  /// What went wrong in each.
+  /// Waits for the soak test to end, and returns a message for each cluster that failed.
   func verdicts() async throws -> [String] {
     var failures: [String] = []
     for task in running.withLock({ $0 }) {
@@ -26,6 +29,7 @@ final class Endurance: Sendable {
     return failures
   }
 
+  /// Runs one cluster with the given gossip key. Returns a failure message, or nil on success.
   private static func stand(_ key: [UInt8]?) async throws -> String? {
     try await Scene.outcome { scene in
       let first = try await scene.theirs("t1", key: key)

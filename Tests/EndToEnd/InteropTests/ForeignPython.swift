@@ -1,20 +1,20 @@
 import Foundation
 import Testing
 
-/// Programs in `Tests/EndToEnd/Interop` that speak to ours, run by Debian's Python with Debian's packages: another
-/// Python may lack them.
+/// Runs the Python scripts in `Tests/EndToEnd/Interop`, which test Ignareo against third-party libraries. It uses
+/// Debian's Python, because another installation may lack the Debian packages that the scripts need.
 enum ForeignPython {
   private static let python = URL(filePath: "/usr/bin/python3")
   private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .appending(path: "Interop")
 
-  /// Whether a module can be imported: `Tests/run --all` installs its package.
+  /// Whether a Python module can be imported. `Tests/run --all` installs the required packages.
   static func has(_ module: String) async -> Bool {
     guard FileManager.default.isExecutableFile(atPath: python.path) else { return false }
     return (try? await run(["-c", "import \(module)"]))?.status == 0
   }
 
-  /// - Parameter script: its path in `Tests/EndToEnd/Interop`.
+  /// - Parameter script: the script's path, relative to `Tests/EndToEnd/Interop`.
   static func run(
     script: String, _ arguments: String...
   ) async throws -> (status: Int32, output: String) {
@@ -28,7 +28,7 @@ enum ForeignPython {
     let file = FileManager.default.temporaryDirectory.appending(path: "ignareo-python-\(UUID())")
     try Data().write(to: file)
     defer { try? FileManager.default.removeItem(at: file) }
-    // A file takes any amount; a pipe that nobody reads meanwhile would stop the program.
+    // Send the output to a file, because the script would block once an unread pipe filled up.
     process.standardOutput = try FileHandle(forWritingTo: file)
     let status = try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Int32, any Error>) in
       process.terminationHandler = { continuation.resume(returning: $0.terminationStatus) }

@@ -5,11 +5,13 @@ import Loop
 import Swim
 import Testing
 
+/// Tests gossip interoperability with HashiCorp's memberlist library. "Ours" is an Ignareo member, and "theirs" is a Go
+/// process that runs memberlist.
 @Suite(
   "With real memberlist nodes",
   .enabled(Comment(rawValue: PeerProgram.missing)) { try await PeerProgram.build() }, .timeLimit(.minutes(5)))
 struct MemberlistTests {
-  /// Plain, AES-128 and AES-256.
+  /// Gossip keys: none (unencrypted), AES-128 and AES-256.
   static let keys: [[UInt8]?] = [nil, Array(0..<16), Array(100..<132)]
 
   init() { Endurance.shared.begin() }
@@ -23,7 +25,7 @@ struct MemberlistTests {
       let seen = try await ours.sees("theirs", .alive)
       #expect(seen.meta == .foreign && seen.gossip.port == theirs.gossip.port)
       try await theirs.lists("ours", "theirs")
-      // Ours says what it is in a meta that theirs shows as text.
+      // The Ignareo member describes itself in its node metadata, which the memberlist node prints as text.
       try await theirs.waits("reads our meta") { event in
         event.kind == "join" && event.name == "ours"
           && MemberMeta(bytes: Array((event.json["meta"]?.string ?? "").utf8)).http?.port == 55568
@@ -118,7 +120,7 @@ struct MemberlistTests {
       let ours = try await scene.ours("ours", join: theirs.gossip, key: key, compresses: true)
       try await ours.sees("theirs", .alive)
       try await theirs.lists("ours", "theirs")
-      // Its meta makes an alive message long enough to gain from compression.
+      // Draining changes the metadata, which makes the alive message long enough to benefit from compression.
       await ours.drain()
       try await theirs.waits("reads a compressed change") { $0.kind == "update" && $0.name == "ours" }
       await ours.leave()

@@ -5,6 +5,8 @@ import JSON
 import Swim
 import Testing
 
+/// Tests gossip key rotation in a cluster of Ignareo members ("ours") and nodes of HashiCorp's memberlist library
+/// ("theirs").
 @Suite(
   "Keys of a mixed cluster",
   .enabled(Comment(rawValue: PeerProgram.missing)) { try await PeerProgram.build() }, .timeLimit(.minutes(5)))
@@ -21,7 +23,8 @@ struct MixedKeysTests {
       let first = try await scene.process("o1", join: theirs.gossip, key: old)
       let second = try await scene.process("o2", join: theirs.gossip, key: old)
       try await theirs.lists("o1", "o2", "theirs")
-      // Whom the first one meets in the midst of a change has not been asked.
+      // Wait for full membership, because a key change does not reach members that are discovered while it is in
+      // progress.
       for member in [first, second] {
         try await eventually("ours should know all three") { try await member.states().count == 3 }
       }
@@ -33,7 +36,8 @@ struct MixedKeysTests {
             + ["--coordinator", "http://\(first.http)", "--gossip-key-file", try scene.keyFile("old", old)])
         return command.status
       }
-      // Ours first, then theirs with its own means: all can read both keys before anybody uses the new one.
+      // Install the new key on the Ignareo members, and then on the memberlist node with its own command. Every member
+      // must hold both keys before any member uses the new one.
       try await expect(0, try await keys(["install", newFile]), "install")
       try await tell(theirs, "installkey", new)
       try await expect(1, try await keys(["use", fingerprints[1]]), "use, while nobody knows what theirs holds")
@@ -46,7 +50,7 @@ struct MixedKeysTests {
       ])
       try await expect(0, last.status, "remove: \(last.errors)")
       try await tell(theirs, "removekey", old)
-      // Whoever comes now has the new key only, and meets everybody.
+      // A member that joins with only the new key sees all other members.
       let newcomer = try await scene.ours("late", join: theirs.gossip, key: new)
       for name in ["o1", "o2", "theirs"] { try await newcomer.sees(name, .alive) }
       try await theirs.lists("late", "o1", "o2", "theirs")

@@ -5,7 +5,7 @@ import HTTP
 import Loop
 import Swim
 
-/// A member of ours in this process, on a loop of its own.
+/// An Ignareo gossip member that runs inside the test process, on its own event loop.
 struct OurMember: Sendable {
   let loop: EventLoop
   let membership: Membership
@@ -34,7 +34,7 @@ struct OurMember: Sendable {
     return OurMember(loop: loop, membership: try await started.value, lines: lines)
   }
 
-  /// Waits until it sees `name` in this state.
+  /// Waits until this member sees the member `name` in `state`, and returns that member's entry.
   @discardableResult
   func sees(_ name: String, _ state: MemberState) async throws -> ClusterMember {
     var seen: ClusterMember?
@@ -45,7 +45,7 @@ struct OurMember: Sendable {
     return seen!
   }
 
-  /// Every member it lists, with its state.
+  /// The state of each member that this member knows, by name.
   var states: [String: MemberState] {
     get async {
       let members = await loop.spawn { [membership] in membership.members }.value
@@ -62,14 +62,14 @@ struct OurMember: Sendable {
     }.value
   }
 
-  /// As a crash: no good-bye. Once is enough.
+  /// Stops the member without a leave message, as a crash would. Call this only once.
   func kill() async {
     await loop.spawn { [membership] in membership.close() }.value
     loop.stop()
   }
 }
 
-/// What a member logged.
+/// Collects a member's log output.
 final class LogLines: Sendable {
   private let lines = Lock<[String]>([])
 

@@ -3,14 +3,14 @@ import HTTP
 import JSON
 import Loop
 
-/// The built program `ignareo`, run as a user would run it: a role, or a command that asks one.
+/// A child process that runs the built `ignareo` executable, as a coordinator, a node or a CLI command.
 final class OurProcess: Sendable {
   private let process = Process()
   private let output = PeerOutput()
   private let log = PeerOutput()
   private let readyLine = Lock<JSONValue?>(nil)
 
-  /// The program lies beside the tests.
+  /// The `ignareo` executable, which is in the same directory as the test executable.
   private static let file = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
     .appending(path: "ignareo")
 
@@ -25,7 +25,7 @@ final class OurProcess: Sendable {
 
   deinit { kill9() }
 
-  /// Waits for the ready line of a role.
+  /// Waits for the JSON line that a coordinator or node prints when it is ready.
   func becomeReady() async throws {
     try await eventually("it should be ready; it says \(errors)") {
       guard let line = output.events.first else { return false }
@@ -43,7 +43,8 @@ final class OurProcess: Sendable {
     return Authority(text) ?? Authority(host: "127.0.0.1", port: 1)
   }
 
-  /// Runs a command to its end. Its outputs are files: a pipe may be held open by whatever else is started meanwhile.
+  /// Runs a CLI command and waits for it to exit. Its output goes to files, because another child process started in
+  /// the meantime could inherit a pipe and hold it open.
   static func command(_ arguments: [String]) async throws -> (status: Int32, output: String, errors: String) {
     let files = ["out", "err"].map {
       FileManager.default.temporaryDirectory.appending(path: "ignareo-command-\(UUID())-\($0)")
@@ -62,7 +63,7 @@ final class OurProcess: Sendable {
     return (process.terminationStatus, texts[0], texts[1])
   }
 
-  /// The states of all members by name, as `GET /nodes` of this process gives them.
+  /// The state of each member by name, as reported by this process's `GET /nodes`.
   func states() async throws -> [String: String] {
     let answer = try await Self.command(["nodes", "--json", "--coordinator", "http://\(http)"])
     guard answer.status == 0 else { return [:] }

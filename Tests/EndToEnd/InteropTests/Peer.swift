@@ -3,7 +3,8 @@ import HTTP
 import JSON
 import Loop
 
-/// One running memberlist node: what it printed, and a way to tell it what to do.
+/// A child process that runs a node of HashiCorp's memberlist library. It prints events as JSON lines and reads
+/// commands from standard input.
 final class Peer: Sendable {
   struct Event: Sendable {
     let json: JSONValue
@@ -45,9 +46,9 @@ final class Peer: Sendable {
 
   var events: [Event] { output.events }
 
-  /// Its events, and the library's own log.
+  /// The memberlist library's log, followed by the node's events.
   var words: String {
-    // It is asked for its list again and again.
+    // Tests poll the member list repeatedly, so include only the last `members` event.
     let told =
       output.events.filter { $0.kind != "members" } + (output.events.last { $0.kind == "members" }.map { [$0] } ?? [])
     return log.text + told.map { "\($0.json.text)\n" }.joined()
@@ -57,12 +58,13 @@ final class Peer: Sendable {
 
   func kill9() { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
 
-  /// Waits until it has printed such an event.
+  /// Waits until the node has printed an event that satisfies `condition`. `what` describes the event in the failure
+  /// message.
   func waits(_ what: String, _ condition: (Event) -> Bool) async throws {
     try await eventually("\(name) \(what): it never said so") { events.contains(where: condition) }
   }
 
-  /// Waits until it lists exactly these members as living.
+  /// Waits until the node lists exactly these members as alive.
   func lists(_ names: String...) async throws {
     var last: [String] = []
     try await eventually("\(name) should list \(names); it lists \(last)") {
@@ -74,23 +76,24 @@ final class Peer: Sendable {
     }
   }
 
-  /// Those that it believes to have died or left.
+  /// The names of the members that the node has reported as dead or left.
   var gone: [String] { events.filter { $0.kind == "leave" }.map(\.name) }
 }
 
-/// What a process printed to one of its outputs: as text, and those lines that are JSON as events.
+/// Collects one output stream of a child process as text, and parses its JSON lines as events.
 final class PeerOutput: Sendable {
   private struct State {
     var text: [UInt8] = []
     var events: [Peer.Event] = []
+    /// The bytes after the last newline.
     var rest: [UInt8] = []
   }
 
   let pipe = Pipe()
   private let state = Lock(State())
 
-  /// Read by a thread of its own: a handler of Foundation's leaves the descriptor in Dispatch's epoll when a child that
-  /// another test starts meanwhile inherits it, and the process crashes.
+  /// Reads the pipe on a dedicated thread. Foundation's `readabilityHandler` is unsafe here. If a child of another test
+  /// inherits the descriptor, the descriptor stays in Dispatch's epoll set and the test process crashes.
   init() {
     let (handle, state) = (pipe.fileHandleForReading, state)
     Thread.detachNewThread {

@@ -1,6 +1,8 @@
 import Swim
 import Testing
 
+/// Tests gossip labels, which keep separate clusters apart, with Ignareo members ("ours") and nodes of HashiCorp's
+/// memberlist library ("theirs").
 @Suite(
   "Labels of real peers",
   .enabled("Debian's memberlist knows no labels; IGNAREO_MEMBERLIST_PEER names a newer peer") {

@@ -1,17 +1,20 @@
 import Foundation
 
-/// The real memberlist node in `Tests/EndToEnd/Interop/memberlist-peer`, built with Go against Debian's library.
+/// Builds and locates the Go program in `Tests/EndToEnd/Interop/memberlist-peer`, which runs a node of HashiCorp's
+/// memberlist library. It is built against Debian's package of that library.
 enum PeerProgram {
+  /// The reason shown when tests are skipped because the program cannot be built.
   static let missing = "Go or golang-github-hashicorp-memberlist-dev is missing: Tests/run --all installs both"
 
   private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     .deletingLastPathComponent().deletingLastPathComponent()
   private static let folder = root.appending(path: ".build/interop")
-  /// One that was built against another memberlist, to run all of this against it.
+  /// The path of a prebuilt program, for running the tests against another memberlist version.
   private static let given = ProcessInfo.processInfo.environment["IGNAREO_MEMBERLIST_PEER"]
   static let binary = given.map { URL(filePath: $0) } ?? folder.appending(path: "memberlist-peer")
 
-  /// Builds it; about 20 seconds the first time. False when what that takes is not installed.
+  /// Builds the program, which takes about 20 seconds the first time. Returns false if Go or the memberlist library is
+  /// not installed.
   static func build() async throws -> Bool {
     if given != nil { return true }
     let library = "/usr/share/gocode/src/github.com/hashicorp/memberlist"
@@ -21,7 +24,7 @@ enum PeerProgram {
     process.executableURL = go
     process.arguments = ["build", "-o", binary.path(percentEncoded: false), "peer.go"]
     process.currentDirectoryURL = root.appending(path: "Tests/EndToEnd/Interop/memberlist-peer")
-    // `Tests/run --all` fills the cache with the same settings.
+    // `Tests/run --all` prefills the Go build cache with the same settings.
     let settings = [
       "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "",
       "GOCACHE": folder.appending(path: "go-cache").path(percentEncoded: false),
@@ -35,7 +38,7 @@ enum PeerProgram {
     return true
   }
 
-  /// Labels came with memberlist 0.3; Debian's is older.
+  /// Whether the program supports gossip labels. They require memberlist 0.3, and Debian's version is older.
   static func knowsLabels() async throws -> Bool {
     guard try await build() else { return false }
     let failure = try await Scene.outcome { scene in

@@ -2,8 +2,11 @@ import Foundation
 import JSON
 import Testing
 
-/// The table of what fails and what happens then, row by row, where a broken network shows it; rows that need none are
-/// tested beside the code that they are about.
+/// Tests the failure modes that need a broken network. Other failure modes are tested with the code that handles them.
+///
+/// Tasks send requests to `lab.ledger`, a server that counts them and can withhold its responses. Even-numbered
+/// requests are repeatable (PUT), and odd-numbered ones are not (POST). The grace period (`--grace`) is how long a
+/// coordinator or node waits for a lost peer to return before giving up on their shared tasks.
 @Suite(
   "Failures of machines and their network", .serialized, .timeLimit(.minutes(5)),
   .enabled(if: Network.refusal == nil, "\(Network.refusal ?? "")"))
@@ -12,7 +15,8 @@ struct FailureTableTests {
     "n1": ["--capacity", "20"], "n2": ["--capacity", "20"], "n3": ["--capacity", "20"],
   ]
 
-  /// Brings up a cluster in which every node runs some of 30 requests that the ledger does not answer yet.
+  /// Starts a cluster and a batch of 30 requests, spread over all three nodes, whose responses the server withholds.
+  /// Passes the cluster and the batch's URL path to `body`.
   private func busy(
     grace: [String: Int] = [:], _ body: @escaping @Sendable (Lab, String) async throws -> Void
   ) async throws {
@@ -77,13 +81,13 @@ struct FailureTableTests {
       try await lab.wait("what may be repeated runs elsewhere") {
         repeatable.allSatisfy { lab.ledger.counts[$0] == 2 }
       }
-      // A result is seen once it is on disk.
+      // A result becomes visible only once it is on disk.
       try await lab.wait("the others have their results") {
         (try? await lab.results(path))?.byIndex.count == others.count
       }
       let early = try await lab.results(path)
       #expect(Set(early.byIndex.keys) == Set(others) && others.allSatisfy { early.status($0) == "unknown" })
-      // The node goes on meanwhile: it has its results before it can tell anybody.
+      // The disconnected node keeps running, so it finishes its tasks while it cannot report their results.
       lab.ledger.release()
       let results = try await lab.end(of: path)
       #expect(results.isWhole(30))
@@ -189,7 +193,7 @@ struct FailureTableTests {
       let lost = lab.asked(0..<30, by: "n3")
       try lab.network.deafen("n3")
       for member in ["c", "n1", "n2"] { try await lab.wait(at: member, for: ["n3": "dead"]) }
-      // It accuses all others meanwhile, and they hear it.
+      // Meanwhile n3 suspects all other members, and they receive its suspect messages.
       try await lab.wait("it accuses the others") {
         let states = await lab.states(at: "n3")
         return ["c", "n1", "n2"].allSatisfy { states[$0] != "alive" }
@@ -212,7 +216,8 @@ struct FailureTableTests {
   func unreachable() async throws {
     try await busy { lab, path in
       try lab.network.lose(from: "c", to: "n3")
-      // What is sent to it now does not arrive: its tasks are stragglers, which the others take.
+      // Shards sent to n3 do not arrive, so the scheduler treats their tasks as stragglers and runs them on the other
+      // nodes.
       let others = try await lab.end(of: try await lab.submit(lines(60, #"{"task":"echo"}"#)))
       #expect(others.isWhole(60) && others.areOK && !others.nodes.contains("n3"), "\(others.nodes)")
       for member in lab.members { try await lab.wait(at: member, for: lab.allAlive) }
@@ -242,7 +247,7 @@ struct FailureTableTests {
         reader.outputLines.count == 5 && (try? seqs(of: Results.lines(output))) == Array(1...5)
       }
       try lab.network.cut("s")
-      // One of them dies while it hears nothing, the other waits.
+      // While both clients are disconnected, `reader` is killed and `submit` keeps waiting.
       reader.send(SIGKILL)
       try await reader.exitStatus()
       lab.ledger.release()

@@ -5,25 +5,29 @@ import Loop
 import Net
 import Testing
 
-/// A cluster whose members run on machines of their own, and a ledger outside of what a test breaks.
+/// A cluster for network failure tests. Each member runs on its own simulated machine (a network namespace). Tasks send
+/// their requests to `ledger`, a server that counts them and stays reachable when a test breaks the network.
 ///
-/// Guarded by: one test's task, on the loop of its ledger.
+/// Guarded by: one test's task, which runs on the event loop of `ledger`.
 final class Lab: @unchecked Sendable {
   let network: Network
   let ledger: Ledger
   private let folder: URL
   private let client: HTTPClient
   private let coordinators: [String]
+  /// Each node's extra flags, by node name.
   private let nodes: [String: [String]]
+  /// The value of `--grace` in seconds, by member name: how long the member waits for a lost peer to return.
   private var grace: [String: Int] = [:]
   private var programs: [String: Program] = [:]
 
-  /// Brings one up in which each member sees all, hands it to `body`, and ends it whatever happens.
+  /// Starts a cluster, waits until every member lists all members as alive, and runs `body`. Stops the cluster
+  /// afterward, even if `body` throws.
   ///
   /// - Parameters:
-  ///   - nodes: their own flags, by name.
-  ///   - others: machines with no member.
-  ///   - grace: in seconds, for the members that `--grace` is to be set for.
+  ///   - nodes: each node's extra flags, by node name.
+  ///   - others: the names of additional machines that run no member.
+  ///   - grace: the value of `--grace` in seconds, by member name. Other members use the default.
   static func run(
     coordinators: [String] = ["c"], nodes: [String: [String]], others: [String] = [], grace: [String: Int] = [:],
     _ body: @escaping @Sendable (Lab) async throws -> Void
@@ -60,16 +64,16 @@ final class Lab: @unchecked Sendable {
 
   // MARK: Members
 
-  /// The coordinators first.
+  /// The names of all members, coordinators first.
   var members: [String] { coordinators + nodes.keys.sorted() }
 
   var allAlive: [String: String] { Dictionary(uniqueKeysWithValues: members.map { ($0, "alive") }) }
 
-  /// Returns once it says that it is ready.
+  /// Starts a member and waits for it to report that it is ready.
   func start(_ name: String) async throws {
     let host = network[name]
     let join = name == coordinators[0] ? [] : ["--join", "\(network[coordinators[0]].address):7946"]
-    // Every machine has all ports to itself.
+    // Fixed ports are safe, because each machine has its own network namespace.
     let program = try Program(
       [nodes[name] == nil ? "coordinator" : "node", "--name", name, "--profile", "local"]
         + ["--http", "0.0.0.0:55555", "--gossip", "0.0.0.0:7946", "--advertise", host.address]
@@ -86,17 +90,18 @@ final class Lab: @unchecked Sendable {
 
   private func end() async throws { for name in programs.keys { try await kill(name) } }
 
-  /// What other machines dial.
+  /// The URL at which the other machines reach a member.
   func url(of name: String) -> String { "http://\(network[name].address):55555" }
 
   func path(_ name: String) -> String { folder.appending(path: name).path }
 
-  /// What a member has logged.
+  /// A member's log output.
   func log(of name: String) -> String { programs[name]?.errors ?? "" }
 
-  // MARK: What members say
+  // MARK: Querying members
 
-  /// Nil where there is no such answer.
+  /// Returns the parsed body of a GET response, or nil if the request fails, the status is not 200 or the body is not
+  /// JSON.
   func json(_ path: String, at name: String) async -> JSONValue? {
     await ask(path, at: name).flatMap { try? JSONValue.parse($0) }
   }
@@ -107,13 +112,13 @@ final class Lab: @unchecked Sendable {
     return answer.status == 200 ? answer.body : nil
   }
 
-  /// The states of all members by name, as one of them sees them.
+  /// The state of each member by name, as seen by the member `name`.
   func states(at name: String) async -> [String: String] {
     let listed = await json("/nodes", at: name)?["nodes"]?.elements ?? []
     return Dictionary(uniqueKeysWithValues: listed.map { ($0["name"]?.string ?? "", $0["state"]?.string ?? "") })
   }
 
-  /// Waits until one of them sees these members so.
+  /// Waits until the member `name` sees each member in `wanted` in the given state.
   func wait(at name: String, for wanted: [String: String]) async throws {
     var seen: [String: String] = [:]
     let came = try await Program.wait {
@@ -123,8 +128,8 @@ final class Lab: @unchecked Sendable {
     try #require(came, "\(name) wants \(wanted) and sees \(seen); it said: \(log(of: name))")
   }
 
-  /// Waits until a coordinator has heard from each node how much it can take: a batch that comes before goes to those
-  /// alone that it has heard from.
+  /// Waits until a coordinator knows the capacity of every node. A batch submitted earlier would go only to the nodes
+  /// that have already reported their capacity.
   private func waitForLoads(at name: String) async throws {
     try await wait("the nodes' capacity") {
       let listed = await json("/nodes?role=node", at: name)?["nodes"]?.elements ?? []
@@ -139,8 +144,9 @@ final class Lab: @unchecked Sendable {
 
   // MARK: Batches
 
-  /// Requests to the ledger, each with its number: the even ones may be made again (RFC 9110, section 9.2.2: PUT), the
-  /// odd ones not (POST). Each has its own key, because the tasks of one host would otherwise stay on one node.
+  /// Returns NDJSON tasks that each send one numbered request to `ledger`. Even numbers use PUT, which may be repeated
+  /// (RFC 9110, section 9.2.2). Odd numbers use POST, which must not be. Each task has its own scheduling `key`,
+  /// because the scheduler would otherwise keep all tasks for one host on one node.
   func requests(_ numbers: Range<Int>) -> String {
     numbers.map { number in
       let method = number % 2 == 0 ? "PUT" : "POST"
@@ -149,7 +155,7 @@ final class Lab: @unchecked Sendable {
     }.joined()
   }
 
-  /// Submits lines of tasks; gives the batch's path.
+  /// Submits NDJSON tasks as a batch and returns the batch's URL path.
   func submit(_ lines: String, at name: String = "c") async throws -> String {
     let request = HTTPClientRequest(
       "http://\(network[name].control):55555/batches", method: "POST",
@@ -164,22 +170,22 @@ final class Lab: @unchecked Sendable {
     try Results(try #require(await ask("\(path)/results", at: name)))
   }
 
-  /// Waits for a batch's end, and gives its results.
+  /// Waits until a batch is done and returns its results.
   func end(of path: String, at name: String = "c") async throws -> Results {
     try await wait("the end of \(path)") { await json(path, at: name)?["state"]?.string == "done" }
     return try await results(path, at: name)
   }
 
-  /// Which of these numbers a machine has asked the ledger about.
+  /// Returns the request numbers in `numbers` that `ledger` has received from the machine `name`.
   func asked(_ numbers: Range<Int>, by name: String) -> [Int] {
     numbers.filter { ledger.callers[$0]?.contains(network[name].control) == true }
   }
 }
 
-/// A batch's results, by index.
+/// A batch's results, keyed by task index.
 struct Results: Equatable {
   private(set) var byIndex: [Int: JSONValue] = [:]
-  /// How many there are, two of one index counted twice.
+  /// The number of results, including any duplicates for the same index.
   let count: Int
 
   init(_ bytes: [UInt8]) throws {
@@ -193,6 +199,6 @@ struct Results: Equatable {
   var nodes: Set<String> { Set(byIndex.values.compactMap { $0["node"]?.string }) }
   var areOK: Bool { byIndex.values.allSatisfy { $0["status"]?.string == "ok" } }
 
-  /// Whether each of so many indices has one result and no index has two.
+  /// Whether there is exactly one result for each index in `0..<total`.
   func isWhole(_ total: Int) -> Bool { count == total && Set(byIndex.keys) == Set(0..<total) }
 }

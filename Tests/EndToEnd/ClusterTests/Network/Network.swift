@@ -1,30 +1,34 @@
 import Foundation
 import Testing
 
-/// Machines that share a switch: network namespaces with addresses of their own, whose links a test takes down and up.
+/// Simulated machines connected to one switch. Each machine is a network namespace with its own address, and a test can
+/// take its link down and up.
 ///
-/// Each has a second link, to the test alone, which is never cut: what a test asks a machine, and what its tasks do in
-/// the world outside, does not go over what is being broken. Names hold the test process's number, so that several can
-/// run at a time and the leftovers of one that was killed are known.
+/// Each machine also has a control link to the test process, which is never cut. The test's queries and the tasks'
+/// outgoing requests use that link, so injected failures do not affect them. Namespace names contain the test process's
+/// ID, so that several test processes can run at once and the leftovers of a killed one can be identified.
 final class Network: Sendable {
   struct Host: Sendable {
     let name: String
     let namespace: String
-    /// What the other machines dial.
+    /// The address at which the other machines reach this one.
     let address: String
-    /// What the test dials, and where the machine's calls to it come from.
+    /// The machine's address on the control link. The test connects to it, and sees it as the source of the machine's
+    /// requests.
     let control: String
   }
 
   let hosts: [String: Host]
-  /// This process's own address on the links that are never cut.
+  /// The test process's address on the control network.
   let outside: String
   private let prefix: String
+  /// The namespace that acts as the switch. Its bridges `left` and `right` are the two sides of a partition, and
+  /// `control` joins the control links.
   private var hub: String { "\(prefix)-switch" }
-  /// This process's end of its link; an interface's name has 15 characters at most.
+  /// The test process's interface on the control network. Interface names are limited to 15 characters.
   private var link: String { "ig\(getpid())n\(prefix.split(separator: "-").last ?? "")" }
 
-  /// Builds one, hands it to `body`, and takes it away whatever happens.
+  /// Builds a network of the named machines, passes it to `body`, and removes it afterward, even if `body` throws.
   static func run(_ names: [String], _ body: (Network) async throws -> Void) async throws {
     sweep()
     let network = Network(names)
@@ -33,7 +37,7 @@ final class Network: Sendable {
     try await body(network)
   }
 
-  /// The number of the next one of this process.
+  /// The lowest network number that this process is not using.
   private static func next() -> Int {
     let (held, prefix) = (existing(), "ignareo-\(getpid())-")
     return (1...).first { number in !held.contains { $0.hasPrefix("\(prefix)\(number)-") } }!
@@ -42,7 +46,8 @@ final class Network: Sendable {
   private init(_ names: [String]) {
     let number = Self.next()
     prefix = "ignareo-\(getpid())-\(number)"
-    // RFC 2544's addresses are for testing networks and on no real one: 64 for each process and network.
+    // RFC 2544 reserves 198.18.0.0/15 for network testing, so no real network uses it. Pick a block of 64 addresses
+    // from the process ID and the network number.
     let block = (Int(getpid()) * 7 + number) % 2_048
     let (high, low) = (18 + block / 1_024, block % 1_024)
     func control(_ place: Int) -> String { "198.\(high).\(low / 4).\(low % 4 * 64 + place)" }
@@ -85,32 +90,37 @@ final class Network: Sendable {
     try Self.change(lines)
   }
 
-  /// A namespace's links go with it, but a while after its name; the next network may want this one's name at once.
+  /// Deletes the test's interface explicitly. The kernel removes a deleted namespace's links only after a delay, and
+  /// the next network may need the same interface name immediately.
   private func remove() {
     _ = Self.shell(["ip link delete dev \(link)"])
     for namespace in hosts.values.map(\.namespace) + [hub] { Self.remove(namespace) }
   }
 
-  // MARK: What breaks
+  // MARK: Injecting failures
 
-  /// Pulls a machine's cable: its own side loses the carrier and keeps its address.
+  /// Disconnects a machine from the switch, as if its cable were pulled. Its interface loses the carrier but keeps its
+  /// address.
   func cut(_ name: String) throws { try Self.change(["ip -n \(hub) link set dev \(name) down"]) }
 
   func mend(_ name: String) throws { try Self.change(["ip -n \(hub) link set dev \(name) up"]) }
 
-  /// Parts these from the others: each side speaks on among itself, and nobody is told that packets go nowhere.
+  /// Partitions the named machines from the others. Traffic within each side still flows, and packets between the sides
+  /// are dropped silently.
   func split(_ names: [String]) throws {
     try Self.change(names.map { "ip -n \(hub) link set dev \($0) master right" })
   }
 
+  /// Ends a partition.
   func heal() throws { try Self.change(hosts.keys.map { "ip -n \(hub) link set dev \($0) master left" }) }
 
-  /// One direction alone: a deaf machine is heard by all and hears nobody, for its port gets no frames.
+  /// Drops all frames that the switch would deliver to a machine. The machine can still send.
   func deafen(_ name: String) throws { try setFlood("off", name) }
 
   func endDeafness(of name: String) throws { try setFlood("on", name) }
 
-  /// One direction of one path: what a machine sends to another goes to a station that is none; all else arrives.
+  /// Drops the packets from `sender` to `receiver` by addressing them to a nonexistent MAC address. All other traffic
+  /// arrives, including the reverse direction.
   func lose(from sender: String, to receiver: String) throws {
     let (host, address) = (self[sender], self[receiver].address)
     try Self.change(["ip -n \(host.namespace) neigh replace \(address) lladdr 02:00:00:00:00:01 dev eth0 nud permanent"]
@@ -121,15 +131,16 @@ final class Network: Sendable {
     try Self.change(["ip -n \(self[sender].namespace) neigh del \(self[receiver].address) dev eth0"])
   }
 
-  /// A switch that does not learn where a machine is, and floods its port with nothing, never sends it anything.
+  /// Turns MAC learning and flooding "on" or "off" for a machine's switch port. With both off, the switch delivers
+  /// nothing to that machine.
   private func setFlood(_ word: String, _ name: String) throws {
     let options = ["learning", "flood", "mcast_flood", "bcast_flood"].map { "\($0) \(word)" }.joined(separator: " ")
     try Self.change(["ip -n \(hub) link set dev \(name) type bridge_slave \(options) fdb_flush"])
   }
 
-  // MARK: Whether and how
+  // MARK: Availability and shell commands
 
-  /// Why there can be none here; nil where there can.
+  /// The reason that network namespaces cannot be used on this system, or nil if they can.
   static let refusal: String? = {
     guard geteuid() == 0 else { return "network namespaces need root" }
     guard tool != nil else { return "network namespaces need `ip`: apt-get install iproute2" }
@@ -144,7 +155,7 @@ final class Network: Sendable {
     return status == 0 ? nil : "network namespaces are not allowed here: \(text)"
   }()
 
-  /// Where `ip` is.
+  /// The path of the `ip` command, or nil if it is not installed.
   static let tool = ["/usr/sbin/ip", "/sbin/ip", "/usr/bin/ip", "/bin/ip"].first {
     FileManager.default.isExecutableFile(atPath: $0)
   }
@@ -154,7 +165,7 @@ final class Network: Sendable {
     try #require(status == 0, "\(text)")
   }
 
-  /// Ends at the first line that fails; gives what it said.
+  /// Runs shell commands, stopping at the first failure. Returns the status and the combined output.
   private static func shell(_ lines: [String]) -> (status: Int32, text: String) {
     let script = (["exec 2>&1; set -e; PATH=$PATH:/usr/sbin:/sbin"] + lines).joined(separator: "\n")
     guard let pipe = popen(script, "r") else { return (-1, "no shell: \(String(cString: strerror(errno)))") }
@@ -170,14 +181,14 @@ final class Network: Sendable {
     (try? FileManager.default.contentsOfDirectory(atPath: "/run/netns")) ?? []
   }
 
-  /// With all that runs in it and every link into it.
+  /// Kills every process in a namespace, and deletes the namespace with its links.
   private static func remove(_ namespace: String) {
     _ = shell([
       "for pid in $(ip netns pids \(namespace)); do kill -9 $pid || true; done", "ip netns delete \(namespace)",
     ])
   }
 
-  /// Takes away what test processes left behind that are not there any more.
+  /// Removes the namespaces left behind by test processes that are no longer running.
   private static func sweep() {
     for name in existing() where name.hasPrefix("ignareo-") {
       let pid = name.split(separator: "-").dropFirst().first.flatMap { Int($0) }
