@@ -3,7 +3,7 @@ import JSON
 import Testing
 
 @Suite("A cluster of processes", .serialized, .timeLimit(.minutes(5))) struct BatchTests {
-  @Test("one command brings a cluster up, a batch runs on it, and SIGTERM ends all of it with 0")
+  @Test("`up` starts a cluster, a batch runs on it, and SIGTERM stops every process with exit status 0")
   func wholeLife() async throws {
     try await Cluster.run { cluster in
       #expect(cluster.ready["event"]?.string == "ready" && cluster.ready["role"]?.string == "up")
@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test("results go into a table as the coordinator itself writes one, and conditions decide how a command ends")
+  @Test("the CLI writes the same CSV as the coordinator, and --fail-if conditions set the exit status")
   func tables() async throws {
     try await Cluster.run(nodes: 1) { cluster in
       let values = [#""=1+1""#, #""a,\"b\"\nc""#, #"{"a":[1,2]}"#, "-3.5", #""+3""#, #""@x""#, "true", #""Grüße""#]
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  @Test("a node that is killed in mid-batch costs nothing: every index has exactly one result")
+  @Test("killing a node in mid-batch loses nothing: every task has exactly one result")
   func nodeKilled() async throws {
     try await Cluster.run { cluster in
       let task = "{\"task\":\"sleep\",\"args\":{\"seconds\":1.5}}"
@@ -93,7 +93,7 @@ import Testing
     }
   }
 
-  @Test("Ctrl-C leaves the batch running, says how to follow and cancel it, and cancel cancels it")
+  @Test("Ctrl-C on `submit` leaves the batch running and prints how to follow or cancel it; `cancel` cancels it")
   func interrupted() async throws {
     try await Cluster.run(nodes: 1) { cluster in
       let file = try cluster.write("tasks.ndjson", lines(20, "{\"task\":\"sleep\",\"args\":{\"seconds\":600}}"))
@@ -117,7 +117,7 @@ import Testing
     }
   }
 
-  @Test("a file may be NDJSON, a document or an array, from a file or a pipe, and a key makes it one batch")
+  @Test("`submit` accepts NDJSON, a JSON object or a JSON array, and an idempotency key prevents a duplicate batch")
   func forms() async throws {
     try await Cluster.run(nodes: 1) { cluster in
       for input in [
@@ -141,7 +141,7 @@ import Testing
     }
   }
 
-  @Test("a failed task makes the exit status 1, and so does a bad one, which is named by its line")
+  @Test("a failed or invalid task makes the exit status 1, and an invalid task is reported with its line number")
   func failures() async throws {
     try await Cluster.run(nodes: 1) { cluster in
       let failing =
@@ -159,7 +159,7 @@ import Testing
     }
   }
 
-  @Test("Ctrl-C drains what runs, and a second one ends all at once")
+  @Test("the first Ctrl-C makes `up` drain running tasks, and a second one stops every process immediately")
   func stoppedAtOnce() async throws {
     try await Cluster.run(nodes: 1) { cluster in
       let sleepers = lines(5, "{\"task\":\"sleep\",\"args\":{\"seconds\":600}}")

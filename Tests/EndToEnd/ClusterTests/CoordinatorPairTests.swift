@@ -2,7 +2,7 @@ import Foundation
 import JSON
 import Testing
 
-@Suite("Coordinators side by side", .timeLimit(.minutes(2))) struct CoordinatorPairTests {
+@Suite("Two coordinators in one cluster", .timeLimit(.minutes(2))) struct CoordinatorPairTests {
   private let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-pair-\(UUID())")
 
   private func start(_ role: String, _ name: String, _ flags: [String]) throws -> Program {
@@ -18,7 +18,7 @@ import Testing
     return try JSONValue.parse(program.output)
   }
 
-  @Test("two coordinators share a node whose places are all taken: the second one's batch is not behind the first's")
+  @Test("two coordinators share a saturated node, and the second one's batch does not wait for the first one's")
   func share() async throws {
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }

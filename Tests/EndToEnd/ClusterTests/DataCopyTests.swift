@@ -110,7 +110,7 @@ import Testing
     }
   }
 
-  @Test("a copy beside the live coordinator pauses its batch, and the live one finishes undisturbed")
+  @Test("a coordinator on a copy of a live coordinator's data pauses its batch, and the live one finishes normally")
   func trial() async throws {
     try await Scene.run { scene, first in
       try await scene.snapshot(first, as: "copy")
@@ -124,7 +124,7 @@ import Testing
     }
   }
 
-  @Test("a snapshot replaces a frozen coordinator, which is deposed when it wakes up")
+  @Test("a coordinator started from a snapshot replaces a frozen one, which is deposed when it resumes")
   func replaced() async throws {
     try await Scene.run { scene, first in
       try await scene.snapshot(first, as: "second")
@@ -139,7 +139,7 @@ import Testing
     }
   }
 
-  @Test("an old copy waits for the operator, also across a restart, and then sends no POST again")
+  @Test("a coordinator on a stale copy waits for the operator, even across a restart, and then repeats no POST")
   func stale() async throws {
     try await Scene.run { scene, first in
       try await scene.snapshot(first, as: "old")
@@ -157,7 +157,7 @@ import Testing
     }
   }
 
-  @Test("an old copy refuses submissions and is not ready until `takeover`, which leaves its batch paused")
+  @Test("a coordinator on a stale copy rejects submissions and is not ready until `takeover`; its batch stays paused")
   func takeover() async throws {
     try await Scene.run { scene, first in
       try await scene.snapshot(first, as: "old")
@@ -191,7 +191,7 @@ import Testing
     }
   }
 
-  @Test("a coordinator that is killed again and again never takes its own data for stale")
+  @Test("a coordinator that is killed repeatedly never mistakes its own data for a stale copy")
   func restarts() async throws {
     try await Scene.run { scene, first in
       var current = first

@@ -2,8 +2,8 @@ import Foundation
 import JSON
 import Testing
 
-@Suite("Files as people bring them") struct FileTests {
-  @Test("lists, spreadsheets and single tasks run; a dry run sends nothing")
+@Suite("Input file formats") struct FileTests {
+  @Test("`submit` runs URL lists, spreadsheets and single tasks, and a dry run submits nothing")
   func submitted() async throws {
     try await Cluster.run(nodes: 1) { cluster in
       let sheet = cluster.folder.appending(path: "rows.csv").path

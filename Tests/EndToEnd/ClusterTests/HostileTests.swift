@@ -5,7 +5,7 @@ import Loop
 import Net
 import Testing
 
-@Suite("Hostile gossip at whole processes", .serialized, .timeLimit(.minutes(5))) struct HostileTests {
+@Suite("Hostile gossip traffic against real processes", .serialized, .timeLimit(.minutes(5))) struct HostileTests {
   private func start(_ role: String, _ name: String, join: String? = nil) async throws -> (Program, JSONValue) {
     let program = try Program(
       [role, "--name", name, "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"]
@@ -13,7 +13,7 @@ import Testing
     return (program, try JSONValue.parse(try await program.firstLine()))
   }
 
-  @Test("two seconds of 50,000 garbage packets each: all live, memory stays bounded, and /metrics tells")
+  @Test("members survive 50,000 garbage packets per second each, with bounded memory, and /metrics counts the drops")
   func flood() async throws {
     let loop = try EventLoop.start(name: "visitor")
     defer { loop.stop() }

@@ -2,7 +2,7 @@ import Foundation
 import JSON
 import Testing
 
-@Suite("Keys of a running cluster of processes", .timeLimit(.minutes(5))) struct KeyRotationTests {
+@Suite("Gossip key rotation in a running cluster", .timeLimit(.minutes(5))) struct KeyRotationTests {
   /// A coordinator or node process with its own gossip key file.
   private struct Member {
     let name: String
@@ -65,7 +65,7 @@ import Testing
     #expect(lines.filter { !$0.hasPrefix("#") } == keys)
   }
 
-  @Test("the key is rotated through any member while all live, each key file follows, and a restart has the new key")
+  @Test("any member can rotate the key without downtime, every key file is updated, and a restart uses the new key")
   func rotation() async throws {
     defer { try? FileManager.default.removeItem(at: folder) }
     let (old, new) = (try await keygen(), try await keygen())
@@ -110,7 +110,7 @@ import Testing
     }
   }
 
-  @Test("a cluster in the clear says so, and a key of another cluster is refused, without showing any key")
+  @Test("`keys` reports unencrypted gossip and rejects another cluster's key, without printing any key")
   func refusals() async throws {
     defer { try? FileManager.default.removeItem(at: folder) }
     let plain = try Program(["node", "--name", "p", "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"])
@@ -136,7 +136,7 @@ import Testing
     #expect(try await member.program.exitStatus() == 0)
   }
 
-  @Test("a key that was given as a word is not in the process list while the cluster is asked")
+  @Test("a key passed as an argument is hidden from the process list while the command waits for the cluster")
   func processList() async throws {
     defer { try? FileManager.default.removeItem(at: folder) }
     let key = try await keygen()

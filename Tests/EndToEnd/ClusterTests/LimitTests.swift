@@ -61,7 +61,7 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
   }
 }
 
-@Suite("Limits, as the server counts them", .serialized, .timeLimit(.minutes(5))) struct LimitTests {
+@Suite("Limits, measured at the target server", .serialized, .timeLimit(.minutes(5))) struct LimitTests {
   private func get(_ url: String, _ limit: String) -> String {
     #"{"task":"http","args":{"url":"\#(url)"},"key":"@host","limit":\#(limit)}"#
   }

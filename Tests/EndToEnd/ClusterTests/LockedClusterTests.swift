@@ -7,7 +7,7 @@ import Testing
 
 /// Tests a cluster of real processes that is secured (mTLS, tokens) with the commands in the README. Each test covers a
 /// threat in `reference/security.md`.
-@Suite("A locked cluster", .timeLimit(.minutes(5))) struct LockedClusterTests {
+@Suite("A secured cluster", .timeLimit(.minutes(5))) struct LockedClusterTests {
   private let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-locked-\(UUID())").path
   /// The directory with the cluster's certificates and tokens.
   private var cluster: String { folder + "/cluster" }
@@ -44,7 +44,7 @@ import Testing
     try? FileManager.default.removeItem(atPath: folder)
   }
 
-  @Test("a read-only token finds a task's credential in no route, and the submitter's results stay exact")
+  @Test("a read-only token never sees a task's credential, and the submitter's token gets unredacted results")
   func redaction() async throws {
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])
@@ -70,7 +70,7 @@ import Testing
     try await end([boss, worker])
   }
 
-  @Test("the commands lock it; its own people work as before, and strangers get nothing from any member")
+  @Test("a secured cluster serves authenticated clients, and its members serve only /healthz to other clients")
   func lock() async throws {
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])
@@ -112,7 +112,7 @@ import Testing
     try await end([boss, node])
   }
 
-  @Test("who may submit changes his own batches alone; a token that is withdrawn opens nothing, without a restart")
+  @Test("a submit token can change only its own batches, and a revoked token stops working without a restart")
   func tokens() async throws {
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])
@@ -146,7 +146,7 @@ import Testing
     try await end([boss])
   }
 
-  @Test("another authority takes over while the cluster works: members of both go on together")
+  @Test("the cluster keeps working during a CA rotation, while members hold certificates from either CA")
   func rotation() async throws {
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
     _ = try await run(["certs", "init", cluster])

@@ -3,7 +3,7 @@ import JSON
 import Testing
 
 /// The time limits asserted here are product guarantees, so they must hold even on a busy test machine.
-@Suite("Members as processes", .serialized, .timeLimit(.minutes(5))) struct MembershipTests {
+@Suite("Membership of real processes", .serialized, .timeLimit(.minutes(5))) struct MembershipTests {
   /// A coordinator or node process, with the JSON line (including its addresses) that it printed when it became ready.
   private struct Role {
     let name: String
@@ -44,7 +44,7 @@ import Testing
     for role in roles { try await role.program.exitStatus() }
   }
 
-  @Test("a node killed with -9 is dead at all others' /nodes in time", arguments: [("local", 10), ("lan", 30)])
+  @Test("all members soon list a node killed with -9 as dead", arguments: [("local", 10), ("lan", 30)])
   func killed(_ profile: String, _ seconds: Int) async throws {
     try await run(profile) { roles in
       roles[3].program.send(SIGKILL)
@@ -59,7 +59,7 @@ import Testing
     }
   }
 
-  @Test("a coordinator killed with -9 and started again without --join, at another port, finds its cluster by its data")
+  @Test("a killed coordinator that restarts on another port without --join finds its peers in its data directory")
   func remembers() async throws {
     let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-data-\(UUID())")
     defer { try? FileManager.default.removeItem(at: folder) }
@@ -97,7 +97,7 @@ import Testing
     for role in nodes + [again] { try await role.program.exitStatus() }
   }
 
-  @Test("a node that SIGTERM ends is listed as left at once, and never as suspect or dead")
+  @Test("a node stopped with SIGTERM is promptly listed as left, and never as suspect or dead")
   func left() async throws {
     try await run("lan") { roles in
       roles[3].program.send(SIGTERM)

@@ -5,7 +5,7 @@ import Testing
 
 /// Runs `Cluster/examples/monitor`, an example program built on the library, as a real process. Its `monitor` task
 /// polls a shop until an item is in stock, and then orders the item for each customer.
-@Suite("A program of a user's own", .timeLimit(.minutes(5))) struct MonitorTests {
+@Suite("A user's program built on the library", .timeLimit(.minutes(5))) struct MonitorTests {
   private static let anywhere = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"]
 
   /// Starts the example program, passes it and its URL to `body`, and stops it afterward, even if `body` throws.
@@ -32,7 +32,7 @@ import Testing
       + #""for_s":\#(patience)}}"#
   }
 
-  @Test("two hundred customers each order once, with their own cookie, as soon as the goods are there")
+  @Test("two hundred customers each order once, with their own cookie, as soon as the item is in stock")
   func orders() async throws {
     let customers = (0..<200).map { "customer-\($0)" }
     try await Shop.open(looksInVain: 5) { shop in
@@ -52,7 +52,7 @@ import Testing
     }
   }
 
-  @Test("SIGTERM lets it finish what it watches, and its answer is still delivered")
+  @Test("after SIGTERM the program finishes its running task and still delivers the response")
   func drain() async throws {
     try await Shop.open(looksInVain: nil) { shop in
       try await Self.withProgram(shop) { program, url in
@@ -74,7 +74,7 @@ import Testing
     }
   }
 
-  @Test("an order that the shop took without a word is told as a failure, and not placed again")
+  @Test("an order that the shop accepts without responding is reported as a failure and is not repeated")
   func muteShop() async throws {
     try await Shop.open(looksInVain: 0) { shop in
       shop.isMute = true
@@ -87,7 +87,7 @@ import Testing
     }
   }
 
-  @Test("when the goods do not come in time nobody orders, and arguments that cannot be meant are refused")
+  @Test("the task times out without ordering if the item stays out of stock, and invalid arguments are rejected")
   func noGoods() async throws {
     try await Shop.open(looksInVain: nil) { shop in
       try await Self.withProgram(shop) { program, url in
@@ -109,7 +109,7 @@ import Testing
     }
   }
 
-  @Test("its flags are a node's: --help lists them, and one that cannot be meant is a usage error of one line")
+  @Test("the program takes a node's flags: --help lists them, and an unknown flag is a one-line usage error")
   func flags() async throws {
     let help = try Program(["--help"], of: "MonitorExample")
     #expect(try await help.exitStatus() == 0)
@@ -123,7 +123,7 @@ import Testing
     #expect(unknown.errors.contains("--help lists them"))
   }
 
-  @Test("SIGINT ends it as SIGTERM does")
+  @Test("SIGINT stops the program just as SIGTERM does")
   func interrupt() async throws {
     let program = try Program(Self.anywhere, of: "MonitorExample")
     _ = try await program.firstLine()

@@ -2,8 +2,8 @@ import Foundation
 import JSON
 import Testing
 
-@Suite("Nodes by name", .timeLimit(.minutes(5))) struct NodeCommandTests {
-  @Test("a node that is drained from afar ends and has left, and the filters find it")
+@Suite("Node commands and node names", .timeLimit(.minutes(5))) struct NodeCommandTests {
+  @Test("a node that is drained remotely exits, and the `nodes` filters list it as left")
   func drain() async throws {
     try await Cluster.run(nodes: 2) { cluster in
       let (unknown, refused) = try await cluster.command(["drain", "nobody"])
@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test("of two nodes that are started at one moment under one name one serves, and the other ends and says why")
+  @Test("when two nodes start at once with the same name, one keeps running and the other exits with an explanation")
   func twins() async throws {
     let common = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"]
     let coordinator = try Program(["coordinator", "--name", "c"] + common)

@@ -2,7 +2,7 @@ import Foundation
 import JSON
 import Testing
 
-@Suite("Roles as processes", .timeLimit(.minutes(5))) struct RoleTests {
+@Suite("Coordinator and node processes", .timeLimit(.minutes(5))) struct RoleTests {
   private static let anywhere = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "local"]
 
   private func start(_ role: String, _ arguments: [String] = []) throws -> Program {
@@ -10,7 +10,7 @@ import Testing
   }
 
   @Test(
-    "a role prints one ready line of the contract's form, and SIGTERM ends it with 0",
+    "a coordinator or node prints one ready line in the documented format, and exits with 0 on SIGTERM",
     arguments: ["node", "coordinator"])
   func readyLine(_ role: String) async throws {
     let program = try start(role, ["--name", "me"])
@@ -37,7 +37,7 @@ import Testing
   }
 
   @Test(
-    "a port in use is told with its flag, and nothing is harmed", arguments: ["--http", "--gossip"],
+    "a port conflict is reported with its flag and spares the port's owner", arguments: ["--http", "--gossip"],
     ["node", "coordinator"])
   func portInUse(_ flag: String, _ role: String) async throws {
     let first = try start("node")
@@ -52,7 +52,7 @@ import Testing
     #expect(try await first.exitStatus() == 0)
   }
 
-  @Test("`up` whose port is taken ends with 1, names the way out, and leaves nobody behind")
+  @Test("`up` exits with 1 and suggests --http-port 0 when its port is in use")
   func upWithoutPort() async throws {
     let holder = try start("coordinator")
     let http = try #require(try JSONValue.parse(try await holder.firstLine())["http"]?.string)
@@ -64,7 +64,7 @@ import Testing
     #expect(try await holder.exitStatus() == 0)
   }
 
-  @Test("a node whose --join reaches nobody goes on trying, and joins when somebody is there")
+  @Test("a node whose --join address is unreachable keeps retrying, and joins once a member listens there")
   func joinsLater() async throws {
     // Find a free port by starting a node and stopping it again.
     let probe = try start("node")
@@ -113,7 +113,7 @@ import Testing
     #expect(errors.count == 1 && errors[0].hasPrefix("ignareo") && errors[0].contains(word), "\(program.errors)")
   }
 
-  @Test("a cluster that cannot be reached makes the exit status 3 and names host, cause and way out")
+  @Test("a command that cannot reach the cluster exits with 3 and prints the host, the cause and a remedy")
   func unreachable() async throws {
     for arguments in [["nodes"], ["submit", "-"], ["batch", "x"], ["results", "x"], ["cancel", "x"], ["tasks"]] {
       // Nothing listens on port 1.
@@ -144,7 +144,7 @@ import Testing
     #expect(reports.count == 1)
   }
 
-  @Test("a simulation's figures are one line of JSON, without Lifeguard too")
+  @Test("a simulation prints its statistics as one line of JSON, also with --lifeguard off")
   func simulationFigures() async throws {
     let flags = ["--seed", "7", "--members", "4", "--scenario", "scale-crash", "--lifeguard", "off", "--json"]
     let program = try Program(["simulate", "membership"] + flags)

@@ -1,8 +1,8 @@
 import JSON
 import Testing
 
-@Suite("The scaling of a coordinator, as a program", .timeLimit(.minutes(2))) struct ScalingTests {
-  @Test("a coordinator's figures beside so many nodes are one line of JSON; one node is always kept busy")
+@Suite("The coordinator scaling simulation, run from the command line", .timeLimit(.minutes(2))) struct ScalingTests {
+  @Test("the scale-dispatch scenario prints its statistics as one line of JSON, and keeps a single node busy")
   func figures() async throws {
     // With more nodes, throughput depends on the machine's other load, so only the benchmarks measure that case.
     let program = try Program(
@@ -18,7 +18,7 @@ import Testing
   }
 
   @Test(
-    "flags that are not for it are refused",
+    "the scale-dispatch scenario rejects inapplicable flags and out-of-range values",
     arguments: [["--seed", "1"], ["--trace", "x"], ["--members", "3"], ["--nodes", "1001"], ["--beside", "-1"]])
   func refused(_ flags: [String]) async throws {
     let program = try Program(["simulate", "batch", "--scenario", "scale-dispatch"] + flags)

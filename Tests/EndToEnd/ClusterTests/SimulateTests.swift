@@ -1,6 +1,6 @@
 import Testing
 
-@Suite("The simulation as a program", .timeLimit(.minutes(5))) struct SimulateTests {
+@Suite("The simulation, run from the command line", .timeLimit(.minutes(5))) struct SimulateTests {
   /// Uses separate processes because each process seeds its hashes differently, which exposes any dependence on
   /// dictionary order.
   @Test("the same seed gives the same run in every process", arguments: ["chaos", "mass-restart"])

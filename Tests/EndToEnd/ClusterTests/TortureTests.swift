@@ -8,7 +8,7 @@ import Testing
   static let rounds = 20
   static let tasks = 6_000
 
-  @Test("twenty kills of coordinator and nodes: nothing is lost, nothing that must not repeat repeats")
+  @Test("twenty kills of the coordinator and nodes lose no result and repeat no non-repeatable task")
   func kills() async throws {
     let seed = UInt64.random(in: 1...UInt64.max)
     try await Ledger.open(delay: .milliseconds(30)) { ledger in

@@ -7,7 +7,7 @@ private let example = URL(filePath: #filePath).deletingLastPathComponent().delet
   .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Cluster/examples/fetch_worker.py").path
 
 @Suite("Workers in a cluster", .serialized, .timeLimit(.minutes(5))) struct WorkerTests {
-  @Test("a batch of a worker's tasks runs on all nodes, whose processes end with them")
+  @Test("a batch of worker tasks runs on all nodes, and the worker processes exit with their nodes")
   func batch() async throws {
     let environment = ["IGNAREO_WORKER": "fetch=python3 '\(example)'", "IGNAREO_WORKER_PROCESSES": "fetch=2"]
     try await Cluster.run(nodes: 2, environment: environment) { cluster in
@@ -30,7 +30,7 @@ private let example = URL(filePath: #filePath).deletingLastPathComponent().delet
     }
   }
 
-  @Test("when a node is killed, its workers do not outlive it, though one never looks at its input")
+  @Test("the workers of a killed node do not outlive it, even a worker that never reads its input")
   func nodeKilled() async throws {
     let deaf = "import time; time.sleep(600)"
     let node = try Program([
@@ -51,7 +51,7 @@ private let example = URL(filePath: #filePath).deletingLastPathComponent().delet
   }
 
   @Test(
-    "a worker that cannot be meant is a usage error of one line",
+    "an invalid worker flag is a one-line usage error",
     arguments: [
       (["--worker", "fetch"], "--worker"), (["--worker", "http=cat"], "http"),
       (["--worker", "a=cat", "--worker-processes", "b=1"], "--worker-processes"),

@@ -24,7 +24,7 @@ import Testing
     #expect(try await TestClient(server.url + "?sslmode=require").failure().message.contains("does not offer TLS"))
   }
 
-  @Test("non-ASCII passwords are prepared as the server prepares them")
+  @Test("the client normalizes non-ASCII passwords (SASLprep) as the server does")
   func saslprep() async throws {
     let server = try PostgresServer()
     for password in ["pässwört密码", "I\u{ad}X\u{a0}Ａ", "a\u{a0}\u{7}", "a\u{a0}😀", "\u{ad}", "a\u{200b}b"] {
@@ -35,7 +35,7 @@ import Testing
     withExtendedLifetime(server) {}
   }
 
-  @Test("each sslmode encrypts and verifies what libpq's does, and channel binding works")
+  @Test("each sslmode encrypts and verifies as it does in libpq, and channel binding works")
   func tls() async throws {
     let server = try PostgresServer(tls: true)
     let otherCA = server.caFile + ".other"

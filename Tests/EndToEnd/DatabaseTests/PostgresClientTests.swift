@@ -61,7 +61,7 @@ import Testing
     withExtendedLifetime(server) {}
   }
 
-  @Test("a cut or timed-out request fails, is not resent, and the next one reconnects")
+  @Test("an interrupted or timed-out request fails and is not resent, and the next request reconnects")
   func cutConnection() async throws {
     let server = try PostgresServer(authentication: .trust)
     let client = try TestClient(server.url)
@@ -104,7 +104,7 @@ import Testing
     withExtendedLifetime((first, second)) {}
   }
 
-  @Test("a silent host starves the others neither within a request nor across requests")
+  @Test("an unresponsive host does not keep the client from trying other hosts, in the same request or the next")
   func silentHost() async throws {
     let server = try PostgresServer(authentication: .trust)
     let silent = try PostgresServer(replicaOf: server)

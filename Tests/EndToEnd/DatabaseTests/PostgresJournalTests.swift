@@ -31,7 +31,7 @@ import Testing
     withExtendedLifetime(server) {}
   }
 
-  @Test("the engine keeps the rules of all engines", arguments: EngineRule.allCases)
+  @Test("the PostgreSQL engine follows the rules for all engines", arguments: EngineRule.allCases)
   func rules(_ rule: EngineRule) async throws {
     try await Self.run { make, _ in
       let member = try await make("data")
@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test("a standby has every write, truncation and drop, whether it followed all along or starts empty")
+  @Test("a standby replays every write, truncation and drop, whether it followed from the start or starts empty")
   func replay() async throws {
     try await Self.run { make, loop in
       let (active, warm) = (try await make("active"), try await make("warm"))
@@ -126,7 +126,7 @@ import Testing
     }
   }
 
-  @Test("an election among many has one winner")
+  @Test("an election among many candidates has exactly one winner")
   func election() async throws {
     try await Self.run { make, loop in
       var members: [TestCandidate] = []
@@ -146,7 +146,7 @@ import Testing
     }
   }
 
-  @Test("a commit that is sent again takes effect once, and an old one never")
+  @Test("a resent commit takes effect only once, and an out-of-order commit is rejected")
   func repetition() async throws {
     try await Self.run { make, loop in
       let member = try await make("a")
@@ -194,7 +194,7 @@ import Testing
     }
   }
 
-  @Test("a full database refuses writes with the cause, and still takes the drop that frees space")
+  @Test("a full database rejects writes and reports why, but still accepts a drop that frees space")
   func full() async throws {
     let server = try PostgresServer()
     try await Self.run(on: server) { make, loop in
@@ -223,7 +223,7 @@ import Testing
     }
   }
 
-  @Test("a database without space for the record of a drop takes it from the reserve, which is then refilled")
+  @Test("a database too full to record a drop empties its reserve table to free space, and later refills it")
   func reserve() async throws {
     let server = try PostgresServer()
     try await Self.run(on: server) { make, _ in
@@ -246,7 +246,7 @@ import Testing
     }
   }
 
-  @Test("a cache with commits that the database has lost is kept aside, and rebuilt")
+  @Test("a cache with commits that the database has lost is archived and rebuilt")
   func divergence() async throws {
     try await Self.run { make, loop in
       let active = try await make("a")
@@ -274,7 +274,7 @@ import Testing
     }
   }
 
-  @Test("warnings that come with every write do not stop the journal")
+  @Test("database warnings on every write do not stop the journal")
   func warnings() async throws {
     let server = try PostgresServer()
     try await Self.run(on: server) { make, loop in
@@ -296,7 +296,7 @@ import Testing
     }
   }
 
-  @Test("a cache that has lost or gained bytes is rebuilt, and the database is not cut to match", arguments: [0, 2, 9])
+  @Test("a truncated or extended cache is rebuilt without truncating the database", arguments: [0, 2, 9])
   func tamperedCache(length: Int) async throws {
     try await Self.run { make, loop in
       let (old, standby) = (try await make("a"), try await make("b"))
@@ -325,7 +325,7 @@ import Testing
     }
   }
 
-  @Test("tables of a newer version are refused, at the start and at an election")
+  @Test("a newer schema version is rejected, both at startup and in an election")
   func newerSchema() async throws {
     try await Self.run { make, loop in
       let member = try await make("a")

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("HTTP client over HTTP/2")
 struct ClientHTTP2Tests {
-  @Test("HTTP/2 is spoken where the server offers it, and many requests share one connection")
+  @Test("the client uses HTTP/2 when the server offers it, and many requests share one connection")
   func multiplexed() async throws {
     let server = try Nginx()
     try await withClient { client in
@@ -30,7 +30,7 @@ struct ClientHTTP2Tests {
     }
   }
 
-  @Test("POSTs outlive connections that a server closes after some requests")
+  @Test("POSTs succeed even though the server closes each connection after 20 requests")
   func recycledConnections() async throws {
     let server = try Nginx(requestsPerConnection: 20)
     try await withClient { client in
@@ -52,7 +52,7 @@ struct ClientHTTP2Tests {
     }
   }
 
-  @Test("who wants HTTP/1.1 gets it, from the same server")
+  @Test("a request that asks for HTTP/1.1 uses it, even if the server offers HTTP/2")
   func version1() async throws {
     let server = try Nginx()
     try await withClient { client async throws in

@@ -8,7 +8,7 @@ import Testing
 /// Tests gossip interoperability with HashiCorp's memberlist library. "Ours" is an Ignareo member, and "theirs" is a Go
 /// process that runs memberlist.
 @Suite(
-  "With real memberlist nodes",
+  "Interoperability with memberlist nodes",
   .enabled(Comment(rawValue: PeerProgram.missing)) { try await PeerProgram.build() }, .timeLimit(.minutes(5)))
 struct MemberlistTests {
   /// Gossip keys: none (unencrypted), AES-128 and AES-256.
@@ -16,7 +16,7 @@ struct MemberlistTests {
 
   init() { Endurance.shared.begin() }
 
-  @Test("theirs joins ours: both list each other; killed, theirs is found dead", arguments: keys)
+  @Test("a memberlist node joins an Ignareo member, and is declared dead when killed", arguments: keys)
   func theirsJoins(_ key: [UInt8]?) async throws {
     try await Scene.play { scene in
       let ours = try await scene.ours("ours", key: key)
@@ -36,7 +36,7 @@ struct MemberlistTests {
   }
 
   @Test(
-    "ours joins theirs: both list each other; ours leaves and theirs hears it, a change before that too",
+    "an Ignareo member joins a memberlist node, which then sees its metadata change and its leave",
     arguments: keys)
   func oursJoins(_ key: [UInt8]?) async throws {
     try await Scene.play { scene in
@@ -55,7 +55,7 @@ struct MemberlistTests {
   }
 
   @Test(
-    "theirs joins a whole ignareo process and is listed at its GET /nodes, with each role; SIGTERM is a good-bye",
+    "a memberlist node joins an ignareo process, appears in its GET /nodes, and sees it leave on SIGTERM",
     arguments: ["node", "coordinator"])
   func wholeProcess(_ role: String) async throws {
     try await Scene.play { scene in
@@ -72,7 +72,7 @@ struct MemberlistTests {
     }
   }
 
-  @Test("theirs leaves and ours lists it as left, not as dead", arguments: [keys[0], keys[1]])
+  @Test("a memberlist node that leaves is listed as left, not as dead", arguments: [keys[0], keys[1]])
   func theirsLeaves(_ key: [UInt8]?) async throws {
     try await Scene.play { scene in
       let ours = try await scene.ours("ours", key: key)
@@ -83,7 +83,7 @@ struct MemberlistTests {
     }
   }
 
-  @Test("a process of ours that is killed with -9 is found failed by theirs", arguments: [keys[0], keys[2]])
+  @Test("memberlist detects an ignareo process that is killed with -9", arguments: [keys[0], keys[2]])
   func oursDies(_ key: [UInt8]?) async throws {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs", key: key)
@@ -95,7 +95,7 @@ struct MemberlistTests {
     }
   }
 
-  @Test("two of ours meet through one of theirs, and two of theirs through one of ours", arguments: [keys[0], keys[2]])
+  @Test("members of each implementation discover each other through the other", arguments: [keys[0], keys[2]])
   func mixed(_ key: [UInt8]?) async throws {
     try await Scene.play { scene in
       let middle = try await scene.theirs("t1", key: key)
@@ -113,7 +113,7 @@ struct MemberlistTests {
     }
   }
 
-  @Test("what ours compresses theirs reads, on streams and in datagrams", arguments: [keys[0], keys[1]])
+  @Test("memberlist reads Ignareo's compressed streams and datagrams", arguments: [keys[0], keys[1]])
   func compression(_ key: [UInt8]?) async throws {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs", key: key, more: ["-compress=false"])
@@ -129,7 +129,7 @@ struct MemberlistTests {
     }
   }
 
-  @Test("a member of ours that left and comes back under its name at another port is taken in again")
+  @Test("memberlist accepts an Ignareo member that left and rejoins with the same name on another port")
   func restart() async throws {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs")
@@ -143,7 +143,7 @@ struct MemberlistTests {
     }
   }
 
-  @Test("a minute of their probes, plain and encrypted, and nobody is thought to have failed on either side")
+  @Test("neither side declares a member dead during a minute of probing, with or without encryption")
   func endurance() async throws {
     for failure in try await Endurance.shared.verdicts() { Issue.record("\(failure)") }
   }

@@ -2,9 +2,9 @@ import JSON
 import Messages
 import Testing
 
-@Suite("Metrics in Prometheus' own hands", .timeLimit(.minutes(5))) struct MetricsTests {
+@Suite("Metrics, read by the Prometheus client", .timeLimit(.minutes(5))) struct MetricsTests {
   @Test(
-    "both formats of a whole node are read by the client library's parsers, and say the same",
+    "the Python client library parses a node's Prometheus and OpenMetrics formats, and they agree",
     .enabled("Debian's python3-prometheus-client is missing: Tests/run --all installs it") {
       await ForeignPython.has("prometheus_client.openmetrics")
     })

@@ -8,7 +8,7 @@ import Testing
 /// Tests gossip key rotation in a cluster of Ignareo members ("ours") and nodes of HashiCorp's memberlist library
 /// ("theirs").
 @Suite(
-  "Keys of a mixed cluster",
+  "Gossip keys in a mixed cluster",
   .enabled(Comment(rawValue: PeerProgram.missing)) { try await PeerProgram.build() }, .timeLimit(.minutes(5)))
 struct MixedKeysTests {
   private let old: [UInt8] = Array(0..<16)
@@ -16,7 +16,7 @@ struct MixedKeysTests {
 
   init() { Endurance.shared.begin() }
 
-  @Test("a key rotates through members of ours and theirs, and none is lost on its way")
+  @Test("a key rotation across Ignareo and memberlist members loses no member")
   func rotation() async throws {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs", key: old)

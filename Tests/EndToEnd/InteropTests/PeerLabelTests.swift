@@ -4,12 +4,12 @@ import Testing
 /// Tests gossip labels, which keep separate clusters apart, with Ignareo members ("ours") and nodes of HashiCorp's
 /// memberlist library ("theirs").
 @Suite(
-  "Labels of real peers",
+  "Gossip labels with memberlist nodes",
   .enabled("Debian's memberlist knows no labels; IGNAREO_MEMBERLIST_PEER names a newer peer") {
     try await PeerProgram.knowsLabels()
   }, .timeLimit(.minutes(5)))
 struct PeerLabelTests {
-  @Test("members of one label meet and hear each other leave, others stay apart", arguments: MemberlistTests.keys)
+  @Test("only members with the same label see each other join and leave", arguments: MemberlistTests.keys)
   func labels(_ key: [UInt8]?) async throws {
     try await Scene.play { scene in
       let theirs = try await scene.theirs("theirs", key: key, more: ["-label", "blue"])

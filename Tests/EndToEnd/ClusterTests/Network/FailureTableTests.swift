@@ -29,7 +29,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("a suspect gets no new shards and keeps what it has: a link that is back in time costs nothing")
+  @Test("a suspect node keeps its shards but gets no new ones, and no task repeats if its link recovers in time")
   func suspect() async throws {
     try await busy { lab, path in
       try lab.network.cut("n3")
@@ -71,7 +71,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("what a dead node held runs elsewhere at once, or ends unknown after the grace period, for good")
+  @Test("a dead node's repeatable tasks rerun at once, and its other tasks end as unknown after the grace period")
   func dead() async throws {
     try await busy(grace: ["c": 1]) { lab, path in
       let lost = lab.asked(0..<30, by: "n3")
@@ -109,7 +109,7 @@ struct FailureTableTests {
   }
 
   @Test(
-    "a coordinator that is killed and started again while a node is cut off loses nothing and repeats nothing twice")
+    "a coordinator that restarts while a node is cut off loses no result and repeats no non-repeatable task")
   func coordinatorKilled() async throws {
     try await busy { lab, path in
       try lab.network.cut("n3")
@@ -128,7 +128,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("a coordinator that comes back to its nodes within their patience takes everything up, and nothing runs twice")
+  @Test("a coordinator that returns within its nodes' grace period resumes all shards, and no task runs twice")
   func outage() async throws {
     try await busy { lab, path in
       try lab.network.cut("c")
@@ -144,7 +144,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("each side of a partition goes on with what it sees, and when it heals the views merge by themselves")
+  @Test("each side of a partition keeps working with its own nodes, and the member lists merge when it heals")
   func partition() async throws {
     let nodes = Dictionary(uniqueKeysWithValues: ["n1", "n2", "n3", "n4"].map { ($0, ["--capacity", "40"]) })
     try await Lab.run(coordinators: ["c", "d"], nodes: nodes, grace: ["c": 1, "d": 1]) { lab in
@@ -187,7 +187,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("a node that is heard and hears nobody is given up, and its word against the others kills none of them")
+  @Test("a node that can send but not receive is declared dead, and its suspicions evict no healthy member")
   func deaf() async throws {
     try await busy(grace: ["c": 1]) { lab, path in
       let lost = lab.asked(0..<30, by: "n3")
@@ -212,7 +212,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("a node that the coordinator alone cannot reach stays alive, keeps what it has, and holds no batch up")
+  @Test("a node that only the coordinator cannot reach stays alive, keeps its shards, and blocks no batch")
   func unreachable() async throws {
     try await busy { lab, path in
       try lab.network.lose(from: "c", to: "n3")
@@ -230,7 +230,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("a submitter that goes away loses nothing: its batch goes on, and it reads on where it was")
+  @Test("a batch keeps running when its client is disconnected, and the client resumes reading where it stopped")
   func submitter() async throws {
     try await Lab.run(nodes: ["n1": ["--capacity", "5"]], others: ["s"]) { lab in
       let (tasks, output) = (lab.path("tasks.ndjson"), lab.path("out.ndjson"))
@@ -262,7 +262,7 @@ struct FailureTableTests {
     }
   }
 
-  @Test("a task type whose only node is cut off waits and says so, and runs when the node is back")
+  @Test("a batch reports the missing task type while the only node with that type is cut off, and runs on its return")
   func taskType() async throws {
     let worker = #"special=sed -u 's/"args":.*/"value":1}/'"#
     try await Lab.run(nodes: ["n1": [], "n2": ["--worker", worker]]) { lab in
