@@ -33,7 +33,7 @@ private func checkTerm(_ bytes: [UInt8]) {
   require(JournalTerm(text: term.text) == term, "a term reads otherwise once written")
   let next = JournalTerm(identity: term.identity, after: term, now: Timestamp(milliseconds: 0), token: 1)
   require(next.epoch > term.epoch && next.descends(from: term.token), "the next term does not follow")
-  require(next.earlier.count <= JournalTerm.earlierKept && next.doubt == term.doubt, "the next term's history")
+  require(next.earlier.count <= JournalTerm.maxEarlierTerms && next.doubt == term.doubt, "the next term's history")
 }
 
 /// A search skips records without verifying them. It must still return only intact records, and must miss none in an
@@ -87,7 +87,7 @@ private struct Scanned: Equatable {
   }
 
   var records: [Record] = []
-  var damage: [RecordScanner.Damage] = []
+  var damage: [RecordScanner.CorruptRange] = []
   var damagedBytes = 0
   var end = 0
 }
@@ -99,10 +99,10 @@ private func scan(_ log: [UInt8], _ cut: Cut) -> Scanned {
     scanned.records.append(.init(offset: offset, payload: Array(payload)))
     return true
   }
-  for piece in cut.pieces(log) { _ = scanner.take(piece, take) }
+  for piece in cut.pieces(log) { _ = scanner.feed(piece, take) }
   scanned.end = scanner.finish(take)
-  (scanned.damage, scanned.damagedBytes) = (scanner.damage, scanner.damagedBytes)
-  let held = scanned.records.reduce(0) { $0 + RecordFrame.headBytes + $1.payload.count }
+  (scanned.damage, scanned.damagedBytes) = (scanner.corruptRanges, scanner.corruptBytes)
+  let held = scanned.records.reduce(0) { $0 + RecordFrame.headerBytes + $1.payload.count }
   require(held + scanned.damagedBytes == scanned.end && scanned.end <= log.count, "bytes that are neither")
   require(zip(scanned.records, scanned.records.dropFirst()).allSatisfy { $0.offset < $1.offset }, "records go back")
   for record in scanned.records { checkRecord(record.payload) }
@@ -115,7 +115,7 @@ private func checkRecord(_ payload: [UInt8]) {
   var writer = RecordWriter()
   record.write(into: &writer)
   let written = writer.bytes
-  let again = unwrap(JournalRecord(written[RecordFrame.headBytes...]), "a record does not read again: \(record)")
+  let again = unwrap(JournalRecord(written[RecordFrame.headerBytes...]), "a record does not read again: \(record)")
   writer = RecordWriter()
   again.write(into: &writer)
   require(writer.bytes == written, "\(record) reads otherwise once written")
@@ -133,7 +133,7 @@ private func isFar(_ payload: [UInt8]) -> Bool {
 
 private func checkRecovery(_ tasks: [UInt8], _ results: [UInt8]) {
   let recovery = BatchRecovery(tasks: tasks, results: results, noteLimit: 10)
-  require(recovery.promisedEnd <= tasks.count, "a promise behind the log's end")
+  require(recovery.committedEnd <= tasks.count, "a promise behind the log's end")
 
   let count = recovery.table.count
   let given = recovery.seqs.filter { $0 > 0 }
@@ -152,12 +152,12 @@ private func takeOver(_ recovery: BatchRecovery) {
   let held = recovery.sent.values.prefix(3).map {
     AdoptedShard(wireID: $0.shard, node: $0.node, indexes: Array(recovery.sent.keys))
   }
-  var (table, ends) = recovery.takeOver(manifest.id, kept: Array(held), hasAnswered: { $0.utf8.count % 2 == 0 })
+  var (table, ends) = recovery.takeOver(manifest.id, heldShards: Array(held), hasReported: { $0.utf8.count % 2 == 0 })
   table.isOpen = recovery.isOpen
   table.losses = recovery.losses.map {
     NodeLossReport(
       batch: manifest.id, node: $0.node, life: $0.life, at: .zero, trialSize: Int($0.trialSize), indexes: $0.indexes,
-      survived: $0.survived)
+      survived: $0.survivedSeconds)
   }
   let total = table.count
   var (results, seen) = (given(recovery) + ends.count, Set(ends.map(\.index)))

@@ -8,7 +8,7 @@ func fuzzDeadLetterKeys(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if let name = DeadLetterLogName(text) { require(DeadLetterLogName(name.text) == name, "a name has changed") }
   guard let key = DeadLetterKey(text) else { return 0 }
   require(DeadLetterKey(key.text) == key || key.items.isEmpty, "a key has changed")
-  require(key.items.count <= DeadLetterKey.mostItems, "a key has too many items")
+  require(key.items.count <= DeadLetterKey.maxItems, "a key has too many items")
   require(zip(key.items, key.items.dropFirst()).allSatisfy(<), "the items of a key do not ascend")
   return 0
 }

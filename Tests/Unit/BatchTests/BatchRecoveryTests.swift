@@ -71,7 +71,7 @@ import Testing
     #expect(recovery.sent == [1: .init(shard: Self.shard, node: "n2"), 5: .init(shard: Self.shard, node: "n2")])
     #expect(recovery.nodeCounts == ["n1": 2] && recovery.durations.maximum == 1_000)
     #expect(recovery.losses == [.init(node: "n1", life: 9, at: 5, trialSize: 1, indexes: [2])])
-    #expect(recovery.isCancelled && recovery.damage.isEmpty && recovery.lostTasks.isEmpty)
+    #expect(recovery.isCancelled && recovery.corruptionReports.isEmpty && recovery.lostTasks.isEmpty)
   }
 
   @Test("results stay attributed to a node whose name record is corrupt, and its number is not reused")
@@ -87,10 +87,10 @@ import Testing
     ].map(Self.bytes)
     for damaged in 0...1 {
       var results = logs.results
-      results[damaged][RecordFrame.headBytes] ^= 1
+      results[damaged][RecordFrame.headerBytes] ^= 1
       let recovery = Self.recover(logs.tasks.flatMap { $0 }, results.flatMap { $0 })
       #expect(recovery.nodeCounts == ["n1": 1, "n2": 1] && recovery.nextNode == 2)
-      #expect(recovery.nodeNames == [0: "n1", 1: "n2"] && !recovery.damage.isEmpty)
+      #expect(recovery.nodeNames == [0: "n1", 1: "n2"] && !recovery.corruptionReports.isEmpty)
     }
     // No record contains the node's name, but its number is still not reused.
     let nameless = [
@@ -144,14 +144,14 @@ import Testing
     let tasks = logs.flatMap { $0 }
     for count in whole...tasks.count {
       let recovery = Self.recover(Array(tasks[..<count]), [])
-      #expect(recovery.table.count == 5 && recovery.isOpen && recovery.promisedEnd == whole, "\(count) bytes")
-      #expect(recovery.lostTasks.isEmpty && recovery.damage.isEmpty && recovery.lanesWritten == 1)
+      #expect(recovery.table.count == 5 && recovery.isOpen && recovery.committedEnd == whole, "\(count) bytes")
+      #expect(recovery.lostTasks.isEmpty && recovery.corruptionReports.isEmpty && recovery.lastLaneNumber == 1)
       #expect(recovery.seqs.count == 5 && recovery.table.counts.total == 5)
     }
     let recovery = Self.recover(tasks, [])
     #expect(recovery.additions.map(\.key) == ["k0", "k1", "k2"] && recovery.additions[2].digest.count == 2)
     #expect(recovery.manifest?.addition == nil && recovery.manifest?.isOpen == true)
-    #expect(recovery.taskPlaces.spans(of: [4], from: nil, to: .max).map(\.upperBound) == [.max])
+    #expect(recovery.taskOffsets.spans(of: [4], from: nil, to: .max).map(\.upperBound) == [.max])
     let first = Self.recover(Array(tasks[..<(whole - 1)]), [])
     #expect(first.table.count == 2, "the last call was torn")
   }
@@ -159,7 +159,7 @@ import Testing
   @Test("a batch that was closed or cancelled is not recovered as open")
   func closedBatch() {
     let closed = Self.openTasks([1], unaccepted: 0, isClosed: true).flatMap { $0 }
-    #expect(!Self.recover(closed, []).isOpen && Self.recover(closed, []).promisedEnd == closed.count)
+    #expect(!Self.recover(closed, []).isOpen && Self.recover(closed, []).committedEnd == closed.count)
     let open = Self.openTasks([1], unaccepted: 0).flatMap { $0 }
     #expect(Self.recover(open, []).isOpen && !Self.recover(open, Self.bytes(.cancelled)).isOpen)
   }
@@ -171,7 +171,7 @@ import Testing
     var known = 0
     for count in 0...results.count {
       let recovery = Self.recover(tasks, Array(results[..<count]))
-      #expect(recovery.resultCount >= known && recovery.damage.isEmpty)
+      #expect(recovery.resultCount >= known && recovery.corruptionReports.isEmpty)
       known = recovery.resultCount
       #expect(recovery.seqs.filter { $0 > 0 }.count == known)
     }
@@ -184,7 +184,9 @@ import Testing
     logs.tasks[4][20] ^= 1
     let recovery = Self.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
     #expect(recovery.lostTasks == [2] && recovery.table.count == 4)
-    #expect(recovery.damage.count == 2 && recovery.damage[0].contains("tasks.log"), "\(recovery.damage)")
+    #expect(
+      recovery.corruptionReports.count == 2 && recovery.corruptionReports[0].contains("tasks.log"),
+      "\(recovery.corruptionReports)")
     #expect(recovery.seqs == [1, 0, 0, 0])
   }
 
@@ -194,7 +196,7 @@ import Testing
     logs.results[2][15] ^= 0x80
     let recovery = Self.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
     #expect(recovery.seqs == [1, 0, 3] && recovery.resultCount == 3)
-    #expect(recovery.damage.count == 1 && recovery.damage[0].contains("results.log"))
+    #expect(recovery.corruptionReports.count == 1 && recovery.corruptionReports[0].contains("results.log"))
   }
 
   @Test("a duplicate result and a result for a nonexistent task are ignored")
@@ -202,7 +204,7 @@ import Testing
     var logs = Self.logs(total: 2, results: [0, 0, 7])
     logs.results.append(Self.bytes(.accepted(total: 9, manifest: [])))
     let recovery = Self.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
-    #expect(recovery.seqs == [1, 0] && recovery.resultCount == 1 && recovery.damage.count == 1)
+    #expect(recovery.seqs == [1, 0] && recovery.resultCount == 1 && recovery.corruptionReports.count == 1)
   }
 
   @Test("randomly corrupted logs never yield a result that was not written", arguments: Seeds.of(UInt64(0)..<200))
@@ -240,7 +242,7 @@ import Testing
     for value in [1, 63, 64, 1_000, 123_456_789] as [UInt64] { durations.record(value) }
     let outcome = BatchOutcome(
       progress: progress, finishedAt: Timestamp(milliseconds: 1_700_000_000_001), resultCount: 7,
-      nodeCounts: ["n1": 4, "n \"2\"": 3], durations: durations, damage: "some")
+      nodeCounts: ["n1": 4, "n \"2\"": 3], durations: durations, corruptionReport: "some")
     let json = JSONValue.object { outcome.write(into: &$0) }
     #expect(BatchOutcome(json) == outcome)
     #expect(BatchOutcome(try JSONValue.parse("{}")) == nil)

@@ -38,7 +38,7 @@ import Testing
     #expect(ends == (Self.tasks[..<2].joined().count, Self.results.joined().count))
     #expect(scan.recovery.seqs == [2, 0, 1, 0, 0, 0, 3, 0] && scan.recovery.sent.keys.sorted() == [1, 3, 5])
     #expect(scan.recovery.table.counts.total == 8 && scan.recovery.table.counts.ended == 3)
-    #expect(scan.recovery.damage.isEmpty)
+    #expect(scan.recovery.corruptionReports.isEmpty)
   }
 
   @Test("a record that is read before its task makes the scan inexact, because a sent POST would be forgotten")

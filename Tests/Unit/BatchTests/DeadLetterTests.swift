@@ -50,15 +50,15 @@ import Testing
     func payload(_ record: JournalRecord) -> ArraySlice<UInt8> {
       var writer = RecordWriter()
       record.write(into: &writer)
-      return writer.bytes.dropFirst(RecordFrame.headBytes)
+      return writer.bytes.dropFirst(RecordFrame.headerBytes)
     }
     var recovery = PoolRecovery()
     let origin = ItemOrigin.results(of: name.segment, through: 90, workedAt: 5_000)
-    recovery.takeItem(payload(.itemsAccepted(total: 4, origin: origin.bytes[...])), at: 0)
-    recovery.takeUse(payload(.itemsSettled(settlements)))
+    recovery.applyItemRecord(payload(.itemsAccepted(total: 4, origin: origin.bytes[...])), at: 0)
+    recovery.applyUseRecord(payload(.itemsSettled(settlements)))
     for each in [index, DeadLetterIndex(recovery, of: name)] {
       #expect(each.items(.pending, from: 0, upTo: 9) == [0, 3] && each.items(.retried, from: 0, upTo: 9) == [1])
-      #expect(each.pending == 2 && each.retried == 1 && each.through == 90 && each.copiedAt == 5_000)
+      #expect(each.pending == 2 && each.retried == 1 && each.lastExaminedSeq == 90 && each.copiedAt == 5_000)
     }
   }
 
@@ -70,9 +70,9 @@ import Testing
     #expect(retention.nextDrop(at: 100) == nil)
     #expect(retention.usage?.share == 1 && retention.usage?.queue == Self.id(2))
     retention.insert(Self.name(2, 25), bytes: 201, copiedAt: 25)
-    retention.spared = [Self.id(2)]
+    retention.exemptQueues = [Self.id(2)]
     #expect(retention.nextDrop(at: 100) == nil)
-    retention.spared = []
+    retention.exemptQueues = []
     #expect(Self.drops(&retention, at: 100) == [Self.name(2, 21), Self.name(2, 22)])
   }
 
@@ -96,7 +96,7 @@ import Testing
 
   @Test("a segment whose failures are not copied yet is not released, and does not block other segments")
   func release() {
-    var chain = QueueChain(id: Self.id(1), holds: false, limits: .init(keepBytes: 1 << 20), generation: 1)
+    var chain = QueueChain(id: Self.id(1), holdsResults: false, limits: .init(keepBytes: 1 << 20), generation: 1)
     for number in 1...4 { chain.insert(Self.id(number), number: number, at: 0) }
     for number in 1...3 { chain.finish(number, .init(counts: TaskCounts(), isCancelled: false, bytes: 1)) }
     #expect(chain.release(upTo: 1, at: 0) { $0.number != 1 } == [Self.id(2)])

@@ -38,20 +38,20 @@ struct Desk {
     case .read(let shard):
       shards.append(shard)
       return "read \(shard.entries.map { "\($0.index)" }.joined(separator: " ")) for \(shard.node)"
-    case .intend(_, _, let indexes): return "intend \(indexes.map { "\($0)" }.joined(separator: " "))"
-    case .takeBack(_, let indexes): return "take back \(indexes.map { "\($0)" }.joined(separator: " "))"
-    case .leaveOut(_, let indexes): return "leave out \(indexes.map { "\($0)" }.joined(separator: " "))"
+    case .recordIntent(_, _, let indexes): return "intend \(indexes.map { "\($0)" }.joined(separator: " "))"
+    case .retractIntent(_, let indexes): return "take back \(indexes.map { "\($0)" }.joined(separator: " "))"
+    case .omitTasks(_, let indexes): return "leave out \(indexes.map { "\($0)" }.joined(separator: " "))"
     case .post(let shard, _, let time):
       beginWithin = time
       return "post \(shard.entries.map { "\($0.index)" }.joined(separator: " "))"
     case .attach(_, _, let count): return "attach after \(count)"
-    case .breakOff: return "break off"
+    case .abortRequest: return "break off"
     case .cancel(let number, _, _, let wish):
       cancellation = number
       return "\(wish.returnsUnstarted ? "fetch" : "cancel") \(wish.indexes.map { "\($0.count)" } ?? "all")"
     case .acknowledge: return "acknowledge"
     case .forget(let wireID, _): return "forget \(wireID.text.suffix(1))"
-    case .ask(let node, let inquiry):
+    case .listShards(let node, let inquiry):
       self.inquiry = inquiry
       return "ask \(node)"
     case .nodeForgotten(let name): return "\(name) is forgotten"
@@ -60,7 +60,7 @@ struct Desk {
       return nil
     case .stopped: return "stopped"
     case .batchEnded: return "done"
-    case .attemptFailed, .nodeLost, .paused, .tell: return nil
+    case .attemptFailed, .nodeLost, .paused, .log: return nil
     }
   }
 
@@ -77,11 +77,11 @@ struct Desk {
   /// Reports that the latest shard's tasks have been read from the journal.
   mutating func read(_ count: Int? = nil, lost: [Int] = []) -> [String] {
     guard let shard = shards.last else { return [] }
-    return take(.read(shard.id, ShardReading(wireID: id(), lost: lost, count: count ?? shard.entries.count)))
+    return take(.read(shard.id, ShardReadResult(wireID: id(), lost: lost, count: count ?? shard.entries.count)))
   }
 
   /// Delivers an event from the latest shard's request.
-  mutating func hear(_ news: ShardNews) -> [String] { shards.last.map { take(.heard($0.id, news)) } ?? [] }
+  mutating func hear(_ news: ShardEvent) -> [String] { shards.last.map { take(.shardEvent($0.id, news)) } ?? [] }
 
   /// Delivers successful results for these tasks of the latest shard.
   mutating func tell(_ indexes: Range<Int>) -> [String] {

@@ -5,7 +5,7 @@ import Testing
 @testable import Batch
 
 @Suite struct DispatchMachineTests {
-  private static let cut = ShardNews.over(.broken(why: "reset", isRefused: false))
+  private static let cut = ShardEvent.ended(.broken(reason: "reset", isRefused: false))
 
   @Test("non-repeatable tasks are sent once the intent to send them is durable, and other tasks at once")
   func intents() {
@@ -15,10 +15,10 @@ import Testing
     #expect(desk.read() == ["post 0 1"])
     #expect(desk.batch(of: 2, repeatable: false) == ["read 0 1 for a"])
     #expect(desk.read() == ["intend 0 1"])
-    #expect(desk.take(.intended(desk.shards[1].id)) == ["post 0 1"])
-    #expect(desk.take(.intended(desk.shards[1].id)) == [])
+    #expect(desk.take(.intentRecorded(desk.shards[1].id)) == ["post 0 1"])
+    #expect(desk.take(.intentRecorded(desk.shards[1].id)) == [])
     #expect(desk.tell(0..<2) == ["ended 0 1", "done"])
-    #expect(desk.hear(.over(.whole)) == ["acknowledge"])
+    #expect(desk.hear(.ended(.complete)) == ["acknowledge"])
   }
 
   @Test("tasks that do not fit in a request go in another one, and tasks that the journal lost fail")
@@ -39,7 +39,7 @@ import Testing
     _ = desk.batch(of: 1, repeatable: false)
     #expect(desk.read() == ["intend 0"])
     #expect(desk.take(.nodeGone("a")) == ["break off", "take back 0"])
-    #expect(desk.take(.intended(desk.shards[0].id)) == [])
+    #expect(desk.take(.intentRecorded(desk.shards[0].id)) == [])
     #expect(desk.node("b") == ["read 0 for b"])
   }
 
@@ -54,7 +54,7 @@ import Testing
     _ = desk.take(.batchAdded(id, table))
     #expect(desk.read() == ["intend 0 1"])
     #expect(desk.pass(.seconds(1)) == [])
-    #expect(desk.take(.intended(desk.shards[0].id)) == ["leave out 0", "take back 0", "post 1", "ended 0"])
+    #expect(desk.take(.intentRecorded(desk.shards[0].id)) == ["leave out 0", "take back 0", "post 1", "ended 0"])
     #expect(desk.ends[0] == .cancelled)
   }
 
@@ -64,7 +64,7 @@ import Testing
     _ = desk.node("a")
     _ = desk.batch(of: 2, repeatable: false)
     _ = desk.read()
-    _ = desk.take(.intended(desk.shards[0].id))
+    _ = desk.take(.intentRecorded(desk.shards[0].id))
     let error = AttemptError(
       code: .rejected, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, hasBegun: false)
     let end = AttemptResult(index: 1, outcome: .error(error))
@@ -80,17 +80,17 @@ import Testing
     _ = desk.node("a")
     _ = desk.batch(of: 6)
     _ = desk.read()
-    #expect(desk.hear(.taken(after: nil)) == [] && desk.tell(0..<2) == ["ended 0 1"])
+    #expect(desk.hear(.accepted(after: nil)) == [] && desk.tell(0..<2) == ["ended 0 1"])
     #expect(desk.hear(Self.cut) == [])
     #expect(desk.batch(of: 1) == [])
     #expect(desk.pass(.milliseconds(100)) == ["attach after 2"])
     // The node has discarded results that it already sent, so it skips three instead of two.
-    #expect(desk.hear(.taken(after: 3)) == ["read 0 for a"])
+    #expect(desk.hear(.accepted(after: 3)) == ["read 0 for a"])
     let other = desk.shards.removeLast()
     #expect(desk.tell(3..<4) == ["ended 3"] && desk.hear(Self.cut) == [])
     #expect(desk.pass(.milliseconds(100)) == ["attach after 4"])
     // The node claims to skip more results than the shard has tasks.
-    #expect(desk.hear(.taken(after: 7)).first == "break off")
+    #expect(desk.hear(.accepted(after: 7)).first == "break off")
     #expect(desk.machine.awaitsTasks(of: other.id))
   }
 
@@ -104,7 +104,7 @@ import Testing
       _ = desk.take(.nodeLeft(NodeReport(name: name, capacity: 100, taskTypes: ["echo"])))
       _ = desk.hear(Self.cut)
       #expect(desk.pass(.milliseconds(100)) == ["attach after 0"])
-      #expect(desk.hear(.over(.broken(why: "", isRefused: true))) == ["\(name) is forgotten"])
+      #expect(desk.hear(.ended(.broken(reason: "", isRefused: true))) == ["\(name) is forgotten"])
     }
     _ = desk.node("e")
     _ = desk.read()
@@ -118,10 +118,10 @@ import Testing
       _ = desk.node("a")
       _ = desk.batch(of: 1, repeatable: false)
       _ = desk.read()
-      _ = desk.take(.intended(desk.shards[0].id))
+      _ = desk.take(.intentRecorded(desk.shards[0].id))
       _ = desk.hear(Self.cut)
       _ = desk.pass(.seconds(3))
-      let words = desk.hear(.over(.refused(status: 404, why: "", retryAfter: nil, knowledge: knowledge)))
+      let words = desk.hear(.ended(.refused(status: 404, reason: "", retryAfter: nil, historySpan: knowledge)))
       #expect(words == (isUnsent ? ["take back 0"] : ["ended 0", "done"]), "\(knowledge)")
       #expect(desk.ends[0] == (isUnsent ? nil : .unknown))
     }
@@ -135,12 +135,12 @@ import Testing
     _ = desk.read()
     let batch = desk.shards[0].batch
     #expect(desk.take(.cancel(batch)) == ["cancel all"])
-    for _ in 0..<DispatchLimits.cancelRetries {
-      #expect(desk.take(.cancelAnswered(desk.cancellation, isTaken: false)) == [])
-      #expect(desk.pass(DispatchLimits.cancelRetry) == ["cancel all"])
+    for _ in 0..<DispatchLimits.maxCancelRetries {
+      #expect(desk.take(.cancelCompleted(desk.cancellation, isAccepted: false)) == [])
+      #expect(desk.pass(DispatchLimits.cancelRetryDelay) == ["cancel all"])
     }
     #expect(
-      desk.take(.cancelAnswered(desk.cancellation, isTaken: false)) == ["break off", "ended 0", "done"])
+      desk.take(.cancelCompleted(desk.cancellation, isAccepted: false)) == ["break off", "ended 0", "done"])
     #expect(desk.ends[0] == .cancelled)
   }
 
@@ -155,9 +155,9 @@ import Testing
     _ = desk.pass(.seconds(1))
     #expect(desk.read() == ["post 0 1 2"] && desk.beginWithin == .seconds(4))
     #expect(desk.pass(.seconds(4)).last == "cancel 1")
-    for _ in 0..<2 * DispatchLimits.cancelRetries {
-      desk.take(.cancelAnswered(desk.cancellation, isTaken: false))
-      #expect(desk.pass(DispatchLimits.cancelRetry) == ["cancel 1"])
+    for _ in 0..<2 * DispatchLimits.maxCancelRetries {
+      desk.take(.cancelCompleted(desk.cancellation, isAccepted: false))
+      #expect(desk.pass(DispatchLimits.cancelRetryDelay) == ["cancel 1"])
     }
   }
 
@@ -187,7 +187,7 @@ import Testing
     _ = desk.batch(of: 2, repeatable: false)
     #expect(desk.read() == ["intend 0 1"])
     #expect(desk.take(.deposed) == [])
-    #expect(desk.take(.intended(desk.shards[0].id)) == [] && desk.take(.cancel(desk.shards[0].batch)) == [])
+    #expect(desk.take(.intentRecorded(desk.shards[0].id)) == [] && desk.take(.cancel(desk.shards[0].batch)) == [])
     #expect(desk.batch(of: 1) == [] && desk.take(.nodeGone("a")) == [] && desk.pass(.seconds(600)) == [])
   }
 
@@ -198,10 +198,10 @@ import Testing
     desk.machine.expectedNodes = ["a", "b"]
     #expect(desk.take(.joined) == [])
     #expect(desk.node("a") == ["ask a"])
-    #expect(desk.take(.kept(by: "a", inquiry: desk.inquiry, [])) == [])
+    #expect(desk.take(.shardsListed(by: "a", inquiry: desk.inquiry, [])) == [])
     #expect(desk.node("b") == ["ask b"])
     // The shard has a later epoch than this process could know about.
-    let words = desk.take(.kept(by: "b", inquiry: desk.inquiry, [Self.kept(shard, epoch: 9, [1])]))
+    let words = desk.take(.shardsListed(by: "b", inquiry: desk.inquiry, [Self.kept(shard, epoch: 9, [1])]))
     #expect(words.first == "attach after 0")
     #expect(Set(desk.shards.flatMap(\.entries).map(\.index)) == [0, 2])
   }
@@ -216,8 +216,8 @@ import Testing
     let first = desk.inquiry
     _ = desk.take(.nodeGone("b"))
     #expect(desk.node("b") == ["ask b"])
-    #expect(desk.take(.kept(by: "b", inquiry: first, [])) == [])
-    #expect(desk.take(.kept(by: "b", inquiry: desk.inquiry, [])).contains("read 0 2 for b"))
+    #expect(desk.take(.shardsListed(by: "b", inquiry: first, [])) == [])
+    #expect(desk.take(.shardsListed(by: "b", inquiry: desk.inquiry, [])).contains("read 0 2 for b"))
     #expect(desk.ends[1] == .unknown)
   }
 
@@ -227,13 +227,14 @@ import Testing
     _ = Self.restored(&desk)
     desk.machine.expectedNodes = ["a", "b"]
     _ = desk.take(.joined)
-    _ = desk.take(.giveOut)
+    _ = desk.take(.releaseRestoredBatches)
     #expect(desk.node("a") == ["ask a", "read 0 2 for a"])
     let own = desk.id()
-    _ = desk.take(.read(desk.shards[0].id, ShardReading(wireID: own, count: 2)))
+    _ = desk.take(.read(desk.shards[0].id, ShardReadResult(wireID: own, count: 2)))
     let stray = UUIDv7("0197a000-0000-7000-8000-000000000019")!
     let words = desk.take(
-      .kept(by: "a", inquiry: desk.inquiry, [Self.kept(own, epoch: 8, [0, 2]), Self.kept(stray, epoch: 2, [0])]))
+      .shardsListed(
+        by: "a", inquiry: desk.inquiry, [Self.kept(own, epoch: 8, [0, 2]), Self.kept(stray, epoch: 2, [0])]))
     #expect(words == ["forget 9"])
   }
 
@@ -255,7 +256,7 @@ import Testing
       desk.machine.expectedNodes = ["a"]
       _ = desk.take(.joined)
       _ = desk.node("a")
-      #expect(desk.take(.kept(by: "a", inquiry: desk.inquiry, [])) == ["read 0 2 for a"])
+      #expect(desk.take(.shardsListed(by: "a", inquiry: desk.inquiry, [])) == ["read 0 2 for a"])
       _ = desk.take(.cancel(Logs.id))
       #expect(desk.ends[0] == .cancelled && desk.ends[1] == nil)
       if comes {

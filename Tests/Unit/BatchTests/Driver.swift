@@ -58,9 +58,9 @@ struct Driver {
       case .nodeEjected(let node): ejections.append(node.name)
       case .nodeImpaired(let node): impairments.append(node.name)
       case .nodeRestored: break
-      case .paused(let pause): pauses.append(pause)
+      case .keyPaused(let pause): pauses.append(pause)
       case .batchEnded(let id, let progress): ended[id] = progress
-      case .stopped(let id, let reason):
+      case .batchAutoPaused(let id, let reason):
         stopped.append(id)
         stopReasons.append(reason)
       case .wake(let at): wakeAt = at
@@ -68,7 +68,7 @@ struct Driver {
       }
     }
     open += sent
-    if recounts { #expect(scheduler.recountHolds()) }
+    if recounts { #expect(scheduler.countersAreConsistent()) }
     return sent
   }
 

@@ -47,7 +47,7 @@ import Testing
     #expect(found.groups[0].host == "a.example" && found.groups[0].examples == [0, 1])
     #expect(found.groups[0].nodes == ["n0", "n1"] && found.groups[0].lastAt == Timestamp(milliseconds: 1))
     #expect(found.groups[3].httpStatus == 404 && found.groups[3].examples == [4, 6])
-    #expect(found.count == 9 && found.others == 0)
+    #expect(found.count == 9 && found.ungroupedCount == 0)
   }
 
   @Test("failures beyond 200 groups are only counted, and long messages are truncated")
@@ -58,7 +58,7 @@ import Testing
     errors.append(try error("internal", "aa"))
     errors[0] = try error("internal", String(repeating: "é", count: 4_000))
     let found = groups(errors)
-    #expect(found.groups.count == 200 && found.others == 201 && found.count == 401)
+    #expect(found.groups.count == 200 && found.ungroupedCount == 201 && found.count == 401)
     #expect(found.groups[0].message.utf8.count < 310)
   }
 
@@ -78,7 +78,7 @@ import Testing
   func lateCause() throws {
     let found = groups(try (0..<600).map { try error($0 >= 300 && $0 % 2 == 0 ? "frequent" : "rare\($0)", "") })
     #expect(found.largest?.code == "frequent" && found.largest?.count == 150)
-    #expect(found.groups.reduce(found.others) { $0 + $1.count } == 600)
+    #expect(found.groups.reduce(found.ungroupedCount) { $0 + $1.count } == 600)
   }
 
   @Test("failed attempts are reported while they are recent or tasks back off")

@@ -97,9 +97,9 @@ import Testing
     #expect(pending(after: .poolAdded(pool, Pool(.once))) == 0)
     #expect(pending(after: .itemsAdded(pool, 5)) == 5)
     #expect(pending(after: .batchAdded(batch, pools: [pool])) == nil)
-    #expect(pending(after: .room(batch, 3)) == nil)
-    #expect(pending(after: .made(batch, first: 0, Array(takes[..<2]))) == 3)
-    #expect(pending(after: .unmade(batch, [takes[2]])) == 3)
+    #expect(pending(after: .credit(batch, 3)) == nil)
+    #expect(pending(after: .tasksCommitted(batch, first: 0, Array(takes[..<2]))) == 3)
+    #expect(pending(after: .tasksRolledBack(batch, [takes[2]])) == 3)
     #expect(pending(after: .ended(batch, [(0, .used), (1, .failed)])) == 4)
   }
 }

@@ -59,7 +59,7 @@ private struct Bench {
   }
 
   mutating func see(_ node: String, process: UInt64 = 1) -> [String] {
-    take(.nodeSeen(node, keepsClaims: true, process: process))
+    take(.nodeSeen(node, supportsClaims: true, process: process))
   }
 
   mutating func respond(_ node: String, epoch: Int = 1_000, token: UInt64?, bytes: Int = 100, isActive: Bool = false)
@@ -124,7 +124,7 @@ private struct Bench {
     var bench = halfClaimed(second)
     #expect(bench.take(.wake, after: .seconds(15)) == [] && bench.holdsTasks)
     #expect(bench.see("b") + bench.respond("b", token: 1, bytes: 150) == ["inspect b", "doubt stale"])
-    #expect(bench.take(.doubted) == ["claim b at 1001"] && bench.holdsTasks)
+    #expect(bench.take(.doubtRecorded) == ["claim b at 1001"] && bench.holdsTasks)
     #expect(bench.grant("b") == ["admit b"] && !bench.holdsTasks && bench.unclaimed == [])
   }
 
@@ -144,7 +144,7 @@ private struct Bench {
     var own = second
     own.isRestored = true
     var first = Bench(own, inherited: all)
-    _ = first.take(.wake) + first.take(.stored(isDurable: true)) + first.take(.doubted)
+    _ = first.take(.wake) + first.take(.stored(isDurable: true)) + first.take(.doubtRecorded)
     var next = Bench(term(3, after: JournalTerm(text: try #require(first.stored).text)))
     #expect(next.take(.wake) == [] && next.fence.dataDoubt == all)
     next.take(.takeOver(reusesItems: false))
@@ -210,7 +210,7 @@ private struct Bench {
     own.isRestored = true
     var bench = Bench(own, nodes: [])
     #expect(bench.take(.wake) == ["doubt restored"])
-    bench.take(.doubted, after: .seconds(600))
+    bench.take(.doubtRecorded, after: .seconds(600))
     #expect(!bench.fence.sendsWebhooks)
   }
 
@@ -226,7 +226,7 @@ private struct Bench {
     #expect(bench.take(.wake, after: .seconds(600)) == [] && bench.fence.standing == .stale(node: "a"))
     #expect(!bench.fence.sendsWebhooks && bench.take(.takeOver(reusesItems: false)).count == 1)
     #expect(bench.respond("a", epoch: 5_000, token: evidence.token, bytes: evidence.bytes) == ["store 5001"])
-    #expect(bench.take(.stored(isDurable: true)) == [] && bench.take(.doubted) == ["claim a at 5001"])
+    #expect(bench.take(.stored(isDurable: true)) == [] && bench.take(.doubtRecorded) == ["claim a at 5001"])
     // The operator has decided, so a node that was absent does not mark the data as stale again.
     var next = Bench(term(3, after: bench.stored))
     #expect(next.see("a") + next.respond("a", epoch: 5_000, token: 9) == ["probe a", "claim a at 5002"])
@@ -247,7 +247,8 @@ private struct Bench {
     _ = bench.see("a") + bench.take(.takeOver(reusesItems: false))
     #expect(bench.respond("a", token: 1, isActive: true) == ["doubt twin"])
     #expect(
-      bench.take(.doubted) + bench.take(.takeOver(reusesItems: false)) == [] && bench.fence.standing == .twin(node: "a")
+      bench.take(.doubtRecorded) + bench.take(.takeOver(reusesItems: false)) == []
+        && bench.fence.standing == .twin(node: "a")
     )
     #expect(bench.take(.wake, after: .seconds(1)) + bench.respond("a", token: 1) == ["probe a"])
     #expect(bench.fence.standing == .stale(node: "a"))
@@ -263,7 +264,8 @@ private struct Bench {
     var bench = Bench(second)
     _ = bench.see("a") + bench.respond("a", token: 1)
     #expect(bench.grant("a", false) + bench.take(.wake, after: .seconds(1)) == ["inspect a"])
-    #expect(bench.respond("a", token: 1, bytes: 150) == ["doubt stale"] && bench.take(.doubted) == ["claim a at 1001"])
+    #expect(
+      bench.respond("a", token: 1, bytes: 150) == ["doubt stale"] && bench.take(.doubtRecorded) == ["claim a at 1001"])
   }
 
   @Test("a successor deposes the coordinator permanently", arguments: [UInt64?.some(3), nil])
@@ -292,7 +294,7 @@ private struct Bench {
     #expect(bench.see("a") + bench.respond("a", epoch: 7_000, token: nil) == ["probe a", "store 7001"])
     #expect(bench.take(.stored(isDurable: false)) == [] && bench.take(.wake, after: .seconds(1)) == ["store 7001"])
     #expect(bench.take(.stored(isDurable: true)) == ["claim a at 7001"])
-    #expect(bench.take(.nodeSeen("released", keepsClaims: false)) == ["admit released"])
+    #expect(bench.take(.nodeSeen("released", supportsClaims: false)) == ["admit released"])
     #expect(bench.take(.refused(by: "released", ClaimHolder(epoch: 8_000, token: nil))) == ["store 8001"])
     #expect(bench.fence.sender.epoch == 7_001 && bench.fence.standing == .active)
   }
@@ -302,7 +304,7 @@ private struct Bench {
     var own = second
     own.isRestored = true
     var bench = Bench(own, nodes: [])
-    #expect(bench.take(.wake) == ["doubt restored"] && bench.take(.doubted) == ["store 1001"])
+    #expect(bench.take(.wake) == ["doubt restored"] && bench.take(.doubtRecorded) == ["store 1001"])
     #expect(bench.stored?.isRestored == false)
   }
 

@@ -5,9 +5,10 @@ import Testing
 @testable import Batch
 
 @Suite("The grace period for unreachable nodes") struct GraceTests {
-  private static let silence = ShardNews.over(.broken(why: "silence", isRefused: false))
-  private static let refusal = ShardNews.over(.unsent(why: "refused", isRefused: true))
-  private static let unknownShard = ShardNews.over(.refused(status: 404, why: "", retryAfter: nil, knowledge: nil))
+  private static let silence = ShardEvent.ended(.broken(reason: "silence", isRefused: false))
+  private static let refusal = ShardEvent.ended(.unsent(reason: "refused", isRefused: true))
+  private static let unknownShard = ShardEvent.ended(
+    .refused(status: 404, reason: "", retryAfter: nil, historySpan: nil))
 
   /// Returns a driver whose node `a` runs one shard, with one task for each element of `repeatable`.
   private func running(repeatable: [Bool], grace: Duration = .seconds(60)) -> Desk {
@@ -30,7 +31,7 @@ import Testing
     #expect(desk.tell(0..<1) == ["ended 0"] && desk.pass(.seconds(59)) == [])
     #expect(desk.respond("a") == ["break off", "attach after 0"])
     let results = (0..<2).map { AttemptResult(index: $0, outcome: .ok([])) }
-    #expect(desk.take(.heard(first.id, .results(results))) == ["ended 1", "done"] && desk.ends[1] == .ok)
+    #expect(desk.take(.shardEvent(first.id, .results(results))) == ["ended 1", "done"] && desk.ends[1] == .ok)
   }
 
   @Test("a reconnect that hangs at the end of the grace period is replaced by a final one", arguments: [2, 60, 600])
@@ -44,7 +45,7 @@ import Testing
         _ = desk.hear(.alive)
         #expect(desk.pass(.seconds(3_600)) == [] && desk.tell(0..<1) == ["ended 0", "done"])
       } else {
-        #expect(desk.pass(DispatchLimits.lastTry) == ["break off", "a is forgotten", "ended 0", "done"])
+        #expect(desk.pass(DispatchLimits.lastTryTimeout) == ["break off", "a is forgotten", "ended 0", "done"])
       }
       #expect(desk.ends[0] == (returns ? .ok : .unknown))
     }
@@ -54,7 +55,7 @@ import Testing
   func gone() {
     let proofs: [(inout Desk) -> Void] = [
       { desk in
-        for _ in 0..<DispatchLimits.attachRefusals { _ = desk.hear(Self.refusal) + desk.pass(.seconds(1)) }
+        for _ in 0..<DispatchLimits.maxAttachRefusals { _ = desk.hear(Self.refusal) + desk.pass(.seconds(1)) }
       },
       { _ = $0.respond("a", process: 2) + $0.hear(Self.unknownShard) },
       { $0.take(.nodeGone("a")) },
@@ -74,8 +75,8 @@ import Testing
     #expect(desk.batch(of: 1) == ["read 0 for a"] && !desk.machine.hasTasksInTransit)
     _ = desk.batch(of: 1, repeatable: false) + desk.read()
     #expect(desk.take(.full(true)) == [] && desk.machine.hasTasksInTransit)
-    #expect(desk.take(.intended(desk.shards[2].id)) == ["post 0"] && desk.machine.hasTasksInTransit)
-    #expect(desk.hear(.taken(after: nil)) == [] && !desk.machine.hasTasksInTransit)
+    #expect(desk.take(.intentRecorded(desk.shards[2].id)) == ["post 0"] && desk.machine.hasTasksInTransit)
+    #expect(desk.hear(.accepted(after: nil)) == [] && !desk.machine.hasTasksInTransit)
   }
 
   @Test("an unreachable node gets no tasks, and batches do not count on its task types")
@@ -101,8 +102,8 @@ import Testing
     desk.take(.nodeUnreachable("a"))
     desk.take(.cancel(desk.shards[0].batch))
     for _ in 0..<110 {
-      desk.take(.cancelAnswered(desk.cancellation, isTaken: false))
-      #expect(desk.pass(DispatchLimits.cancelRetry) == ["cancel all"])
+      desk.take(.cancelCompleted(desk.cancellation, isAccepted: false))
+      #expect(desk.pass(DispatchLimits.cancelRetryDelay) == ["cancel all"])
     }
     _ = desk.hear(.results([AttemptResult(index: 0, outcome: .cancelled(mayHaveActed: true))]))
     #expect(desk.ends[0] == .cancelled)
@@ -116,7 +117,7 @@ import Testing
       #expect(desk.respond("a").last == "read 0 1 2 for a")
       desk.deliver()
     }
-    #expect(desk.ends.isEmpty && desk.machine.scheduler.recountHolds())
+    #expect(desk.ends.isEmpty && desk.machine.scheduler.countersAreConsistent())
   }
 
   @Test("a coordinator that loses its nodes one by one rejects no task, however long it is partitioned")
@@ -146,7 +147,7 @@ import Testing
     }
     _ = desk.pass(.seconds(60))
     #expect(desk.ends[0] == nil)
-    _ = desk.pass(DispatchLimits.lastTry)
+    _ = desk.pass(DispatchLimits.lastTryTimeout)
     #expect(desk.ends[0] == .error && desk.shards.count == 3)
   }
 
@@ -209,6 +210,6 @@ extension Desk {
   /// Delivers the latest shard to its node, unless the shard was already delivered.
   fileprivate mutating func deliver() {
     guard let shard = shards.last, machine.awaitsTasks(of: shard.id) else { return }
-    _ = read() + take(.intended(shard.id)) + hear(.taken(after: nil))
+    _ = read() + take(.intentRecorded(shard.id)) + hear(.accepted(after: nil))
   }
 }

@@ -38,7 +38,8 @@ import Testing
     .sent(shard: UUIDv7("0197a000-0000-7000-8000-000000000001")!, node: "n3", indexes: [1], history: .max),
     .returned(indexes: [9]), .cancelled, .suspended(false), .suspended(true, reason: "denied"),
     .lost(.init(node: "n3", life: .max, at: -1, trialSize: 64, indexes: [0, .max])),
-    .lost(.init(node: "n3", life: 1, at: 2, trialSize: 0, indexes: [7], survived: 20)), .ended(Array("{}".utf8)[...]),
+    .lost(.init(node: "n3", life: 1, at: 2, trialSize: 0, indexes: [7], survivedSeconds: 20)),
+    .ended(Array("{}".utf8)[...]),
     .called(Array("{}".utf8)[...]),
   ]
 
@@ -49,7 +50,7 @@ import Testing
       record.write(into: &writer)
       var found: [String] = []
       var scanner = RecordScanner()
-      _ = scanner.take(writer.bytes) {
+      _ = scanner.feed(writer.bytes) {
         found.append(Self.text($1)); return true
       }
       #expect(found == [Self.text(of: record)])
@@ -65,7 +66,7 @@ import Testing
     var writer = RecordWriter()
     let traits = TaskTraits(NodeConstraint(type: "http"), limit: TaskLimit(ratePerSecond: stored))
     JournalRecord.lane(number: 1, traits).write(into: &writer)
-    guard case .lane(_, let found)? = JournalRecord(writer.bytes[RecordFrame.headBytes...]) else {
+    guard case .lane(_, let found)? = JournalRecord(writer.bytes[RecordFrame.headerBytes...]) else {
       Issue.record("the record is not read")
       return
     }
@@ -79,7 +80,7 @@ import Testing
       var scanner = RecordScanner()
       var found: [Int] = []
       for start in stride(from: 0, to: bytes.count, by: size) {
-        _ = scanner.take(Array(bytes[start..<min(start + size, bytes.count)])) { offset, _ in
+        _ = scanner.feed(Array(bytes[start..<min(start + size, bytes.count)])) { offset, _ in
           found.append(offset)
           return true
         }
@@ -88,7 +89,7 @@ import Testing
         scanner.finish { offset, _ in
           found.append(offset); return true
         } == bytes.count)
-      #expect(found == offsets && scanner.damage.isEmpty)
+      #expect(found == offsets && scanner.corruptRanges.isEmpty)
     }
   }
 
@@ -99,7 +100,7 @@ import Testing
       let (found, end, scanner) = Self.scan(Array(bytes[..<count]))
       let whole = offsets.last { $0 <= count } ?? 0
       let expected = offsets.filter { $0 < whole }
-      #expect(found == expected && end == whole && scanner.damage.isEmpty, "\(count) bytes")
+      #expect(found == expected && end == whole && scanner.corruptRanges.isEmpty, "\(count) bytes")
     }
   }
 
@@ -114,8 +115,8 @@ import Testing
       let hit = offsets.lastIndex { $0 <= place }!
       #expect(found == offsets.enumerated().filter { $0.offset != hit }.map(\.element), "byte \(place)")
       let length = ends[ends.startIndex + hit] - offsets[hit]
-      #expect(scanner.damage == [.init(offset: offsets[hit], bytes: length)] && end == bytes.count)
-      #expect(scanner.damageEnd == offsets[hit] + length)
+      #expect(scanner.corruptRanges == [.init(offset: offsets[hit], bytes: length)] && end == bytes.count)
+      #expect(scanner.corruptionEnd == offsets[hit] + length)
     }
   }
 
@@ -124,7 +125,7 @@ import Testing
     for record in Self.samples {
       var writer = RecordWriter()
       record.write(into: &writer)
-      let payload = writer.bytes[RecordFrame.headBytes...]
+      let payload = writer.bytes[RecordFrame.headerBytes...]
       for count in 0..<payload.count {
         // Some truncated payloads are valid records with shorter content. Decoding must never trap.
         _ = JournalRecord(payload.prefix(count))
@@ -148,7 +149,7 @@ import Testing
   private static func scan(_ bytes: [UInt8]) -> (found: [Int], end: Int, RecordScanner) {
     var scanner = RecordScanner()
     var found: [Int] = []
-    _ = scanner.take(bytes) { offset, _ in
+    _ = scanner.feed(bytes) { offset, _ in
       found.append(offset); return true
     }
     let end = scanner.finish { offset, _ in
@@ -161,7 +162,7 @@ import Testing
     // Compares encoded bytes, because equal slices may have different start indexes.
     var writer = RecordWriter()
     record.write(into: &writer)
-    return "\(Array(writer.bytes[RecordFrame.headBytes...]))"
+    return "\(Array(writer.bytes[RecordFrame.headerBytes...]))"
   }
 
   private static func text(_ payload: ArraySlice<UInt8>) -> String {

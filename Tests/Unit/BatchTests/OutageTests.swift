@@ -10,7 +10,7 @@ import Testing
   func pauses() {
     var (outage, now) = (Outage(), begin)
     var pauses: [Duration] = []
-    while let pause = outage.next(at: now, isRefused: false, isLast: false) {
+    while let pause = outage.nextRetryDelay(at: now, isRefused: false, isLast: false) {
       pauses.append(pause)
       now = now + pause
     }
@@ -23,16 +23,16 @@ import Testing
   func ends() {
     var outage = Outage()
     for _ in 0..<10 {
-      #expect(outage.next(at: begin, isRefused: true, isLast: false) == .milliseconds(100))
-      #expect(outage.next(at: begin, isRefused: false, isLast: false) == .milliseconds(200))
-      outage.isOver()
+      #expect(outage.nextRetryDelay(at: begin, isRefused: true, isLast: false) == .milliseconds(100))
+      #expect(outage.nextRetryDelay(at: begin, isRefused: false, isLast: false) == .milliseconds(200))
+      outage.reset()
     }
     for refused in [true, true, false, true, true] {
-      #expect(outage.next(at: begin, isRefused: refused, isLast: false) != nil)
+      #expect(outage.nextRetryDelay(at: begin, isRefused: refused, isLast: false) != nil)
     }
-    #expect(outage.next(at: begin, isRefused: true, isLast: false) == nil)
-    outage.isOver()
-    #expect(outage.next(at: begin, isRefused: false, isLast: true) != nil)
-    #expect(outage.next(at: begin, isRefused: false, isLast: true) == nil)
+    #expect(outage.nextRetryDelay(at: begin, isRefused: true, isLast: false) == nil)
+    outage.reset()
+    #expect(outage.nextRetryDelay(at: begin, isRefused: false, isLast: true) != nil)
+    #expect(outage.nextRetryDelay(at: begin, isRefused: false, isLast: true) == nil)
   }
 }

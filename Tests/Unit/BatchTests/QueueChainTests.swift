@@ -22,7 +22,8 @@ import Testing
   @Test("a cursor that is ahead of a restored chain, or from another queue, can neither read nor acknowledge")
   func foreign() throws {
     func chain(queue: Int = 1, _ segments: [(id: Int, results: Int, isFinished: Bool)]) -> QueueChain {
-      var chain = QueueChain(id: QueueWorld.id(queue), holds: true, limits: .init(keepBytes: 1 << 20), generation: 1)
+      var chain = QueueChain(
+        id: QueueWorld.id(queue), holdsResults: true, limits: .init(keepBytes: 1 << 20), generation: 1)
       for (number, segment) in zip(1..., segments) {
         chain.insert(QueueWorld.id(segment.id), number: number, at: 0)
         chain.publish(number, results: segment.results)
@@ -88,8 +89,10 @@ private struct QueueWorld {
   }
 
   init(seed: UInt64, holds: Bool) {
-    (limits.segmentTasks, limits.unfinishedSegments, limits.predecessorKept) = (5, 4, 30)
-    (random, chain) = (SplitMix64(seed: seed), QueueChain(id: Self.id(1), holds: holds, limits: limits, generation: 0))
+    (limits.maxSegmentTasks, limits.maxUnfinishedSegments, limits.predecessorRetention) = (5, 4, 30)
+    (random, chain) = (
+      SplitMix64(seed: seed), QueueChain(id: Self.id(1), holdsResults: holds, limits: limits, generation: 0)
+    )
     cursor = chain.oldestCursor
     rotate(.ordinary)
   }
@@ -104,7 +107,7 @@ private struct QueueWorld {
       case 0..<8: add()
       case 8..<28: complete()
       // Without hold, the consumer lags, so that retention deletes results before they are read.
-      case 28..<39: if chain.holds || now % 200 < 120 { try consume(upTo: 1 + roll(8)) }
+      case 28..<39: if chain.holdsResults || now % 200 < 120 { try consume(upTo: 1 + roll(8)) }
       default: restart()
       }
       release()
@@ -144,12 +147,14 @@ private struct QueueWorld {
     }
     let unfinished = segments.filter { !$0.isFinished }
     #expect(unfinished.count <= 4)
-    guard let index = head(kind), !chain.exceedsShare(unfinishedBytes: unfinished.reduce(0) { $0 + $1.tasks }) else {
+    guard let index = head(kind),
+      !chain.exceedsUnacknowledgedLimit(unfinishedBytes: unfinished.reduce(0) { $0 + $1.tasks })
+    else {
       return
     }
     segments[index].tasks += 1 + roll(4)
     let unread = kept.reduce(0) { $0 + segments[$1 - 1].tasks } - read.count { !segments[$0.x - 1].isDeleted }
-    #expect(!chain.holds || unread <= 400 / 4 + 4)
+    #expect(!chain.holdsResults || unread <= 400 / 4 + 4)
   }
 
   private mutating func complete() {
@@ -173,7 +178,9 @@ private struct QueueWorld {
   }
 
   private mutating func restart() {
-    (chain, released) = (QueueChain(id: Self.id(1), holds: chain.holds, limits: limits, generation: UInt32(now)), [])
+    (chain, released) = (
+      QueueChain(id: Self.id(1), holdsResults: chain.holdsResults, limits: limits, generation: UInt32(now)), []
+    )
     for number in kept.shuffled(using: &random) {
       chain.insert(Self.id(number), number: number, kind: segments[number - 1].kind, at: now)
       report(number)
@@ -206,7 +213,7 @@ private struct QueueWorld {
 
   private mutating func release() {
     released += chain.release(upTo: .max, at: now).map { Int($0.low & 0xffff) }
-    let due = chain.holds || roll(10) == 0 ? exchange(&released, with: []) : []
+    let due = chain.holdsResults || roll(10) == 0 ? exchange(&released, with: []) : []
     for number in due {
       let successor = segments[number...].first { $0.kind == segments[number - 1].kind }
       #expect(segments[number - 1].isFinished && successor.map { $0.isClosed || now - $0.createdAt >= 30 } == true)

@@ -7,7 +7,7 @@ import Testing
   /// A pool's log, with a record of another kind after every third item.
   private struct Log {
     var bytes: [UInt8] = []
-    var places = SparsePlaces()
+    var places = SparseIndex()
     var items: [[UInt8]] = []
     /// The byte range of each item's record.
     var ranges: [Range<Int>] = []
@@ -18,7 +18,7 @@ import Testing
         let start = writer.bytes.count
         items.append(Array("\(number):".utf8) + [UInt8](repeating: UInt8(ascii: "I"), count: size))
         JournalRecord.item(number: UInt32(number), bytes: items[number][...]).write(into: &writer)
-        places.note(number, at: start)
+        places.add(number, at: start)
         ranges.append(start..<writer.bytes.count)
         if number % 3 == 0 { JournalRecord.itemsAccepted(total: number + 1, origin: []).write(into: &writer) }
       }
@@ -27,7 +27,7 @@ import Testing
 
     /// - Returns: the finished search, and the byte ranges that were read in each step.
     func search(
-      _ wanted: [Int], byteLimit: Int = .max, from known: SparsePlaces.Place? = nil
+      _ wanted: [Int], byteLimit: Int = .max, from known: SparseIndex.Entry? = nil
     ) -> (search: RecordSearch, steps: [[Range<Int>]]) {
       let spans = places.spans(of: wanted, from: known, to: bytes.count)
       var search = RecordSearch(.item, wanted, in: spans, byteLimit: byteLimit)
@@ -60,7 +60,7 @@ import Testing
     let (search, steps) = log.search(wanted)
     #expect(log.numbers(in: search) == wanted)
     #expect(steps.count == 1 && steps[0].count == wanted.count)
-    #expect(search.byteCount < wanted.count * (RecordLimits.placeBytes + 200))
+    #expect(search.byteCount < wanted.count * (RecordLimits.indexSpacing + 200))
   }
 
   @Test("consecutive records take few reads, and the next search begins where the previous one ended")
@@ -76,10 +76,10 @@ import Testing
 
   @Test("a record that is longer than a step is read in pieces, and only if it is wanted")
   func longRecord() {
-    let log = Log(sizes: [10, 3 * RecordLimits.stepBytes, 10])
+    let log = Log(sizes: [10, 3 * RecordLimits.maxStepBytes, 10])
     let (all, steps) = log.search([0, 1, 2])
     #expect(log.numbers(in: all) == [0, 1, 2])
-    #expect(steps.allSatisfy { $0.reduce(0) { $0 + $1.count } <= RecordLimits.stepBytes })
+    #expect(steps.allSatisfy { $0.reduce(0) { $0 + $1.count } <= RecordLimits.maxStepBytes })
     let (short, few) = log.search([0, 2])
     #expect(log.numbers(in: short) == [0, 2])
     #expect(few.joined().count == 2)
@@ -89,9 +89,9 @@ import Testing
   func byteLimit() {
     let log = Log(sizes: Array(repeating: 1_000, count: 100))
     let (search, steps) = log.search([1, 2, 50, 99], byteLimit: 1_500)
-    #expect(log.numbers(in: search) == [1, 2] && search.isCutShort)
+    #expect(log.numbers(in: search) == [1, 2] && search.isTruncated)
     #expect(steps.joined().count == 1)
-    #expect(!log.search([1, 2], byteLimit: 1_500).search.isCutShort)
+    #expect(!log.search([1, 2], byteLimit: 1_500).search.isTruncated)
     #expect(RecordSearch(.item, [0], in: [0..<100 << 20], byteLimit: 1_500).byteCount < 2 << 20)
   }
 

@@ -25,7 +25,7 @@ import Testing
 
   @Test("only scattered tasks count toward the limit, and each link fits into a line")
   func limit() throws {
-    let consecutive = Array(0...RetryLink.mostRunsPerBatch)
+    let consecutive = Array(0...RetryLink.maxRunsPerBatch)
     let scattered = consecutive.map { 2_000_000_000 - $0 }
     #expect(try links(consecutive)?.map(\.runCount) == [1])
     #expect(try links(scattered) == nil)

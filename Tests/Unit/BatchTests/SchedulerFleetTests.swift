@@ -68,7 +68,7 @@ import Testing
   func bounded() {
     var driver = Self.fleet(of: 300)
     let id = driver.batch(of: 3_000)
-    #expect(driver.open.count == SchedulerLimits.shardsPerInput)
+    #expect(driver.open.count == SchedulerLimits.maxShardsPerInput)
     driver.pass(.microseconds(1))
     #expect(driver.open.count == 300 && driver.open.allSatisfy { $0.entries.count == 10 })
     driver.drain()

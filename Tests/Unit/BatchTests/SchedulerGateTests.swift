@@ -223,19 +223,19 @@ import Testing
     before.gatedNode("a")
     _ = before.fetch(3, from: "shop", limit: hourly)
     let pace = try #require(before.pauses.first)
-    var kept = KeptPauses()
+    var kept = StoredPauses()
     kept.add(
       try #require(pace.key), until: Timestamp(milliseconds: pace.until.nanoseconds / 1_000_000),
       interval: pace.interval)
     var writer = JSONWriter()
     writer.object { kept.write(into: &$0) }
-    let restored = KeptPauses(try JSONValue.parse(writer.bytes))
-    #expect(restored == kept && restored.left(at: Timestamp(milliseconds: 0)).isEmpty)
+    let restored = StoredPauses(try JSONValue.parse(writer.bytes))
+    #expect(restored == kept && restored.remainingPauses(at: Timestamp(milliseconds: 0)).isEmpty)
 
     var driver = Driver()
     driver.gatedNode("a")
-    for (key, left, interval) in restored.pacesLeft(at: Timestamp(milliseconds: 600_000)) {
-      driver.take(.keyPaced(key, left: left, interval: interval))
+    for (key, left, interval) in restored.remainingPaces(at: Timestamp(milliseconds: 600_000)) {
+      driver.take(.keyPaced(key, remaining: left, interval: interval))
     }
     let id = driver.fetch(2, from: "shop", limit: hourly)
     driver.pass(.seconds(2_990))

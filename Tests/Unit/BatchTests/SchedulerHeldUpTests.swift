@@ -93,13 +93,13 @@ import Testing
     driver.node("a")
     driver.node("b")
     _ = driver.batch(of: 40)
-    #expect(driver.scheduler.nodesInDoubt.isEmpty)
+    #expect(driver.scheduler.unresponsiveNodes.isEmpty)
     driver.node("a", .slow)
     driver.node("b", .suspect)
-    let nodes = driver.scheduler.nodesInDoubt
+    let nodes = driver.scheduler.unresponsiveNodes
     #expect(nodes.map(\.name) == ["a", "b"] && nodes.map(\.availability) == [.slow, .suspect])
     #expect(nodes.map(\.tasks).reduce(0, +) == 40)
     driver.drain()
-    #expect(driver.scheduler.nodesInDoubt.isEmpty)
+    #expect(driver.scheduler.unresponsiveNodes.isEmpty)
   }
 }

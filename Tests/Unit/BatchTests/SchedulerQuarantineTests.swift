@@ -38,7 +38,7 @@ import Testing
           break
         }
       }
-      #expect(driver.scheduler.recountHolds())
+      #expect(driver.scheduler.countersAreConsistent())
     }
   }
 

@@ -72,10 +72,10 @@ import Testing
     var driver = Driver()
     driver.node("a", capacity: 2)
     let id = driver.batch(of: 4)
-    driver.take(.full(true))
+    driver.take(.resultStorageFull(true))
     driver.drain()
     #expect(driver.open.isEmpty && driver.scheduler.progress(of: id)?.waitingFor == .capacity)
-    driver.take(.full(false))
+    driver.take(.resultStorageFull(false))
     driver.drain()
     #expect(driver.ended[id]?.counts.ok == 4)
   }

@@ -34,7 +34,7 @@ import Testing
 
   @Test("a chunked array indexes correctly across chunk boundaries, and has value semantics")
   func pieces() {
-    var pieces = Pieces<Int>()
+    var pieces = ChunkedArray<Int>()
     for number in 0..<200_000 { pieces.append(number) }
     let copy = pieces
     for number in pieces.indices where number % 3 == 0 { pieces[number] += 1 }

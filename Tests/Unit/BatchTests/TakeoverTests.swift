@@ -23,7 +23,7 @@ import Testing
   @Test("a non-repeatable task is adopted in the shard that the journal names, not in an earlier shard")
   func laterShard() {
     let (table, ends) = Self.recovery(sent: [1]).takeOver(
-      Logs.id, kept: [Self.kept(0, on: "a", [1, 2]), Self.kept(1, on: "b", [1])], hasAnswered: { _ in true })
+      Logs.id, heldShards: [Self.kept(0, on: "a", [1, 2]), Self.kept(1, on: "b", [1])], hasReported: { _ in true })
     #expect(table.adopted == [Self.kept(1, on: "b", [1]), Self.kept(0, on: "a", [2])])
     #expect(ends.isEmpty)
   }
@@ -31,10 +31,10 @@ import Testing
   @Test("a task found only in an earlier shard waits for the node of its latest shard, or ends as unknown")
   func earlierShard() {
     let kept = [Self.kept(0, on: "a", [1, 2])]
-    let waiting = Self.recovery(sent: [1, 3]).takeOver(Logs.id, kept: kept, hasAnswered: { $0 == "a" })
+    let waiting = Self.recovery(sent: [1, 3]).takeOver(Logs.id, heldShards: kept, hasReported: { $0 == "a" })
     #expect(waiting.table.adopted == [Self.kept(0, on: "a", [2]), Self.kept(1, on: "b", [1, 3])])
     #expect(waiting.ends.isEmpty)
-    let forgotten = Self.recovery(sent: [1, 3]).takeOver(Logs.id, kept: kept, hasAnswered: { _ in true })
+    let forgotten = Self.recovery(sent: [1, 3]).takeOver(Logs.id, heldShards: kept, hasReported: { _ in true })
     #expect(forgotten.table.adopted == [Self.kept(0, on: "a", [2])])
     #expect(forgotten.ends.map(\.index) == [1, 3] && forgotten.ends.allSatisfy { $0.status == .unknown })
   }
@@ -46,7 +46,7 @@ import Testing
       let detail = Array("\(note)\"\(Self.shards[1].text)\"}".utf8)[...]
       let logs = Logs.logs(total: 6, results: [], also: [.attempt(index: 4, attempts: counted, detail: detail)])
       return Logs.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
-        .takeOver(Logs.id, kept: (0...2).map { Self.kept($0, on: "a", [4]) }, hasAnswered: { _ in true }).table
+        .takeOver(Logs.id, heldShards: (0...2).map { Self.kept($0, on: "a", [4]) }, hasReported: { _ in true }).table
     }
     #expect(table(counted: 1).adopted.map(\.wireID) == [Self.shards[2]])
     #expect(table(counted: 0).adopted.map(\.wireID) == [Self.shards[2], Self.shards[0]])
@@ -56,7 +56,7 @@ import Testing
   @Test("shards that contain the same task are adopted newest first")
   func order() {
     let kept = [0, 2, 1].map { Self.kept($0, on: "a", [4]) }
-    let (table, _) = Self.recovery(sent: []).takeOver(Logs.id, kept: kept, hasAnswered: { _ in true })
+    let (table, _) = Self.recovery(sent: []).takeOver(Logs.id, heldShards: kept, hasReported: { _ in true })
     #expect(table.adopted.map(\.wireID) == Self.shards.reversed())
   }
 }

@@ -116,10 +116,10 @@ import Testing
     for member in [#""delay_s":0"#, #""deadline_s":null"#, #""where":{"zone":"a"}"#] {
       let text = #"{"task":"echo",\#(member)}"#
       let spec = try spec(text)
-      #expect(spec.concernsCoordinator && String(decoding: spec.bytes, as: UTF8.self) == text)
+      #expect(spec.hasCoordinatorFields && String(decoding: spec.bytes, as: UTF8.self) == text)
       #expect(String(decoding: TaskSpec.forNodes(spec.bytes), as: UTF8.self) == #"{"task":"echo"}"#)
     }
-    #expect(try !spec(#"{"task":"echo","key":"delay_s"}"#).concernsCoordinator)
+    #expect(try !spec(#"{"task":"echo","key":"delay_s"}"#).hasCoordinatorFields)
   }
 
   @Test(arguments: [(#"[2,"page",7,1]"#, true), (#"["page",7,1]"#, false), ("{}", false)])

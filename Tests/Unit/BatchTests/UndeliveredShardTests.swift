@@ -23,7 +23,7 @@ import Testing
 
   private static func doubt(_ decision: BatchDoubt.Decision) -> BatchChange {
     var change = BatchChange()
-    change.doubt = BatchDoubt(.stale, tasks: 2, growsByItself: false)
+    change.doubt = BatchDoubt(.stale, tasks: 2, growsAutomatically: false)
     change.doubt?.decision = decision
     return change
   }
@@ -34,21 +34,22 @@ import Testing
     history: UInt64 = history
   ) -> Desk {
     var (desk, logs) = (Desk(), Logs.logs(total: 2, results: [0], also: records))
-    if let corrupt { logs.results[2 + corrupt][RecordFrame.headBytes + 1] ^= 1 }
+    if let corrupt { logs.results[2 + corrupt][RecordFrame.headerBytes + 1] ^= 1 }
     let recovery = Logs.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
     desk.take(.restored(RestoredBatch(id: Logs.id, recovery: recovery, acceptedAt: desk.now, losses: [])))
     desk.machine.expectedNodes = ["b"]
     desk.take(.joined)
     desk.take(report(history: history))
-    desk.take(.kept(by: "b", inquiry: desk.inquiry, kept))
+    desk.take(.shardsListed(by: "b", inquiry: desk.inquiry, kept))
     return desk
   }
 
   /// The node responds 404 to each request for a shard.
   private static func deny(_ desk: inout Desk, proof: UInt64?) -> [String] {
-    let answer = ShardAnswer.refused(
-      status: 404, why: "", retryAfter: nil, knowledge: .seconds(3_600), neverTakenBy: proof)
-    return Array(desk.machine.ways.keys).flatMap { desk.take(.heard($0, .over(answer))) } + desk.pass(.seconds(5))
+    let answer = ShardRequestOutcome.refused(
+      status: 404, reason: "", retryAfter: nil, historySpan: .seconds(3_600), neverAcceptedBy: proof)
+    return Array(desk.machine.transfers.keys).flatMap { desk.take(.shardEvent($0, .ended(answer))) }
+      + desk.pass(.seconds(5))
   }
 
   @Test("with the proof, the task is sent once more as its first attempt, after a new intent")
@@ -57,7 +58,7 @@ import Testing
     #expect(desk.shards.isEmpty && desk.ends.isEmpty)
     #expect(Self.deny(&desk, proof: Self.history) == Self.resent)
     #expect(desk.read() == ["intend 1"] && desk.shards[0].entries.map(\.attempt) == [1])
-    #expect(desk.machine.ways[desk.shards[0].id]?.shard.history == Self.history)
+    #expect(desk.machine.transfers[desk.shards[0].id]?.shard.history == Self.history)
   }
 
   @Test("the task ends as unknown without a proof from the same process", arguments: [nil, 8] as [UInt64?])
@@ -74,7 +75,7 @@ import Testing
   @Test("a node that has restarted since the intent is not asked for a proof, so no shard counts as lost on it")
   func restarted() {
     let desk = Self.restart([.sent(shard: Logs.shard, node: "b", indexes: [1], history: Self.history + 1)])
-    #expect(desk.ends[1] == .unknown && desk.machine.ways.isEmpty)
+    #expect(desk.ends[1] == .unknown && desk.machine.transfers.isEmpty)
   }
 
   @Test("a task that is missing from a shard that the node holds is unknown")
@@ -109,7 +110,7 @@ import Testing
   func secondCrash() {
     let again = JournalRecord.sent(shard: Self.later, node: "b", indexes: [1], history: 9)
     var desk = Self.restart([Self.intent, .returned(indexes: [1]), again], history: 9)
-    #expect(desk.machine.ways.values.map(\.wireID) == [Self.later])
+    #expect(desk.machine.transfers.values.map(\.wireID) == [Self.later])
     #expect(Self.deny(&desk, proof: Self.history) == ["ended 1", "done"] && desk.ends[1] == .unknown)
   }
 
@@ -118,6 +119,6 @@ import Testing
     var desk = Self.restart([])
     #expect(desk.read() == ["intend 1"])
     #expect(desk.take(Self.report(history: 8)).starts(with: ["break off", "take back 1"]))
-    #expect(!desk.take(.intended(desk.shards[0].id)).contains("post 1"))
+    #expect(!desk.take(.intentRecorded(desk.shards[0].id)).contains("post 1"))
   }
 }

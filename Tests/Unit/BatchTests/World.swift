@@ -201,11 +201,12 @@ extension World {
         ended.insert(id)
         if progress.counts.total != sizes[id] { complain("a batch ended with \(progress.counts)") }
       case .wake(let at): later(at - now, .wake)
-      case .attemptFailed, .nodeLost, .paused, .ignored, .recall, .stopped, .nodeEjected, .nodeRestored, .nodeImpaired:
+      case .attemptFailed, .nodeLost, .keyPaused, .ignored, .recall, .batchAutoPaused, .nodeEjected, .nodeRestored,
+        .nodeImpaired:
         break
       }
     }
-    if !scheduler.recountHolds() { complain("the sums do not hold after \(input)") }
+    if !scheduler.countersAreConsistent() { complain("the sums do not hold after \(input)") }
   }
 
   private mutating func complain(_ what: String) { complaints.append("\(now.nanoseconds): \(what)") }

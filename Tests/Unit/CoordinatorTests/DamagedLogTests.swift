@@ -37,7 +37,7 @@ import Testing
     bytes(
       .result(
         .init(
-          seq: 1, index: 0, status: .ok, node: nil, attempts: 1, durationMicroseconds: 1, itemsEnd: .used,
+          seq: 1, index: 0, status: .ok, node: nil, attempts: 1, durationMicroseconds: 1, itemOutcome: .used,
           line: Array("{\"seq\":1}\n".utf8)[...])))
   }
 
@@ -142,7 +142,7 @@ import Testing
     try Self.open(["tasks.log": tasks, "results.log": whole + damaged]) { contents, _ in
       #expect(contents.cuts.isEmpty && contents.batches.first?.bytes[.results] == 2 * whole.count)
       guard case .running(let recovery)? = contents.batches.first?.found else { Issue.record("no batch"); return }
-      #expect(recovery.resultCount == 1 && recovery.damage.count == 1, "\(recovery.damage)")
+      #expect(recovery.resultCount == 1 && recovery.corruptionReports.count == 1, "\(recovery.corruptionReports)")
     }
   }
 
@@ -159,7 +159,7 @@ import Testing
       var status = stat()
       #expect(stat(copy, &status) == 0 && status.st_size == call.count)
       guard case .running(let recovery)? = contents.batches.first?.found else { Issue.record("no batch"); return }
-      #expect(recovery.table.count == 2 && !recovery.damage.isEmpty)
+      #expect(recovery.table.count == 2 && !recovery.corruptionReports.isEmpty)
     }
   }
 
@@ -174,7 +174,7 @@ import Testing
       guard case .ended(let kept)? = contents.batches.first?.found, case let outcome = kept.outcome else {
         Issue.record("no batch"); return
       }
-      #expect(outcome.damage == "tasks.log is missing")
+      #expect(outcome.corruptionReport == "tasks.log is missing")
     }
   }
 

@@ -24,7 +24,9 @@ import Testing
     let ids = taskCounts.indices.map { UUIDv7(at: created, random: 0, UInt64($0) << 2) }
     for (number, count) in zip(1..., taskCounts) {
       var manifest = BatchManifest(id: ids[number - 1], name: "q", createdAt: created)
-      (manifest.isOpen, manifest.queue) = (true, QueueMembership(queue: ids[0], name: "q", holds: false, options: ""))
+      (manifest.isOpen, manifest.queue) = (
+        true, QueueMembership(queue: ids[0], name: "q", holdsResults: false, options: "")
+      )
       manifest.queue?.number = number
       manifest.queue?.kind = delayed.contains(number) ? .delayed : .ordinary
       var (tasks, results) = (TaskLog(manifest.id), RecordWriter())
@@ -86,7 +88,8 @@ import Testing
     }
   }
 
-  @Test("a queue deletion holds only if both open segments were cancelled", arguments: [[1], [2], [1, 2]] as [Set<Int>])
+  @Test(
+    "a queue deletion holds only if both open segments were cancelled", arguments: [[1], [2], [1, 2]] as [Set<Int>])
   func interruptedDrop(cancelled: Set<Int>) async throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }

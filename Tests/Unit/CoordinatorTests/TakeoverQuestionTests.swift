@@ -60,7 +60,7 @@ import Testing
       }
       node.heldRefusals = .max
       try await coordinator.until { node.heldAsked == 2 }
-      coordinator.service.dispatcher.feed(.giveOut)
+      coordinator.service.dispatcher.feed(.releaseRestoredBatches)
       let document = try await coordinator.done(path)
       #expect(document["ok"]?.int == 3 && document["unknown"]?.int == 0, "\(document)")
       // The coordinator does not know where the repeatable task is running, so that task runs again.

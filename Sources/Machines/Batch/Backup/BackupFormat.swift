@@ -18,7 +18,7 @@ package enum BackupFormat {
   // Byte ranges of the size, modification time and checksum fields in a tar header.
   private static let sizeField = 124..<136
   private static let timeField = 136..<148
-  private static let sumField = 148..<156
+  private static let checksumField = 148..<156
 
   struct Header: Equatable {
     let name: String
@@ -51,9 +51,9 @@ package enum BackupFormat {
     put(field(header.size, width: sizeField.count), at: sizeField.lowerBound)
     put(field(header.time, width: timeField.count), at: timeField.lowerBound)
     // The checksum field counts as eight spaces while the sum is computed. The type flag "0" (regular file) follows it.
-    put("        0".utf8, at: sumField.lowerBound)
+    put("        0".utf8, at: checksumField.lowerBound)
     put("ustar\u{0}00".utf8, at: 257)
-    put(field(block.reduce(0) { $0 + Int($1) }, width: sumField.count - 1), at: sumField.lowerBound)
+    put(field(block.reduce(0) { $0 + Int($1) }, width: checksumField.count - 1), at: checksumField.lowerBound)
     return block
   }
 

@@ -46,24 +46,24 @@ package struct BackupReader: Sendable {
 
   package mutating func read(_ bytes: ArraySlice<UInt8>) throws(Failure) -> [Event] {
     var events: [Event] = []
-    var rest = bytes
-    while !rest.isEmpty {
+    var remaining = bytes
+    while !remaining.isEmpty {
       switch state {
       case .header:
-        block += take(BackupFormat.blockBytes - block.count, of: &rest)
+        block += take(BackupFormat.blockBytes - block.count, of: &remaining)
         if block.count == BackupFormat.blockBytes, let name = try readHeader() { events.append(.member(name)) }
       case .data(let left, let padding):
-        let data = take(left, of: &rest)
-        sum(data)
+        let data = take(left, of: &remaining)
+        updateChecksum(data)
         events.append(.data(data))
         state = data.count < left ? .data(left: left - data.count, padding: padding) : Self.skipping(padding)
       case .padding(let left):
-        let padding = take(left, of: &rest)
-        sum(padding)
+        let padding = take(left, of: &remaining)
+        updateChecksum(padding)
         state = Self.skipping(left - padding.count)
       case .trailer(let expected):
-        guard expected.starts(with: rest) else { throw .wrongChecksum }
-        state = .trailer(expected: expected.dropFirst(take(rest.count, of: &rest).count))
+        guard expected.starts(with: remaining) else { throw .wrongChecksum }
+        state = .trailer(expected: expected.dropFirst(take(remaining.count, of: &remaining).count))
       }
     }
     return events
@@ -90,21 +90,21 @@ package struct BackupReader: Sendable {
       return nil
     }
     guard BackupFormat.isMember(header.name) else { throw .foreignMember(offset: offset) }
-    sum(bytes[...])
+    updateChecksum(bytes[...])
     state = header.size == 0 ? .header : .data(left: header.size, padding: padding)
     return header.name
   }
 
   private static func skipping(_ padding: Int) -> State { padding == 0 ? .header : .padding(left: padding) }
 
-  private mutating func take(_ count: Int, of rest: inout ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    let taken = rest.prefix(count)
-    rest = rest.dropFirst(taken.count)
+  private mutating func take(_ count: Int, of remaining: inout ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    let taken = remaining.prefix(count)
+    remaining = remaining.dropFirst(taken.count)
     byteCount += taken.count
     return taken
   }
 
-  private mutating func sum(_ bytes: ArraySlice<UInt8>) {
-    checksum = bytes.withUnsafeBytes { [checksum] in CRC32C.checksum($0, before: checksum) }
+  private mutating func updateChecksum(_ bytes: ArraySlice<UInt8>) {
+    checksum = bytes.withUnsafeBytes { [checksum] in CRC32C.checksum($0, previous: checksum) }
   }
 }

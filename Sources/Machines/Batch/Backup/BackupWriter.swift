@@ -41,7 +41,7 @@ package struct BackupWriter: Sendable {
   package mutating func takeOutput() -> [UInt8] { exchange(&output, with: []) }
 
   private mutating func emit(_ bytes: [UInt8]) {
-    checksum = bytes.withUnsafeBytes { [checksum] in CRC32C.checksum($0, before: checksum) }
+    checksum = bytes.withUnsafeBytes { [checksum] in CRC32C.checksum($0, previous: checksum) }
     output += bytes
   }
 }

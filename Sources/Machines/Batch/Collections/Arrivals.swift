@@ -1,7 +1,7 @@
 /// The arrival time of each task of a batch, in milliseconds after the batch was accepted. Tasks that were added
 /// together share one entry.
 struct Arrivals: Sendable {
-  private var entries = Pieces<(first: Int, milliseconds: Int64)>()
+  private var entries = ChunkedArray<(first: Int, milliseconds: Int64)>()
 
   /// Records that the tasks from `index` on arrived at the given time.
   ///

@@ -10,9 +10,9 @@ struct DueRanges: Sendable {
 
     static func < (left: Part, right: Part) -> Bool { (left.due, left.first) < (right.due, right.first) }
 
-    /// Returns a copy with the indexes increased by `places` and the due time postponed by `milliseconds`.
-    func moved(by places: Int, later milliseconds: Int64) -> Part {
-      Part(due: due + milliseconds, first: first + UInt32(places), end: end + UInt32(places))
+    /// Returns a copy with the indexes increased by `offset` and the due time postponed by `milliseconds`.
+    func moved(by offset: Int, later milliseconds: Int64) -> Part {
+      Part(due: due + milliseconds, first: first + UInt32(offset), end: end + UInt32(offset))
     }
   }
 
@@ -45,20 +45,20 @@ struct DueRanges: Sendable {
   /// Postpones the due times of the tasks from `index` on, because those tasks were accepted `milliseconds` later than
   /// the batch.
   mutating func delay(from index: Int, by milliseconds: Int64) {
-    if let place = parts.lastIndex(where: { $0.first < index }), parts[place].end > index {
+    if let position = parts.lastIndex(where: { $0.first < index }), parts[position].end > index {
       // This range starts before `index` and extends past it, so split it.
-      var later = parts[place]
-      (parts[place].end, later.first) = (UInt32(index), UInt32(index))
-      parts.insert(later, at: place + 1)
+      var later = parts[position]
+      (parts[position].end, later.first) = (UInt32(index), UInt32(index))
+      parts.insert(later, at: position + 1)
     }
-    for place in parts.indices.reversed() {
-      guard parts[place].first >= index else { return }
-      parts[place] = parts[place].moved(by: 0, later: milliseconds)
+    for position in parts.indices.reversed() {
+      guard parts[position].first >= index else { return }
+      parts[position] = parts[position].moved(by: 0, later: milliseconds)
     }
   }
 
   /// Removes the tasks whose index is `count` or greater.
-  mutating func shorten(to count: Int) {
+  mutating func truncate(to count: Int) {
     while let last = parts.last, last.end > count {
       guard last.first < count else {
         parts.removeLast()

@@ -14,8 +14,8 @@ package struct Histogram: Sendable, Equatable {
   package init() {}
 
   /// Restores a saved histogram. Ignores buckets that are out of range or that would overflow the total count.
-  package init(buckets kept: [(bucket: Int, count: UInt64)], maximum: UInt64) {
-    for (bucket, number) in kept where (0..<Self.bucketLimit).contains(bucket) && number <= UInt64.max - count {
+  package init(buckets saved: [(bucket: Int, count: UInt64)], maximum: UInt64) {
+    for (bucket, number) in saved where (0..<Self.bucketLimit).contains(bucket) && number <= UInt64.max - count {
       counts.add(number, to: bucket)
     }
     self.maximum = maximum
@@ -24,7 +24,7 @@ package struct Histogram: Sendable, Equatable {
   private static let bucketLimit = bucket(of: .max) + 1
 
   /// The non-empty buckets in ascending order, in the form that `init(buckets:maximum:)` takes.
-  package var filled: [(bucket: Int, count: UInt64)] { counts.nonEmptyBuckets }
+  package var nonEmptyBuckets: [(bucket: Int, count: UInt64)] { counts.nonEmptyBuckets }
 
   package var count: UInt64 { counts.total }
 
@@ -43,9 +43,9 @@ package struct Histogram: Sendable, Equatable {
   }
 
   /// The value at the given quantile (0 to 1), or nil if the histogram is empty.
-  package func quantile(_ part: Double) -> UInt64? {
+  package func quantile(_ fraction: Double) -> UInt64? {
     guard count > 0 else { return nil }
-    let rank = counts.rank(of: part)
+    let rank = counts.rank(of: fraction)
     guard rank < count, let bucket = counts.bucket(atRank: rank) else { return maximum }
     return min(Self.middle(of: bucket), maximum)
   }

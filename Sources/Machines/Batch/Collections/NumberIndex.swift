@@ -5,16 +5,16 @@ struct NumberIndex: Sendable {
   private static let empty = UInt32.max
 
   /// The hash table. Its size is a power of two, and it is at most three quarters full.
-  private var places: [UInt32] = []
+  private var slots: [UInt32] = []
   private var count = 0
 
   /// Returns the number that was inserted with this hash and satisfies `matches`, if any.
   func number(hash: UInt64, where matches: (UInt32) -> Bool) -> UInt32? {
-    guard !places.isEmpty else { return nil }
-    var place = Int(truncatingIfNeeded: hash) & (places.count - 1)
-    while places[place] != Self.empty {
-      if matches(places[place]) { return places[place] }
-      place = (place + 1) & (places.count - 1)
+    guard !slots.isEmpty else { return nil }
+    var slot = Int(truncatingIfNeeded: hash) & (slots.count - 1)
+    while slots[slot] != Self.empty {
+      if matches(slots[slot]) { return slots[slot] }
+      slot = (slot + 1) & (slots.count - 1)
     }
     return nil
   }
@@ -22,9 +22,9 @@ struct NumberIndex: Sendable {
   /// Inserts a number that is not in the index yet. `hashOf` returns the hash for an existing number, which is needed
   /// when the table grows.
   mutating func insert(_ number: UInt32, hash: UInt64, hashOf: (UInt32) -> UInt64) {
-    if count * 4 >= places.count * 3 {
-      let old = places
-      places = Array(repeating: Self.empty, count: Swift.max(16, old.count * 2))
+    if count * 4 >= slots.count * 3 {
+      let old = slots
+      slots = Array(repeating: Self.empty, count: Swift.max(16, old.count * 2))
       for other in old where other != Self.empty { put(other, hashOf(other)) }
     }
     put(number, hash)
@@ -32,8 +32,8 @@ struct NumberIndex: Sendable {
   }
 
   private mutating func put(_ number: UInt32, _ hash: UInt64) {
-    var place = Int(truncatingIfNeeded: hash) & (places.count - 1)
-    while places[place] != Self.empty { place = (place + 1) & (places.count - 1) }
-    places[place] = number
+    var slot = Int(truncatingIfNeeded: hash) & (slots.count - 1)
+    while slots[slot] != Self.empty { slot = (slot + 1) & (slots.count - 1) }
+    slots[slot] = number
   }
 }

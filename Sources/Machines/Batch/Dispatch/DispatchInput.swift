@@ -37,7 +37,7 @@ extension DispatchMachine {
     /// The coordinator has joined the cluster and can query nodes.
     case joined
     /// Passes the restored batches to the scheduler without waiting for further nodes to list their shards.
-    case giveOut
+    case releaseRestoredBatches
 
     /// A node has appeared, or its status has changed.
     case node(NodeReport)
@@ -49,18 +49,18 @@ extension DispatchMachine {
     /// The node's process is known to be gone, because another process has taken its name.
     case nodeGone(String)
 
-    /// The response to `Effect.ask`, which lists the shards that the node retains.
-    case kept(by: String, inquiry: Int, [RetainedShard])
-    /// The request of `Effect.ask` failed.
-    case notAsked(String, inquiry: Int, why: String)
+    /// The response to `Effect.listShards`, which lists the shards that the node retains.
+    case shardsListed(by: String, inquiry: Int, [RetainedShard])
+    /// The request of `Effect.listShards` failed.
+    case listingFailed(String, inquiry: Int, reason: String)
     /// The result of `Effect.read`.
-    case read(ShardID, ShardReading)
-    /// The intent requested by `Effect.intend` is durable.
-    case intended(ShardID)
+    case read(ShardID, ShardReadResult)
+    /// The intent requested by `Effect.recordIntent` is durable.
+    case intentRecorded(ShardID)
     /// An event on the shard's HTTP request.
-    case heard(ShardID, ShardNews)
-    /// The outcome of the `Effect.cancel` with this number. `isTaken` is whether the node accepted the cancellation.
-    case cancelAnswered(Int, isTaken: Bool)
+    case shardEvent(ShardID, ShardEvent)
+    /// The outcome of the `Effect.cancel` with this number. `isAccepted` is whether the node accepted the cancellation.
+    case cancelCompleted(Int, isAccepted: Bool)
 
     /// Whether the coordinator is out of capacity for results. No new tasks are sent while this is true.
     case full(Bool)
@@ -77,9 +77,9 @@ extension DispatchMachine {
   package indirect enum Effect: Sendable {
     /// Record the final results of these tasks, which all belong to one batch.
     case ended([TaskEnd])
-    /// An attempt failed but was not its task's last. `toldBy` is the wire ID of the shard whose response reported the
-    /// failure.
-    case attemptFailed(FailedAttempt, toldBy: UUIDv7?)
+    /// An attempt failed but was not its task's last. `reportedBy` is the wire ID of the shard whose response reported
+    /// the failure.
+    case attemptFailed(FailedAttempt, reportedBy: UUIDv7?)
     /// Record that tasks with a rate limit key must wait, so that the pause survives a coordinator restart.
     case paused(KeyPause)
     /// Record that a node went down while running tasks, so that the loss still counts after a coordinator restart.
@@ -91,48 +91,48 @@ extension DispatchMachine {
 
     /// Read the shard's tasks from the journal, then respond with `Input.read`.
     case read(Shard)
-    /// Durably record the intent to send these tasks to the shard's node, then respond with `Input.intended`.
-    case intend(Shard, wireID: UUIDv7, [UInt32])
+    /// Durably record the intent to send these tasks to the shard's node, then respond with `Input.intentRecorded`.
+    case recordIntent(Shard, wireID: UUIDv7, [UInt32])
     /// Retract the intent for these tasks of the batch, because they certainly did not start.
-    case takeBack(UUIDv7, [UInt32])
+    case retractIntent(UUIDv7, [UInt32])
     /// Omit these tasks, which have already been read, from the shard's request.
-    case leaveOut(ShardID, [UInt32])
+    case omitTasks(ShardID, [UInt32])
     /// Send the tasks that were read to the shard's node. The node returns any task that it has not started within
     /// `beginWithin`.
     case post(Shard, wireID: UUIDv7, beginWithin: Duration?)
     /// Re-attach to the shard on its node, and stream its results, skipping the first `after`.
     case attach(Shard, wireID: UUIDv7, after: Int)
     /// Abort the shard's request, and deliver no more events for it.
-    case breakOff(ShardID)
+    case abortRequest(ShardID)
     /// Ask the node to cancel tasks of the shard, or to return them unstarted, then respond with
-    /// `Input.cancelAnswered`.
+    /// `Input.cancelCompleted`.
     case cancel(Int, Shard, wireID: UUIDv7, ShardCancellation)
     /// Once all of the shard's results are durable, notify its node that it can discard them.
     case acknowledge(Shard, wireID: UUIDv7)
     /// Ask the node to discard a shard that is no longer needed.
     case forget(wireID: UUIDv7, node: String)
-    /// Ask the node which shards of this coordinator it retains, then respond with `Input.kept` or `Input.notAsked`.
-    /// `inquiry` matches the response to the request.
-    case ask(String, inquiry: Int)
+    /// Ask the node which shards of this coordinator it retains, then respond with `Input.shardsListed` or
+    /// `Input.listingFailed`. `inquiry` matches the response to the request.
+    case listShards(String, inquiry: Int)
     /// A node that has left or is unreachable has no more shards in flight.
     case nodeForgotten(String)
 
     /// Log an event for operators.
-    case tell(Story)
+    case log(LogEvent)
     /// Deliver `Input.wake` at this time.
     case wake(at: Instant)
   }
 
   /// Events that are logged for the cluster's operators.
-  package enum Story: Sendable {
+  package enum LogEvent: Sendable {
     /// The shard's connection broke, and the coordinator is trying to re-attach.
-    case detached(Shard, why: String)
+    case detached(Shard, reason: String)
     case attached(Shard)
-    case over(Shard, ShardEnd, why: String)
+    case ended(Shard, ShardEnd, reason: String)
     /// The batch's tasks cannot be read now.
     case withheld(Shard)
     /// The request to list the node's retained shards failed.
-    case notAsked(String, why: String)
+    case listingFailed(String, reason: String)
     /// The node gets no tasks, because it cannot reach hosts that its peers can reach.
     case ejected(EjectedNode)
     /// The node fails some kinds of tasks, and still gets the others.

@@ -4,25 +4,25 @@ import Clockwork
 package enum DispatchLimits {
   /// The initial and maximum backoff between tries to re-attach to a shard (resume its result stream) after its
   /// connection broke.
-  static let firstAttachPause: Duration = .milliseconds(100)
-  static let longestAttachPause: Duration = .seconds(2)
+  static let initialAttachBackoff: Duration = .milliseconds(100)
+  static let maxAttachBackoff: Duration = .seconds(2)
   /// The default of `--grace`, which is how long a shard waits for an unreachable node. A shard whose tasks are all
   /// safe to repeat never waits longer than this default.
   package static let defaultGrace: Duration = .seconds(60)
   /// The extra time for one last try when the grace period ends. A try that is hanging at that point may have started
   /// during the outage, so its failure would prove nothing.
-  static let lastTry: Duration = .seconds(3)
+  static let lastTryTimeout: Duration = .seconds(3)
   /// After this many consecutive refused connections, the node's process is considered gone, along with its shards.
-  static let attachRefusals = 3
+  static let maxAttachRefusals = 3
   /// A margin for clock drift. Of a duration that a node reports, at least this fraction has certainly passed on the
   /// coordinator's clock.
-  static let clockAgreement = 0.9
+  static let clockDriftFactor = 0.9
   /// The delay before resending a cancellation that a node did not accept, and the number of retries before the shard's
   /// request is aborted.
-  static let cancelRetry: Duration = .milliseconds(500)
-  static let cancelRetries = 20
+  static let cancelRetryDelay: Duration = .milliseconds(500)
+  static let maxCancelRetries = 20
   /// The maximum number of task indexes in one cancellation request, which keeps the URL short.
-  package static let indicesCancelled = 200
+  package static let maxIndexesPerCancellation = 200
   /// How long a restarted coordinator waits for the nodes to list the shards that they retain.
   static let takeoverWait: Duration = .seconds(5)
   /// How long a node that has left the cluster gets to finish its running tasks.

@@ -1,7 +1,7 @@
 import Clockwork
 import Messages
 
-/// Cancels batches, shards and single tasks, and retries cancellation requests until the node accepts them. `ways`
+/// Cancels batches, shards and single tasks, and retries cancellation requests until the node accepts them. `transfers`
 /// holds the state of each shard in flight. `takeover` holds batches that were restored from the journal until the
 /// nodes have listed the shards that they still run.
 extension DispatchMachine {
@@ -11,51 +11,54 @@ extension DispatchMachine {
     /// The tasks to cancel, or nil for the whole shard.
     var indexes: [Int]?
     /// Whether the node should only return the tasks that it has not started, so that they can run elsewhere.
-    var handsBack = false
+    var returnsUnstarted = false
     var tries = 0
   }
 
   mutating func cancelBatch(_ id: UUIDv7, into effects: inout [Effect]) {
-    guard takeover.cancel(id) else { return tell(.cancel(id)) }
+    guard takeover.cancel(id) else { return notifyScheduler(.cancel(id)) }
     // No node is known yet, so there is no shard listing to wait for.
-    if expectedNodes == nil { giveOut(id, into: &effects) }
+    if expectedNodes == nil { releaseBatches(id, into: &effects) }
   }
 
   mutating func cancelShard(_ id: ShardID, into effects: inout [Effect]) {
-    switch ways[id]?.phase {
-    case .reading, .intending:
-      give(up: id, .recalled, "it is no longer needed", into: &effects)
-    case .posting, .attaching, .waiting: askToCancel(Cancellation(shard: id), into: &effects)
-    case .unseen: ways[id]?.isUnwanted = true
+    switch transfers[id]?.phase {
+    case .reading, .recordingIntent:
+      abort(shard: id, .recalled, "it is no longer needed", into: &effects)
+    case .posting, .attaching, .waiting: startCancellation(Cancellation(shard: id), into: &effects)
+    case .unseen: transfers[id]?.isCancelled = true
     case nil: break
     }
   }
 
   /// Cancels tasks that already have a result from another node, or whose deadline has passed. Tasks that have not been
   /// sent yet are omitted from the shard. If the node cannot be reached, the tasks run to completion.
-  mutating func begin(_ cancellation: Cancellation, into effects: inout [Effect]) {
-    guard let way = ways[cancellation.shard] else { return }
-    guard way.isUnsent, let indexes = cancellation.indexes, !cancellation.handsBack else {
-      return askToCancel(cancellation, into: &effects)
+  mutating func cancelTasks(_ cancellation: Cancellation, into effects: inout [Effect]) {
+    guard let transfer = transfers[cancellation.shard] else { return }
+    guard transfer.isUnsent, let indexes = cancellation.indexes, !cancellation.returnsUnstarted else {
+      return startCancellation(cancellation, into: &effects)
     }
-    ways[cancellation.shard]?.leftOut.formUnion(indexes.map { UInt32(clamping: $0) })
+    transfers[cancellation.shard]?.omittedTasks.formUnion(indexes.map { UInt32(clamping: $0) })
   }
 
-  private mutating func askToCancel(_ cancellation: Cancellation, into effects: inout [Effect]) {
+  private mutating func startCancellation(_ cancellation: Cancellation, into effects: inout [Effect]) {
     lastCancellation += 1
     cancellations[lastCancellation] = cancellation
-    ask(lastCancellation, into: &effects)
+    sendCancellation(lastCancellation, into: &effects)
   }
 
   /// Sends or resends the cancellation with this number, or drops it if its shard has ended.
-  mutating func ask(_ number: Int, into effects: inout [Effect]) {
-    guard let cancellation = cancellations[number], let way = ways[cancellation.shard], let wireID = way.wireID else {
+  mutating func sendCancellation(_ number: Int, into effects: inout [Effect]) {
+    guard let cancellation = cancellations[number], let transfer = transfers[cancellation.shard],
+      let wireID = transfer.wireID
+    else {
       cancellations[number] = nil
       return
     }
-    let indexes = cancellation.indexes.map { Array($0.prefix(DispatchLimits.indicesCancelled)) }
-    let wish = ShardCancellation(indexes: indexes, keepsResults: true, returnsUnstarted: cancellation.handsBack)
-    effects.append(.cancel(number, way.shard, wireID: wireID, wish))
+    let indexes = cancellation.indexes.map { Array($0.prefix(DispatchLimits.maxIndexesPerCancellation)) }
+    let request = ShardCancellation(
+      indexes: indexes, keepsResults: true, returnsUnstarted: cancellation.returnsUnstarted)
+    effects.append(.cancel(number, transfer.shard, wireID: wireID, request))
   }
 
   /// Handles the outcome of a cancellation request. A failed request is retried, because the node may not have read the
@@ -63,25 +66,30 @@ extension DispatchMachine {
   ///
   /// A cancellation of single tasks is retried for as long as the shard lasts. For a whole shard, the shard's request
   /// is eventually aborted instead, because a node cancels a shard on its own if no coordinator re-attaches to it.
-  mutating func cancelAnswered(_ number: Int, _ isTaken: Bool, at now: Instant, into effects: inout [Effect]) {
-    guard var cancellation = cancellations.removeValue(forKey: number), let way = ways[cancellation.shard] else {
+  mutating func handleCancelResponse(_ number: Int, _ isAccepted: Bool, at now: Instant, into effects: inout [Effect]) {
+    guard var cancellation = cancellations.removeValue(forKey: number), let transfer = transfers[cancellation.shard]
+    else {
       return
     }
     // Giving up would end non-repeatable tasks (those that must not run twice) as `unknown`. So their shard gets enough
     // retries for an outage to be detected, and then waits out the grace period for unreachable nodes.
-    let isAwaited = way.shard.entries.contains { !$0.isRepeatable }
-    if isTaken {
+    let hasUnrepeatableTasks = transfer.shard.entries.contains { !$0.isRepeatable }
+    if isAccepted {
       // The canceled attempts' results arrive on the shard's response stream. Send the remaining indexes, if any.
-      cancellation.indexes = cancellation.indexes.map { Array($0.dropFirst(DispatchLimits.indicesCancelled)) }
-      if cancellation.indexes?.isEmpty == false { askToCancel(cancellation, into: &effects) }
-    } else if cancellation.tries < DispatchLimits.cancelRetries * (isAwaited ? 2 : 1) || cancellation.indexes != nil {
+      cancellation.indexes = cancellation.indexes.map { Array($0.dropFirst(DispatchLimits.maxIndexesPerCancellation)) }
+      if cancellation.indexes?.isEmpty == false { startCancellation(cancellation, into: &effects) }
+    } else if cancellation.tries < DispatchLimits.maxCancelRetries * (hasUnrepeatableTasks ? 2 : 1)
+      || cancellation.indexes != nil
+    {
       // Tries are not counted while the node has not been seen since the coordinator restarted, because that wait has
       // its own timeout.
-      if !way.isUnseen { cancellation.tries = isAwaited && way.outage.deadline != nil ? 0 : cancellation.tries + 1 }
+      if !transfer.isUnseen {
+        cancellation.tries = hasUnrepeatableTasks && transfer.outage.deadline != nil ? 0 : cancellation.tries + 1
+      }
       cancellations[number] = cancellation
-      timers.add(now + DispatchLimits.cancelRetry, .cancel(number))
+      timers.add(now + DispatchLimits.cancelRetryDelay, .cancel(number))
     } else {
-      effects.append(.breakOff(cancellation.shard))
+      effects.append(.abortRequest(cancellation.shard))
       end(cancellation.shard, .broken, "the cancellation could not be delivered", into: &effects)
     }
   }

@@ -1,11 +1,11 @@
 import Clockwork
 
-/// Tracks nodes as they join, leave gracefully or disappear, and keeps the scheduler informed. `ways` holds the state
-/// of each shard in flight. A shard is detached while its connection is broken and the coordinator is trying to resume
-/// its result stream.
+/// Tracks nodes as they join, leave gracefully or disappear, and keeps the scheduler informed. `transfers` holds the
+/// state of each shard in flight. A shard is detached while its connection is broken and the coordinator is trying to
+/// resume its result stream.
 extension DispatchMachine {
   /// Adds a node or updates its status.
-  mutating func see(_ report: NodeReport, at now: Instant, into effects: inout [Effect]) {
+  mutating func updateNode(_ report: NodeReport, at now: Instant, into effects: inout [Effect]) {
     markReachable(report.name, into: &effects)
     if nodes[report.name] == nil {
       nodes[report.name] = KnownNode(report: report)
@@ -18,21 +18,21 @@ extension DispatchMachine {
       nodes[report.name]?.report = report
       nodes[report.name]?.leavesBy = nil
     }
-    describe(report.name)
+    reportNodeToScheduler(report.name)
     // The report is passed to the scheduler again later, and must not count then as new proof that the process is
     // alive.
     nodes[report.name]?.report.process = nil
     attachUnseen(of: report.name, at: now, into: &effects)
-    ask(report.name, at: now, into: &effects)
+    requestShardList(report.name, at: now, into: &effects)
   }
 
   /// Handles a graceful leave. The node gets until a deadline to finish its shards, and is removed as soon as none is
   /// left.
-  mutating func letLeave(_ report: NodeReport, at now: Instant, into effects: inout [Effect]) {
+  mutating func beginLeave(_ report: NodeReport, at now: Instant, into effects: inout [Effect]) {
     var report = report
     report.availability = .draining
-    see(report, at: now, into: &effects)
-    guard hasShardOut(report.name) else { return endLeave(of: report.name, into: &effects) }
+    updateNode(report, at: now, into: &effects)
+    guard hasSentShards(report.name) else { return endLeave(of: report.name, into: &effects) }
     nodes[report.name]?.leavesBy = now + DispatchLimits.leaveDeadline
     timers.add(now + DispatchLimits.leaveDeadline, .leave(report.name))
   }
@@ -47,17 +47,17 @@ extension DispatchMachine {
     takeover.forget(name)
     guard nodes.removeValue(forKey: name) != nil else { return }
     withdrawUnsent(from: name, into: &effects)
-    tell(.nodeGone(name: name))
+    notifyScheduler(.nodeGone(name: name))
   }
 
   /// Ends the node's shards that have not been sent yet, so that the scheduler queues their tasks again.
   mutating func withdrawUnsent(from name: String, into effects: inout [Effect]) {
-    let unsent = ways.filter { $0.value.shard.node == name && $0.value.isUnsent }
-    for (id, way) in unsent.sorted(by: { $0.key.slot < $1.key.slot }) {
-      ways[id] = nil
-      effects.append(.breakOff(id))
-      takeBack(way.shard, into: &effects)
-      tell(.shardEnded(id, .refused(retryAfter: .zero)))
+    let unsent = transfers.filter { $0.value.shard.node == name && $0.value.isUnsent }
+    for (id, transfer) in unsent.sorted(by: { $0.key.slot < $1.key.slot }) {
+      transfers[id] = nil
+      effects.append(.abortRequest(id))
+      retractIntent(transfer.shard, into: &effects)
+      notifyScheduler(.shardEnded(id, .refused(retryAfter: .zero)))
     }
   }
 
@@ -65,32 +65,32 @@ extension DispatchMachine {
   /// detached shard.
   package var unsettledNodes: Set<String> {
     let leaving = nodes.filter { $0.value.leavesBy != nil }.keys
-    return Set(ways.values.lazy.filter(\.outage.isTold).map(\.shard.node)).union(leaving)
+    return Set(transfers.values.lazy.filter(\.outage.isLogged).map(\.shard.node)).union(leaving)
   }
 
-  func hasShardOut(_ node: String) -> Bool { ways.values.contains { $0.shard.node == node && $0.isOut } }
+  func hasSentShards(_ node: String) -> Bool { transfers.values.contains { $0.shard.node == node && $0.isSent } }
 
   // MARK: Detached shards
 
   mutating func noteDetached(_ shard: ShardID, from node: String) {
     let isFirst = nodes[node]?.detached.isEmpty ?? false
     nodes[node]?.detached.insert(shard)
-    if isFirst { describe(node) }
+    if isFirst { reportNodeToScheduler(node) }
   }
 
   mutating func noteAttached(_ shard: ShardID, to node: String) {
     guard nodes[node]?.detached.remove(shard) != nil, nodes[node]?.detached.isEmpty == true else { return }
-    describe(node)
+    reportNodeToScheduler(node)
   }
 
   /// Reports the node's status to the scheduler. A node with a detached shard is reported as suspect, so that it gets
   /// no new tasks.
-  mutating func describe(_ name: String) {
+  mutating func reportNodeToScheduler(_ name: String) {
     guard let node = nodes[name] else { return }
     var report = node.report
     if !node.detached.isEmpty, report.availability == .open { report.availability = .suspect }
     // Batches must not rely on an unreachable node to run their task types.
     if node.isUnreachable { (report.availability, report.taskTypes) = (.suspect, []) }
-    tell(.node(report))
+    notifyScheduler(.node(report))
   }
 }

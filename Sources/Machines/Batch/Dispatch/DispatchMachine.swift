@@ -24,16 +24,16 @@ package struct DispatchMachine: Sendable {
 
   enum TimerKind: Sendable {
     /// The backoff before re-attaching to the shard has passed.
-    case takeUp(ShardID)
+    case reattach(ShardID)
     case graceEnds(ShardID)
     /// Resend the cancellation with this number.
     case cancel(Int)
     /// Ask the node again for its list of shards.
-    case ask(String, inquiry: Int)
+    case retryInquiry(String, inquiry: Int)
     /// The node's `leavesBy` deadline has passed.
     case leave(String)
     /// Restored batches have waited long enough for the nodes to list their shards.
-    case giveOut
+    case releaseBatches
     /// The takeover ends, because nodes that have not come back by this time have discarded their shards.
     case forgetUnseen
   }
@@ -41,7 +41,7 @@ package struct DispatchMachine: Sendable {
   package internal(set) var scheduler: Scheduler
   var nodes: [String: KnownNode] = [:]
   /// The state of each shard in flight.
-  var ways: [ShardID: ShardWay] = [:]
+  var transfers: [ShardID: ShardTransfer] = [:]
   private(set) var intents = InheritedIntents()
   var abandoned = AbandonedShards()
   /// How long non-repeatable tasks wait for an unreachable node.
@@ -61,9 +61,9 @@ package struct DispatchMachine: Sendable {
   private var isDeposed = false
   var timers = Timers<TimerKind>()
   /// Inputs queued for the scheduler, in order.
-  private var inputs: [Scheduler.Input] = []
+  private var schedulerInputs: [Scheduler.Input] = []
   /// A reused buffer for the effects of the scheduler's latest input.
-  private var asked: [Scheduler.Effect] = []
+  private var schedulerEffects: [Scheduler.Effect] = []
   private var schedulerWakesAt: Instant?
 
   package init(seed: UInt64, ejectsNodes: Bool = true, suspendsNodes: Bool = true) {
@@ -76,43 +76,47 @@ package struct DispatchMachine: Sendable {
     guard !isDeposed else { return }
     fireTimers(at: now, into: &effects)
     // Apply the inputs that the timers queued first, because the new input is checked against the scheduler's state.
-    if !inputs.isEmpty { runScheduler(at: now, into: &effects) }
+    if !schedulerInputs.isEmpty { runScheduler(at: now, into: &effects) }
     switch consume input {
     case .batchAdded(let id, let table, let change): add(id, table, change)
     case .tasksAdded(let id, let part):
-      if takeover.holds(id) { takeover.add(part, to: id, at: now) } else { tell(.tasksAdded(id, part)) }
+      if takeover.holds(id) { takeover.add(part, to: id, at: now) } else { notifyScheduler(.tasksAdded(id, part)) }
     case .parentsSettled(let id, let count):
-      if !takeover.settleParents(count, of: id) { tell(.parentsSettled(id, count: count)) }
-    case .batchClosed(let id): if !takeover.close(id) { tell(.batchClosed(id)) }
+      if !takeover.settleParents(count, of: id) { notifyScheduler(.parentsSettled(id, count: count)) }
+    case .batchClosed(let id): if !takeover.close(id) { notifyScheduler(.batchClosed(id)) }
     case .cancel(let id): cancelBatch(id, into: &effects)
-    case .cancelTasks(let id, let request): if !takeover.holds(id) { tell(.cancelTasks(id, request)) }
-    case .pause(let id, let isPaused): if !takeover.pause(id, isPaused) { tell(.pause(id, isPaused)) }
+    case .cancelTasks(let id, let request): if !takeover.holds(id) { notifyScheduler(.cancelTasks(id, request)) }
+    case .pause(let id, let isPaused): if !takeover.pause(id, isPaused) { notifyScheduler(.pause(id, isPaused)) }
     case .change(let id, let change):
       if change.doubt != nil { intents.remove(id) }
-      if !takeover.change(id, change) { tell(.change(id, change)) }
+      if !takeover.change(id, change) { notifyScheduler(.change(id, change)) }
     case .restored(let batch):
       intents.add(batch)
       takeover.add(batch)
-    case .keyPaused(let key, let left): tell(.keyPaused(key, left: left))
-    case .keyPaced(let key, let left, let interval): tell(.keyPaced(key, left: left, interval: interval))
+    case .keyPaused(let key, let left): notifyScheduler(.keyPaused(key, remaining: left))
+    case .keyPaced(let key, let left, let interval):
+      notifyScheduler(.keyPaced(key, remaining: left, interval: interval))
     case .joined: beginTakeover(at: now, into: &effects)
-    case .giveOut: giveOut(into: &effects)
-    case .node(let report): see(report, at: now, into: &effects)
-    case .nodeLeft(let report): letLeave(report, at: now, into: &effects)
+    case .releaseRestoredBatches: releaseBatches(into: &effects)
+    case .node(let report): updateNode(report, at: now, into: &effects)
+    case .nodeLeft(let report): beginLeave(report, at: now, into: &effects)
     case .nodeUnreachable(let name): markUnreachable(name, at: now, into: &effects)
     case .nodeGone(let name): forget(name, into: &effects)
-    case .kept(let node, let inquiry, let shards): take(shards, keptBy: node, inquiry, into: &effects)
-    case .notAsked(let node, let inquiry, let why): askLater(node, inquiry, why, at: now, into: &effects)
-    case .read(let shard, let reading): take(reading, of: shard, at: now, into: &effects)
-    case .intended(let shard): if case .intending? = ways[shard]?.phase { post(shard, at: now, into: &effects) }
-    case .heard(let shard, let news): hear(news, of: shard, at: now, into: &effects)
-    case .cancelAnswered(let number, let isTaken): cancelAnswered(number, isTaken, at: now, into: &effects)
+    case .shardsListed(let node, let inquiry, let shards):
+      handleShardList(shards, retainedBy: node, inquiry, into: &effects)
+    case .listingFailed(let node, let inquiry, let reason):
+      scheduleInquiryRetry(node, inquiry, reason, at: now, into: &effects)
+    case .read(let shard, let reading): handleRead(reading, of: shard, at: now, into: &effects)
+    case .intentRecorded(let shard):
+      if case .recordingIntent? = transfers[shard]?.phase { post(shard, at: now, into: &effects) }
+    case .shardEvent(let shard, let event): handleEvent(event, of: shard, at: now, into: &effects)
+    case .cancelCompleted(let number, let isAccepted): handleCancelResponse(number, isAccepted, at: now, into: &effects)
     case .full(let isFull):
       self.isFull = isFull
-      tell(.full(sendsNothing))
+      notifyScheduler(.resultStorageFull(isSendingSuspended))
     case .held(let isHeld):
       self.isHeld = isHeld
-      tell(.full(sendsNothing))
+      notifyScheduler(.resultStorageFull(isSendingSuspended))
     case .wake, .deposed: break
     }
     runScheduler(at: now, into: &effects)
@@ -120,15 +124,15 @@ package struct DispatchMachine: Sendable {
   }
 
   private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable, _ change: BatchChange) {
-    guard !change.isEmpty else { return tell(.batchAdded(id, table)) }
+    guard !change.isEmpty else { return notifyScheduler(.batchAdded(id, table)) }
     // Suspend sending until the change is applied, so that no task is sent with the old settings.
-    tell(.full(true))
-    tell(.batchAdded(id, table))
-    tell(.change(id, change))
-    tell(.full(sendsNothing))
+    notifyScheduler(.resultStorageFull(true))
+    notifyScheduler(.batchAdded(id, table))
+    notifyScheduler(.change(id, change))
+    notifyScheduler(.resultStorageFull(isSendingSuspended))
   }
 
-  var sendsNothing: Bool { isFull || isHeld }
+  var isSendingSuspended: Bool { isFull || isHeld }
 
   /// The `MessageVersion` of a node.
   package func version(of node: String) -> Int { nodes[node]?.report.version ?? 1 }
@@ -139,7 +143,7 @@ package struct DispatchMachine: Sendable {
   /// Whether the journal may list non-repeatable tasks as sent that their node has not acknowledged. A later
   /// coordinator can determine whether such tasks ran only if the node keeps a `ShardHistory`.
   package var hasTasksInTransit: Bool {
-    !isDeposed && ways.values.contains { ($0.isUnsent || $0.sentAt != nil) && !$0.shard.unrepeatable.isEmpty }
+    !isDeposed && transfers.values.contains { ($0.isUnsent || $0.sentAt != nil) && !$0.shard.unrepeatable.isEmpty }
   }
 
   /// The arrival time of the batch's oldest task that is waiting for its first attempt and never had a delay.
@@ -150,35 +154,35 @@ package struct DispatchMachine: Sendable {
   // MARK: The scheduler
 
   /// Queues an input for the scheduler. `runScheduler` delivers the queued inputs in order.
-  mutating func tell(_ input: consuming Scheduler.Input) { inputs.append(input) }
+  mutating func notifyScheduler(_ input: consuming Scheduler.Input) { schedulerInputs.append(input) }
 
   private mutating func runScheduler(at now: Instant, into effects: inout [Effect]) {
     if let due = schedulerWakesAt, due <= now {
       schedulerWakesAt = nil
-      if inputs.isEmpty { inputs.append(.wake) }
+      if schedulerInputs.isEmpty { schedulerInputs.append(.wake) }
     }
     var next = 0
-    while next < inputs.count {
-      let input = inputs[next]
+    while next < schedulerInputs.count {
+      let input = schedulerInputs[next]
       // Drop the array's reference, so that the scheduler can take ownership of a batch's task table without copying
       // it.
-      inputs[next] = .wake
+      schedulerInputs[next] = .wake
       next += 1
-      scheduler.handle(input, at: now, into: &asked)
-      takeAsked(at: now, into: &effects)
+      scheduler.handle(input, at: now, into: &schedulerEffects)
+      drainSchedulerEffects(at: now, into: &effects)
     }
-    inputs.removeAll(keepingCapacity: true)
+    schedulerInputs.removeAll(keepingCapacity: true)
   }
 
   /// Processes the scheduler's effects, and combines consecutive results of one batch into a single `Effect.ended`.
-  private mutating func takeAsked(at now: Instant, into effects: inout [Effect]) {
-    var asked: [Scheduler.Effect] = []
-    swap(&asked, &self.asked)
+  private mutating func drainSchedulerEffects(at now: Instant, into effects: inout [Effect]) {
+    var schedulerEffects: [Scheduler.Effect] = []
+    swap(&schedulerEffects, &self.schedulerEffects)
     var ends: [TaskEnd] = []
-    for effect in asked {
+    for effect in schedulerEffects {
       if case .taskEnded(let end) = effect {
         if let first = ends.first, first.batch != end.batch { Self.append(&ends, to: &effects) }
-        if ends.isEmpty { ends.reserveCapacity(min(asked.count, 256)) }
+        if ends.isEmpty { ends.reserveCapacity(min(schedulerEffects.count, 256)) }
         ends.append(end)
         continue
       }
@@ -186,8 +190,8 @@ package struct DispatchMachine: Sendable {
       perform(effect, at: now, into: &effects)
     }
     Self.append(&ends, to: &effects)
-    asked.removeAll(keepingCapacity: true)
-    swap(&asked, &self.asked)
+    schedulerEffects.removeAll(keepingCapacity: true)
+    swap(&schedulerEffects, &self.schedulerEffects)
   }
 
   private static func append(_ ends: inout [TaskEnd], to effects: inout [Effect]) {
@@ -202,22 +206,23 @@ package struct DispatchMachine: Sendable {
     case .send(let shard): prepare(shard, into: &effects)
     case .attach(let shard, let wireID): adopt(shard, wireID, into: &effects)
     case .cancelShard(let id, _): cancelShard(id, into: &effects)
-    case .cancelTasks(let id, _, let indexes): begin(Cancellation(shard: id, indexes: indexes), into: &effects)
+    case .cancelTasks(let id, _, let indexes): cancelTasks(Cancellation(shard: id, indexes: indexes), into: &effects)
     case .recall(let id, _, let indexes):
-      begin(Cancellation(shard: id, indexes: indexes, handsBack: true), into: &effects)
-    case .dropShard(let id): if ways.removeValue(forKey: id) != nil { effects.append(.breakOff(id)) }
-    case .attemptFailed(let attempt): effects.append(.attemptFailed(attempt, toldBy: ways[attempt.shard]?.wireID))
-    case .stopped(let id, let reason): effects.append(.stopped(id, reason: reason))
+      cancelTasks(Cancellation(shard: id, indexes: indexes, returnsUnstarted: true), into: &effects)
+    case .dropShard(let id): if transfers.removeValue(forKey: id) != nil { effects.append(.abortRequest(id)) }
+    case .attemptFailed(let attempt):
+      effects.append(.attemptFailed(attempt, reportedBy: transfers[attempt.shard]?.wireID))
+    case .batchAutoPaused(let id, let reason): effects.append(.stopped(id, reason: reason))
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
-    case .nodeEjected(let node): effects.append(.tell(.ejected(node)))
-    case .nodeImpaired(let node): effects.append(.tell(.impaired(node)))
-    case .nodeRestored(let name): effects.append(.tell(.restored(node: name)))
-    case .paused(let pause): effects.append(.paused(pause))
+    case .nodeEjected(let node): effects.append(.log(.ejected(node)))
+    case .nodeImpaired(let node): effects.append(.log(.impaired(node)))
+    case .nodeRestored(let name): effects.append(.log(.restored(node: name)))
+    case .keyPaused(let pause): effects.append(.paused(pause))
     case .batchEnded(let id, let progress):
       intents.remove(id)
       effects.append(.batchEnded(id, progress))
     case .wake(let due): schedulerWakesAt = due
-    case .ignored(let why): effects.append(.tell(.ignored(why)))
+    case .ignored(let reason): effects.append(.log(.ignored(reason)))
     }
   }
 
@@ -226,13 +231,13 @@ package struct DispatchMachine: Sendable {
   private mutating func fireTimers(at now: Instant, into effects: inout [Effect]) {
     while let timer = timers.popExpired(at: now) {
       switch timer {
-      case .takeUp(let shard): takeUp(shard, at: now, into: &effects)
+      case .reattach(let shard): reattachIfDue(shard, at: now, into: &effects)
       case .graceEnds(let shard): endGrace(of: shard, at: now, into: &effects)
-      case .cancel(let number): ask(number, into: &effects)
-      case .ask(let node, let inquiry): askAgain(node, inquiry, into: &effects)
+      case .cancel(let number): sendCancellation(number, into: &effects)
+      case .retryInquiry(let node, let inquiry): retryInquiry(node, inquiry, into: &effects)
       case .leave(let name):
         if let due = nodes[name]?.leavesBy, due <= now { endLeave(of: name, into: &effects) }
-      case .giveOut: giveOut(into: &effects)
+      case .releaseBatches: releaseBatches(into: &effects)
       case .forgetUnseen: forgetUnseen(at: now, into: &effects)
       }
     }

@@ -25,13 +25,13 @@ package struct Fence: Sendable {
 
   private struct Node: Sendable {
     /// Whether the node supports claims. Nodes of older releases do not.
-    let keepsClaims: Bool
+    let supportsClaims: Bool
     /// Identifies the node's process, so that a restart can be detected.
     let process: UInt64?
     var isSkipped = false
     var phase = Phase.inspected(ClaimRecord())
     /// Whether the node's latest response reported a live twin.
-    var hearsTwin = false
+    var reportsTwin = false
 
     var isInspected: Bool { if case .inspected = phase { true } else { false } }
     var record: ClaimRecord? { if case .inspected(let record) = phase { record } else { nil } }
@@ -46,7 +46,7 @@ package struct Fence: Sendable {
   }
 
   /// An operator's decision to take over with this copy of the data.
-  private struct Choice: Sendable {
+  private struct TakeoverChoice: Sendable {
     /// Whether the items of pools (shared lists of values that tasks draw from) may be used, although another process
     /// may have used them.
     let reusesItems: Bool
@@ -55,9 +55,9 @@ package struct Fence: Sendable {
   /// How long to wait for the remaining nodes after the first one is seen. Longer than a node's liveness probe of a
   /// twin.
   private static let checkWait = ClaimRequest.probeTimeout + .seconds(1)
-  private static let inspectionPause = Duration.milliseconds(500)
-  private static let storePause = Duration.seconds(1)
-  private static let obedientKept = 100_000
+  private static let inspectionRetryDelay = Duration.milliseconds(500)
+  private static let storeRetryDelay = Duration.seconds(1)
+  private static let maxObedientNodes = 100_000
 
   package private(set) var standing = Standing.checking
   /// Whether webhooks may be sent. False while the batches may belong to another coordinator, which sends their
@@ -81,30 +81,30 @@ package struct Fence: Sendable {
   private var nodes: [String: Node] = [:]
   /// The nodes that have obeyed this process, each with the ID of the node's process if known. Entries outlive cluster
   /// membership, because a coordinator that was frozen considers its nodes dead.
-  private var obedient: [String: UInt64?] = [:]
+  private var obedientNodes: [String: UInt64?] = [:]
   /// The progress of `Effect.doubt`, which pauses the unfinished batches.
   private var doubt: (isRequested: Bool, isDurable: Bool) = (false, false)
   /// Set while the nodes are being inspected after an operator has asked to take over.
-  private var choice: Choice?
+  private var choice: TakeoverChoice?
   /// Whether a twin or newer data was found, in which case becoming active overrules another coordinator.
   private var hasRival = false
   /// Whether the database that the coordinators share has lost commits. Newer data on a node then refers to those
   /// commits, and does not indicate another coordinator.
   private let hasLostCommits: Bool
   /// When the initial check stops waiting for more nodes to respond.
-  private var checkEnds: Instant?
+  private var checkDeadline: Instant?
   /// Until this time, webhooks are held back if there are nodes to check.
-  private let quietUntil: Instant
+  private let holdsWebhooksUntil: Instant
   private var lastRequest = 0
   private var timers = Timers<Timer>()
 
   /// The first input must be `Input.wake`.
   package init(term: JournalTerm, durableBytes: [UUIDv7: Int], inherited: DataDoubt = DataDoubt(), at now: Instant) {
-    (self.term, nextTerm, self.durableBytes, quietUntil) = (term, term, durableBytes, now + Self.checkWait)
+    (self.term, nextTerm, self.durableBytes, holdsWebhooksUntil) = (term, term, durableBytes, now + Self.checkWait)
     (self.inherited, hasLostCommits) = (inherited, term.isRestored && !term.mayHaveTwin)
     barrier = ClaimBarrier(isNeeded: term.mayHaveTwin && !durableBytes.isEmpty)
     nextTerm.isUnsaved = false
-    if term.isTransient { standing = .active } else { timers.add(quietUntil, .review) }
+    if term.isTransient { standing = .active } else { timers.add(holdsWebhooksUntil, .review) }
   }
 
   package var sender: ShardSender { ShardSender(name: term.identity, epoch: term.epoch, token: term.token) }
@@ -116,12 +116,12 @@ package struct Fence: Sendable {
     let before = (standing, sendsWebhooks, dataDoubt)
     fireTimers(at: now, into: &effects)
     if term.isRestored { requestDoubt(.restored, into: &effects) }
-    take(input, at: now, into: &effects)
+    apply(input, at: now, into: &effects)
     switch standing {
     case .checking: check(at: now, into: &effects)
     // A twin that has stopped may only be restarting, so this process does not take over by itself.
-    case .twin(let node): if twinWitness == nil { standing = .stale(node: node) }
-    case .stale: if let node = twinWitness { standing = .twin(node: node) }
+    case .twin(let node): if nodeReportingTwin == nil { standing = .stale(node: node) }
+    case .stale: if let node = nodeReportingTwin { standing = .twin(node: node) }
     case .active, .deposed: break
     }
     if standing == .active {
@@ -138,26 +138,27 @@ package struct Fence: Sendable {
     if let due = timers.takeWakeupRequest() { effects.append(.wake(at: due)) }
   }
 
-  private mutating func take(_ input: Input, at now: Instant, into effects: inout [Effect]) {
+  private mutating func apply(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     switch input {
     case .nodeSeen(let name, let keepsClaims, let process):
-      guard nodes[name]?.keepsClaims != keepsClaims || nodes[name]?.process != process else { return }
-      nodes[name] = Node(keepsClaims: keepsClaims, process: process)
+      guard nodes[name]?.supportsClaims != keepsClaims || nodes[name]?.process != process else { return }
+      nodes[name] = Node(supportsClaims: keepsClaims, process: process)
       inspect(name, into: &effects)
     case .nodeGone(let name): nodes[name] = nil
     case .inspected(let name, let request, let record):
       guard case .inspecting(request)? = nodes[name]?.phase else { return }
-      take(record, of: name, at: now)
+      handleInspection(record, of: name, at: now)
     case .claimed(let name, let request, let isGranted):
       guard case .claiming(request)? = nodes[name]?.phase else { return }
       if isGranted { admit(name, hasObeyed: true, into: &effects) } else { backOff(name, at: now) }
-    case .obeyed(let name): if obedient[name] == nil { noteObedience(of: name, process: nil) }
-    case .nodeRestarted(let name, let process): if obedient[name] != nil { noteObedience(of: name, process: process) }
-    case .refused(let name, let holder): takeRefusal(by: name, holder)
+    case .obeyed(let name): if obedientNodes[name] == nil { noteObedience(of: name, process: nil) }
+    case .nodeRestarted(let name, let process):
+      if obedientNodes[name] != nil { noteObedience(of: name, process: process) }
+    case .refused(let name, let holder): handleRefusal(by: name, holder)
     case .stored(let isDurable):
-      guard isDurable else { return timers.add(now + Self.storePause, .store) }
+      guard isDurable else { return timers.add(now + Self.storeRetryDelay, .store) }
       term = storing.take() ?? term
-    case .doubted: (doubt.isDurable, nextTerm.isRestored) = (true, false)
+    case .doubtRecorded: (doubt.isDurable, nextTerm.isRestored) = (true, false)
     case .takeOver(let reusesItems): takeOver(reusesItems: reusesItems, into: &effects)
     case .wake: break
     }
@@ -177,24 +178,24 @@ package struct Fence: Sendable {
   // MARK: Inspecting
 
   private mutating func inspect(_ name: String, into effects: inout [Effect]) {
-    guard nodes[name]?.keepsClaims == true else { return }
+    guard nodes[name]?.supportsClaims == true else { return }
     lastRequest += 1
     nodes[name]?.phase = .inspecting(request: lastRequest)
     let probes = standing != .active && (term.mayHaveTwin || term.mayBeCopy)
     effects.append(.inspect(name, request: lastRequest, probes: probes))
   }
 
-  private mutating func take(_ record: ClaimRecord?, of name: String, at now: Instant) {
+  private mutating func handleInspection(_ record: ClaimRecord?, of name: String, at now: Instant) {
     guard let record else { return backOff(name, at: now) }
-    let hearsTwin = record.isHolderAlive && record.holder?.token != term.token && standing != .active
+    let reportsTwin = record.isHolderAlive && record.holder?.token != term.token && standing != .active
     nodes[name]?.phase = .inspected(record)
-    nodes[name]?.hearsTwin = hearsTwin
-    if hearsTwin { backOff(name, at: now) }
+    nodes[name]?.reportsTwin = reportsTwin
+    if reportsTwin { backOff(name, at: now) }
   }
 
   private mutating func backOff(_ name: String, at now: Instant) {
-    nodes[name]?.phase = .backingOff(until: now + Self.inspectionPause)
-    timers.add(now + Self.inspectionPause, .inspect(name))
+    nodes[name]?.phase = .backingOff(until: now + Self.inspectionRetryDelay)
+    timers.add(now + Self.inspectionRetryDelay, .inspect(name))
   }
 
   /// Whether the record shows data that this process does not have.
@@ -207,25 +208,25 @@ package struct Fence: Sendable {
 
   // MARK: Before the first claim
 
-  private var twinWitness: String? { nodes.lazy.filter(\.value.hearsTwin).map(\.key).min() }
+  private var nodeReportingTwin: String? { nodes.lazy.filter(\.value.reportsTwin).map(\.key).min() }
 
   /// Whether this copy of the data may be outdated, as far as is known during the initial check.
   private func doubtsData(at now: Instant) -> Bool {
-    hasRival || doubt.isRequested || now < quietUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
+    hasRival || doubt.isRequested || now < holdsWebhooksUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
   }
 
   /// Decides, once enough nodes have responded, whether this process becomes active or has found a twin or newer data.
   private mutating func check(at now: Instant, into effects: inout [Effect]) {
-    if let node = twinWitness { return hold(.twin(node: node), .twin, into: &effects) }
+    if let node = nodeReportingTwin { return hold(.twin(node: node), .twin, into: &effects) }
     guard !nodes.isEmpty else { return }
-    if checkEnds == nil {
-      checkEnds = now + Self.checkWait
+    if checkDeadline == nil {
+      checkDeadline = now + Self.checkWait
       timers.add(now + Self.checkWait, .review)
     }
     // A journal that has never been used has nothing to compare.
     let isNew = term.earlier.isEmpty && durableBytes.isEmpty
     let isComplete = nodes.values.allSatisfy(\.isInspected) && expectedNodes?.allSatisfy { nodes[$0] != nil } ?? true
-    guard isComplete || isNew || now >= checkEnds ?? now, case let records = nodes.compactMapValues(\.record),
+    guard isComplete || isNew || now >= checkDeadline ?? now, case let records = nodes.compactMapValues(\.record),
       !records.isEmpty
     else { return }
     if let node = records.filter({ isNewer($0.value) }).keys.min() {
@@ -249,15 +250,15 @@ package struct Fence: Sendable {
   /// Handles an operator's request to take over. The nodes are inspected again, because the twin may have come back.
   private mutating func takeOver(reusesItems: Bool, into effects: inout [Effect]) {
     if case .twin = standing { return }
-    let choice = Choice(reusesItems: reusesItems || self.choice?.reusesItems == true)
+    let choice = TakeoverChoice(reusesItems: reusesItems || self.choice?.reusesItems == true)
     endDoubt(choice)
     if standing != .active { self.choice = choice }
     guard case .stale = standing else { return }
-    (standing, checkEnds) = (.checking, nil)
+    (standing, checkDeadline) = (.checking, nil)
     for name in nodes.keys.sorted() { inspect(name, into: &effects) }
   }
 
-  private mutating func endDoubt(_ choice: Choice) {
+  private mutating func endDoubt(_ choice: TakeoverChoice) {
     nextTerm.doubt.lastBatch = nil
     if choice.reusesItems { nextTerm.doubt = DataDoubt() }
   }
@@ -287,7 +288,7 @@ package struct Fence: Sendable {
     }
     guard nextTerm == term, doubt.isDurable == doubt.isRequested else { return }
     for (name, record) in records where nodes[name]?.record != nil {
-      guard nodes[name]?.keepsClaims == true else {
+      guard nodes[name]?.supportsClaims == true else {
         admit(name, hasObeyed: false, into: &effects)
         continue
       }
@@ -298,7 +299,7 @@ package struct Fence: Sendable {
   }
 
   private func hasObeyed(_ name: String) -> Bool {
-    guard let process = obedient[name] else { return false }
+    guard let process = obedientNodes[name] else { return false }
     return process == nil || process == nodes[name]?.process
   }
 
@@ -328,17 +329,17 @@ package struct Fence: Sendable {
   }
 
   private mutating func noteObedience(of name: String, process: UInt64?) {
-    if obedient.count >= Self.obedientKept, obedient[name] == nil { obedient = [:] }
-    obedient.updateValue(process, forKey: name)
+    if obedientNodes.count >= Self.maxObedientNodes, obedientNodes[name] == nil { obedientNodes = [:] }
+    obedientNodes.updateValue(process, forKey: name)
   }
 
   /// Handles a node's refusal of a request. A node of an older release has no claim record to inspect, and reports no
   /// token. If such a node refuses before it has ever obeyed, it remembers an earlier process of this journal whose
   /// clock was ahead and that saved no term. Raising the epoch is then enough.
-  private mutating func takeRefusal(by name: String, _ holder: ClaimHolder) {
+  private mutating func handleRefusal(by name: String, _ holder: ClaimHolder) {
     let isRival = holder.token.map { $0 != term.token && holder.epoch >= term.epoch } ?? (holder.epoch > term.epoch)
     guard isRival else { return }
-    if holder.token != nil || obedient[name] != nil {
+    if holder.token != nil || obedientNodes[name] != nil {
       standing = .deposed(node: name)
     } else {
       nextTerm.raise(above: holder.epoch)

@@ -24,9 +24,9 @@ extension Fence {
   }
 
   package enum Input: Sendable {
-    /// A node that is not admitted yet was seen. `keepsClaims` is false for nodes of older releases, which do not
+    /// A node that is not admitted yet was seen. `supportsClaims` is false for nodes of older releases, which do not
     /// support claims.
-    case nodeSeen(String, keepsClaims: Bool, process: UInt64? = nil)
+    case nodeSeen(String, supportsClaims: Bool, process: UInt64? = nil)
     case nodeGone(String)
     /// The response to `Effect.inspect`; nil if there was none.
     case inspected(String, request: Int, ClaimRecord?)
@@ -41,7 +41,7 @@ extension Fence {
     /// The outcome of `Effect.store`.
     case stored(isDurable: Bool)
     /// The pause requested by `Effect.doubt` is durable.
-    case doubted
+    case doubtRecorded
     /// An operator has chosen to continue with this copy of the data. With `reusesItems`, its pools (shared lists of
     /// values that tasks draw from) are no longer in doubt either.
     case takeOver(reusesItems: Bool)

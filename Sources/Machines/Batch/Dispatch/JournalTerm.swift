@@ -8,14 +8,14 @@ import JSON
 /// that term was started from a newer copy of the data.
 package struct JournalTerm: Sendable, Equatable {
   /// A previous term of this journal.
-  package struct Earlier: Sendable, Equatable {
+  package struct PreviousTerm: Sendable, Equatable {
     package let epoch: Int
     package let token: UInt64
   }
 
-  static let earlierKept = 32
+  static let maxEarlierTerms = 32
   /// Caps an epoch that a node or a file reports, so that incrementing it cannot overflow.
-  private static let highestEpoch = 1 << 60
+  private static let maxEpoch = 1 << 60
 
   /// Identifies the journal to the nodes. All copies of the data have the same identity.
   package let identity: String
@@ -25,7 +25,7 @@ package struct JournalTerm: Sendable, Equatable {
   /// the epoch is raised.
   package let token: UInt64
   /// The most recent previous terms, oldest first.
-  package private(set) var earlier: [Earlier] = []
+  package private(set) var earlier: [PreviousTerm] = []
   /// Epochs below this value are ignored when a node reports them, because their terms have been dropped from `earlier`
   /// or overruled by an operator.
   package private(set) var horizon = 0
@@ -53,9 +53,9 @@ package struct JournalTerm: Sendable, Equatable {
     guard let previous else { return }
     (horizon, isRestored, isImported) = (previous.horizon, previous.isRestored, previous.isImported)
     (doubt, mayBeCopy) = (previous.doubt, previous.mayBeCopy)
-    earlier = previous.earlier + [Earlier(epoch: previous.epoch, token: previous.token)]
-    guard earlier.count > Self.earlierKept else { return }
-    earlier.removeFirst(earlier.count - Self.earlierKept)
+    earlier = previous.earlier + [PreviousTerm(epoch: previous.epoch, token: previous.token)]
+    guard earlier.count > Self.maxEarlierTerms else { return }
+    earlier.removeFirst(earlier.count - Self.maxEarlierTerms)
     horizon = max(horizon, earlier[0].epoch)
   }
 
@@ -72,7 +72,7 @@ package struct JournalTerm: Sendable, Equatable {
   /// Whether the token belongs to this term or to one of its predecessors.
   func descends(from token: UInt64) -> Bool { token == self.token || earlier.contains { $0.token == token } }
 
-  mutating func raise(above other: Int) { epoch = max(epoch, min(other, Self.highestEpoch) + 1) }
+  mutating func raise(above other: Int) { epoch = max(epoch, min(other, Self.maxEpoch) + 1) }
 
   /// Raises the epoch above `other`, and moves `horizon` up so that all earlier terms are ignored.
   mutating func overrule(epoch other: Int) {
@@ -103,7 +103,7 @@ package struct JournalTerm: Sendable, Equatable {
       let own = Self.read(value), let list = value["earlier"]?.elements
     else { return nil }
     (self.identity, epoch, token) = (identity, own.epoch, own.token)
-    earlier = list.suffix(Self.earlierKept).compactMap(Self.read)
+    earlier = list.suffix(Self.maxEarlierTerms).compactMap(Self.read)
     horizon = value["horizon"]?.int ?? 0
     isRestored = value["restored"]?.bool ?? false
     isImported = value["imported"]?.bool ?? false
@@ -116,10 +116,10 @@ package struct JournalTerm: Sendable, Equatable {
     object.member("token", String(token, radix: 16))
   }
 
-  private static func read(_ value: JSONValue) -> Earlier? {
-    guard let epoch = value["epoch"]?.int, (0...2 * highestEpoch).contains(epoch),
+  private static func read(_ value: JSONValue) -> PreviousTerm? {
+    guard let epoch = value["epoch"]?.int, (0...2 * maxEpoch).contains(epoch),
       let token = value["token"]?.string.flatMap({ UInt64($0, radix: 16) })
     else { return nil }
-    return Earlier(epoch: epoch, token: token)
+    return PreviousTerm(epoch: epoch, token: token)
   }
 }

@@ -3,7 +3,7 @@ import Clockwork
 /// The retry state for a node that cannot be reached: exponential backoff, until a grace period expires.
 struct Outage: Sendable {
   /// Whether the start of the outage has been logged and its end has not.
-  var isTold = false
+  var isLogged = false
   /// When to stop waiting; nil while the node responds.
   private(set) var deadline: Instant?
   private var isExtended = false
@@ -26,7 +26,7 @@ struct Outage: Sendable {
   /// - Returns: the new deadline, or nil if the deadline has been extended before.
   mutating func extend(at now: Instant) -> Instant? {
     guard !isExtended else { return nil }
-    (deadline, isExtended, tries) = (now + DispatchLimits.lastTry, true, 0)
+    (deadline, isExtended, tries) = (now + DispatchLimits.lastTryTimeout, true, 0)
     return deadline
   }
 
@@ -37,19 +37,19 @@ struct Outage: Sendable {
   ///   - isRefused: whether the connection was refused. After a few consecutive refusals, the node's process is
   ///     considered gone.
   ///   - isLast: whether to allow only a single retry.
-  mutating func next(
+  mutating func nextRetryDelay(
     at now: Instant, grace: Duration = DispatchLimits.defaultGrace, isRefused: Bool, isLast: Bool
   ) -> Duration? {
     begin(at: now, grace: grace)
     refusals = isRefused ? refusals + 1 : 0
-    guard let deadline, now < deadline, refusals < DispatchLimits.attachRefusals else { return nil }
+    guard let deadline, now < deadline, refusals < DispatchLimits.maxAttachRefusals else { return nil }
     guard tries == 0 || !isLast else { return nil }
     tries += 1
-    return min(DispatchLimits.longestAttachPause, DispatchLimits.firstAttachPause * (1 << min(tries - 1, 16)))
+    return min(DispatchLimits.maxAttachBackoff, DispatchLimits.initialAttachBackoff * (1 << min(tries - 1, 16)))
   }
 
   /// Ends the outage, because the node has responded.
-  mutating func isOver() {
+  mutating func reset() {
     guard deadline != nil else { return }
     (deadline, isExtended, tries, refusals) = (nil, false, 0, 0)
   }

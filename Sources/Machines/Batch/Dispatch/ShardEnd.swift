@@ -25,7 +25,7 @@ package enum ShardEnd: Sendable, Equatable {
   case withheld
 
   /// Whether it is certain that none of the shard's tasks started.
-  package var tookNothing: Bool {
+  package var startedNoTasks: Bool {
     switch self {
     case .notSent, .refused, .recalled, .withheld: true
     default: false

@@ -21,7 +21,7 @@ package struct RestoredBatch: Sendable {
 /// as long as that node would retain the shard.
 package struct Takeover: Sendable {
   /// A batch that is held back, with the changes that were made to it in the meantime.
-  private struct Waiting: Sendable {
+  private struct WaitingBatch: Sendable {
     let batch: RestoredBatch
     var isCancelled: Bool
     var isPaused: Bool
@@ -36,7 +36,7 @@ package struct Takeover: Sendable {
   }
 
   /// A batch in the form in which it is passed to the scheduler.
-  struct GivenOut: Sendable {
+  struct ReleasedBatch: Sendable {
     let id: UUIDv7
     let table: TaskTable
     /// Results that recovery has already determined, without the scheduler.
@@ -55,32 +55,32 @@ package struct Takeover: Sendable {
   private struct Inquiry: Sendable {
     let number: Int
     var outage = Outage()
-    var hasAnswered = false
+    var hasResponded = false
   }
 
-  private var waiting: [UUIDv7: Waiting] = [:]
+  private var waiting: [UUIDv7: WaitingBatch] = [:]
   /// The IDs of the waiting batches, in the order in which they were added.
   private var order: [UUIDv7] = []
   /// The shards that nodes have reported, by batch.
-  private var kept: [UUIDv7: [AdoptedShard]] = [:]
+  private var retainedShards: [UUIDv7: [AdoptedShard]] = [:]
   /// The latest inquiry to each node.
   private var inquiries: [String: Inquiry] = [:]
   private var lastInquiry = 0
   /// Whether the takeover is in progress, so that a newly seen node may have shards from an earlier coordinator.
-  private(set) var isUnderWay = false
+  private(set) var isInProgress = false
   /// Whether the timeout for the nodes' responses has been started.
-  var isLimited = false
+  var hasStartedTimeout = false
   /// The IDs of the shards that this process has sent or re-attached to since the takeover began.
-  private var own: Set<UUIDv7> = []
+  private var ownShards: Set<UUIDv7> = []
   /// The shards that this process has taken over on nodes that it has not seen yet, by node. Some of the shards may
   /// have ended since.
-  private var awaited: [String: [ShardID]] = [:]
+  private var shardsAwaitingNode: [String: [ShardID]] = [:]
 
   package var count: Int { waiting.count }
 
   mutating func add(_ batch: RestoredBatch) {
     order.append(batch.id)
-    waiting[batch.id] = Waiting(
+    waiting[batch.id] = WaitingBatch(
       batch: batch, isCancelled: batch.recovery.isCancelled, isPaused: batch.recovery.isPaused,
       change: batch.recovery.change, isOpen: batch.recovery.isOpen,
       oldestWaiting: batch.recovery.table.firstQueuedArrival.map { batch.acceptedAt + .milliseconds($0) })
@@ -132,25 +132,25 @@ package struct Takeover: Sendable {
     return true
   }
 
-  mutating func begin() { isUnderWay = true }
+  mutating func begin() { isInProgress = true }
 
-  mutating func end() { (isUnderWay, own, inquiries, awaited) = (false, [], [:], [:]) }
+  mutating func end() { (isInProgress, ownShards, inquiries, shardsAwaitingNode) = (false, [], [:], [:]) }
 
-  mutating func noteOwn(_ shard: UUIDv7) { if isUnderWay { own.insert(shard) } }
+  mutating func noteOwn(_ shard: UUIDv7) { if isInProgress { ownShards.insert(shard) } }
 
-  mutating func awaitNode(_ node: String, for shard: ShardID) { awaited[node, default: []].append(shard) }
+  mutating func awaitNode(_ node: String, for shard: ShardID) { shardsAwaitingNode[node, default: []].append(shard) }
 
   /// Removes and returns the shards that were waiting for the node to appear, in ascending slot order.
   mutating func removeShards(awaiting node: String) -> [ShardID] {
-    guard isUnderWay else { return [] }
-    return awaited.removeValue(forKey: node)?.sorted { $0.slot < $1.slot } ?? []
+    guard isInProgress else { return [] }
+    return shardsAwaitingNode.removeValue(forKey: node)?.sorted { $0.slot < $1.slot } ?? []
   }
 
   // MARK: Inquiries
 
   /// - Returns: the number of a new inquiry, or nil if the node does not need to be asked.
   mutating func beginInquiry(of node: String) -> Int? {
-    guard isUnderWay, inquiries[node] == nil else { return nil }
+    guard isInProgress, inquiries[node] == nil else { return nil }
     lastInquiry += 1
     inquiries[node] = Inquiry(number: lastInquiry)
     return lastInquiry
@@ -165,18 +165,18 @@ package struct Takeover: Sendable {
   /// Returns the shards that came from an earlier coordinator, which are all those that this process has not sent or
   /// re-attached to. A shard's epoch (fencing number) is ignored, because an earlier coordinator whose clock was ahead
   /// may have used a higher one.
-  func fromBefore(_ shards: [RetainedShard]) -> [RetainedShard] { shards.filter { !own.contains($0.id) } }
+  func inheritedShards(_ shards: [RetainedShard]) -> [RetainedShard] { shards.filter { !ownShards.contains($0.id) } }
 
   /// Records the shards that a node has reported.
   ///
   /// - Returns: the shards whose batch is not held here.
-  mutating func take(_ shards: [RetainedShard], of node: String) -> [RetainedShard] {
-    inquiries[node]?.hasAnswered = true
+  mutating func recordShards(_ shards: [RetainedShard], of node: String) -> [RetainedShard] {
+    inquiries[node]?.hasResponded = true
     var strays: [RetainedShard] = []
     for shard in shards {
       if let batch = shard.batch, holds(batch) {
         let adopted = AdoptedShard(wireID: shard.id, node: node, indexes: shard.indexes.map { UInt32(clamping: $0) })
-        kept[batch, default: []].append(adopted)
+        retainedShards[batch, default: []].append(adopted)
       } else {
         strays.append(shard)
       }
@@ -185,32 +185,32 @@ package struct Takeover: Sendable {
   }
 
   /// The delay before retrying a failed inquiry, or nil if the node would have discarded its shards by now.
-  mutating func pauseBeforeAsking(_ node: String, grace: Duration, at now: Instant) -> Duration? {
-    inquiries[node]?.outage.next(at: now, grace: grace, isRefused: false, isLast: false)
+  mutating func inquiryRetryDelay(_ node: String, grace: Duration, at now: Instant) -> Duration? {
+    inquiries[node]?.outage.nextRetryDelay(at: now, grace: grace, isRefused: false, isLast: false)
   }
 
   /// Whether batches are waiting and all the given nodes have responded. `nodes` is nil if the cluster's members are
   /// not known yet.
   func isReady(for nodes: [String]?) -> Bool {
-    isUnderWay && !waiting.isEmpty && nodes?.allSatisfy { inquiries[$0]?.hasAnswered ?? false } ?? false
+    isInProgress && !waiting.isEmpty && nodes?.allSatisfy { inquiries[$0]?.hasResponded ?? false } ?? false
   }
 
   /// Removes and returns all waiting batches, or only the batch `id` if one is given.
   ///
   /// - Parameter history: returns the ID of a node's current `ShardHistory` (its record of accepted shards).
-  mutating func giveOut(_ id: UUIDv7?, history: (String) -> UInt64?) -> [GivenOut] {
+  mutating func release(_ id: UUIDv7?, history: (String) -> UInt64?) -> [ReleasedBatch] {
     let chosen = order.filter { id == nil || $0 == id }
     order.removeAll { id == nil || $0 == id }
-    defer { if waiting.isEmpty { kept = [:] } }
+    defer { if waiting.isEmpty { retainedShards = [:] } }
     return chosen.compactMap { waiting.removeValue(forKey: $0) }.map { entry in
-      let (batch, kept) = (entry.batch, kept.removeValue(forKey: entry.batch.id) ?? [])
+      let (batch, retained) = (entry.batch, retainedShards.removeValue(forKey: entry.batch.id) ?? [])
       var (table, ends) = batch.recovery.takeOver(
-        batch.id, kept: kept, history: history, hasAnswered: { inquiries[$0]?.hasAnswered ?? false })
+        batch.id, heldShards: retained, history: history, hasReported: { inquiries[$0]?.hasResponded ?? false })
       table.acceptedAt = batch.acceptedAt
-      if let manifest = batch.recovery.manifest { table.anchor(at: manifest.createdAt) }
+      if let manifest = batch.recovery.manifest { table.resolveStartTimes(at: manifest.createdAt) }
       table.isOpen = batch.recovery.isOpen
       table.losses = batch.losses
-      return GivenOut(
+      return ReleasedBatch(
         id: batch.id, table: table, ends: ends, isCancelled: entry.isCancelled, isPaused: entry.isPaused,
         change: entry.change, additions: entry.additions, settledParents: entry.settledParents,
         isClosed: batch.recovery.isOpen && !entry.isOpen)

@@ -9,7 +9,7 @@ import Messages
 /// separately.
 package struct BatchGrowth: Sendable, Equatable {
   /// All results up to and including this `seq` are expanded, except breadth-first ones.
-  private var through = 0
+  private var expandedThrough = 0
   /// All breadth-first results up to and including this `seq` are expanded.
   private var breadthFirstThrough = 0
   /// The number of tasks that results have added.
@@ -27,7 +27,9 @@ package struct BatchGrowth: Sendable, Equatable {
       case let breadthFirstThrough = json["breadth_first_through"]?.int ?? 0,
       [through, breadthFirstThrough, added, used].allSatisfy((0...Int(UInt32.max)).contains)
     else { return nil }
-    (self.through, self.breadthFirstThrough, self.added, quotaUsed) = (through, breadthFirstThrough, added, used)
+    (self.expandedThrough, self.breadthFirstThrough, self.added, quotaUsed) = (
+      through, breadthFirstThrough, added, used
+    )
     json["skipped"]?.forEachMember { reason, count in
       if let count = count.int, (1...1 << 48).contains(count) { countSkipped(count, for: reason.string) }
     }
@@ -40,17 +42,19 @@ package struct BatchGrowth: Sendable, Equatable {
     return growth
   }
 
-  func hasExpanded(_ seq: Int, isBreadthFirst: Bool) -> Bool { seq <= (isBreadthFirst ? breadthFirstThrough : through) }
+  func hasExpanded(_ seq: Int, isBreadthFirst: Bool) -> Bool {
+    seq <= (isBreadthFirst ? breadthFirstThrough : expandedThrough)
+  }
 
   /// Returns the same counts, but with every result after `seq` marked as not expanded.
   func rewound(to seq: Int) -> BatchGrowth {
     var growth = self
-    (growth.through, growth.breadthFirstThrough) = (min(through, seq), min(breadthFirstThrough, seq))
+    (growth.expandedThrough, growth.breadthFirstThrough) = (min(expandedThrough, seq), min(breadthFirstThrough, seq))
     return growth
   }
 
   mutating func advance(to cursor: Expansion.Cursor) {
-    if cursor.isBreadthFirst { breadthFirstThrough = cursor.seq } else { through = cursor.seq }
+    if cursor.isBreadthFirst { breadthFirstThrough = cursor.seq } else { expandedThrough = cursor.seq }
   }
 
   /// Adds to the count for `reason`. A new reason is ignored once the limit on distinct reasons is reached.
@@ -68,7 +72,7 @@ package struct BatchGrowth: Sendable, Equatable {
 
   package var json: JSONValue {
     .object {
-      $0.member("through", through)
+      $0.member("through", expandedThrough)
       if breadthFirstThrough > 0 { $0.member("breadth_first_through", breadthFirstThrough) }
       $0.member("added", added)
       $0.member("quota_used", quotaUsed)

@@ -15,7 +15,7 @@ package struct Expansion: Sendable {
 
   /// The maximum total size of the tasks that one result adds. A child of the `again` kind is a full copy of its parent
   /// with some changes, so the tasks can be far larger than the additions that describe them.
-  private static let bytesPerResult = 128 << 20
+  private static let maxBytesPerResult = 128 << 20
   /// The JSON nesting limit for additions. It exceeds the usual limit because each child task is nested a few levels
   /// deep in them.
   static let depthLimit = JSONLimits.depth + 8
@@ -23,10 +23,10 @@ package struct Expansion: Sendable {
   package let batch: UUIDv7
   private let group: [PendingAdditions]
   /// Once the offer has this many bytes of tasks, the remaining results wait for the next expansion.
-  private let offerBytes: Int
+  private let maxOfferBytes: Int
 
-  init(batch: UUIDv7, _ group: [PendingAdditions], offerBytes: Int) {
-    (self.batch, self.group, self.offerBytes) = (batch, group, offerBytes)
+  init(batch: UUIDv7, _ group: [PendingAdditions], maxOfferBytes: Int) {
+    (self.batch, self.group, self.maxOfferBytes) = (batch, group, maxOfferBytes)
   }
 
   /// The indexes of the tasks that produced the results.
@@ -54,13 +54,13 @@ package struct Expansion: Sendable {
     var stored: [Int: ArraySlice<UInt8>] = [:]
     for case .result(let result) in results { stored[Int(result.seq)] = result.additions }
     var (offer, bytes) = (TaskOffer(), 0)
-    for entry in group where bytes < offerBytes {
+    for entry in group where bytes < maxOfferBytes {
       offer.cursor = Cursor(seq: entry.seq, isBreadthFirst: entry.isBreadthFirst)
       guard let json = try? JSONValue.parse(stored[entry.seq] ?? [], depthLimit: Self.depthLimit),
         let additions = TaskAdditions(json: json)
       else {
         let lost = "the journal has lost the tasks that task \(entry.parent) added: its result's record is corrupt"
-        offer.append(Self.standIn(id: nil), refusal: .failure(.internal, message: lost))
+        offer.append(Self.placeholder(id: nil), refusal: .failure(.internal, message: lost))
         continue
       }
       bytes += Self.append(additions.children, of: entry.parent, resolver(entry.parent), to: &offer)
@@ -76,11 +76,11 @@ package struct Expansion: Sendable {
   ) -> Int {
     var bytes = 0
     for child in children {
-      func refuse(_ code: ErrorCode, _ why: String) {
-        let refusal = TaskEnd.Detail.failure(code, message: "task \(parent) added \(why)")
-        offer.append(standIn(id: child.json["id"]), for: child, refusal: refusal)
+      func refuse(_ code: ErrorCode, _ reason: String) {
+        let refusal = TaskEnd.Detail.failure(code, message: "task \(parent) added \(reason)")
+        offer.append(placeholder(id: child.json["id"]), for: child, refusal: refusal)
       }
-      guard bytes < bytesPerResult else {
+      guard bytes < maxBytesPerResult else {
         refuse(
           .tooLarge, "more than 128 MiB of tasks, counting what they inherit; add fewer at a time, or smaller ones")
         continue
@@ -96,7 +96,7 @@ package struct Expansion: Sendable {
 
   /// A placeholder task for an invalid child, so that the child gets an index and a result like any other task. It
   /// keeps the child's `id` if that is valid.
-  private static func standIn(id: JSONValue?) -> TaskSpec {
+  private static func placeholder(id: JSONValue?) -> TaskSpec {
     let named = JSONValue.object {
       $0.member("task", "invalid")
       $0.member("id", ifPresent: id)

@@ -11,7 +11,7 @@ struct Frontier: Sendable {
   /// The staged changes of one offer.
   struct Update: Sendable {
     /// The `once` keys of the accepted tasks.
-    fileprivate(set) var takenKeys: [OnceKey] = []
+    fileprivate(set) var acceptedKeys: [OnceKey] = []
     /// Synthetic keys that belong to no task. They mark skipped tasks without using up the task's own key, so that the
     /// task can still be accepted later. `SiteSlots` also uses them to count tasks per site.
     fileprivate(set) var derivedKeys: [OnceKey] = []
@@ -22,11 +22,11 @@ struct Frontier: Sendable {
 
     init() {}
 
-    mutating func restore(_ keys: some Sequence<OnceKey>) { takenKeys += keys }
+    mutating func restore(_ keys: some Sequence<OnceKey>) { acceptedKeys += keys }
   }
 
   /// The maximum number of skipped tasks to remember. Any further skipped task is counted again each time it is found.
-  private static let skipKeyLimit = 4_000_000
+  private static let maxSkipKeys = 4_000_000
 
   private var keys = OnceSet()
   private var stagedKeys: Set<OnceKey> = []
@@ -48,7 +48,7 @@ struct Frontier: Sendable {
   mutating func takeSubmitted(_ key: OnceKey) -> Bool { keys.insert(key) }
 
   mutating func commit(_ update: Update) {
-    for key in [update.takenKeys, update.derivedKeys].joined() {
+    for key in [update.acceptedKeys, update.derivedKeys].joined() {
       keys.insert(key)
       stagedKeys.remove(key)
     }
@@ -81,7 +81,7 @@ struct Frontier: Sendable {
   mutating func take(_ key: OnceKey?, staging update: inout Update) -> Bool {
     guard let key else { return true }
     guard !keys.contains(key), stagedKeys.insert(key).inserted else { return false }
-    update.takenKeys.append(key)
+    update.acceptedKeys.append(key)
     return true
   }
 
@@ -114,7 +114,7 @@ struct Frontier: Sendable {
   mutating func skip(_ key: OnceKey?, for reason: String, staging update: inout Update) {
     if let key {
       guard !contains(key), skipReason(of: key, update) == nil else { return }
-      if update.growth?.skipped.values.reduce(0, +) ?? 0 < Self.skipKeyLimit {
+      if update.growth?.skipped.values.reduce(0, +) ?? 0 < Self.maxSkipKeys {
         stage(Self.skipKey(key, Self.salt(reason)), in: &update)
       }
     }

@@ -18,7 +18,7 @@ package struct GrowthHistory {
   /// Consumes the next record of the original batch's task log.
   ///
   /// - Returns: a record to append to the retry's log, if one is ready.
-  package mutating func take(_ record: JournalRecord) -> JournalRecord? {
+  package mutating func consume(_ record: JournalRecord) -> JournalRecord? {
     switch record {
     case .task(let task): if let key = task.once { keys.append(key) }
     case .keys(let more): keys += more

@@ -37,7 +37,7 @@ struct OnceSet: Sendable {
   private static let segmentSlots = 4_096
   /// The maximum depth, so that keys crafted to share their high bits cannot inflate the directory. A segment at this
   /// depth grows instead of splitting.
-  private static let depthLimit = 20
+  private static let maxDepth = 20
 
   private var segments: [Segment] = []
   /// Maps the top `depth` bits of a key to the index of its segment.
@@ -68,7 +68,7 @@ struct OnceSet: Sendable {
   private mutating func expand(segmentOf hash: UInt64) {
     let number = segment(of: hash)
     let old = segments[number]
-    if old.slots.count < Self.segmentSlots || old.depth == Self.depthLimit {
+    if old.slots.count < Self.segmentSlots || old.depth == Self.maxDepth {
       segments[number] = Segment(slots: old.slots.count * 2, depth: old.depth)
     } else {
       if old.depth == depth { (directory, depth) = ((0..<directory.count * 2).map { directory[$0 / 2] }, depth + 1) }

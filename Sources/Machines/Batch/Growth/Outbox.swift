@@ -15,7 +15,7 @@ struct Outbox {
   private struct Queue {
     var entries = FIFO<PendingAdditions>()
     /// The deduplication keys of the queued children, and the keys of the sites whose quota those children free up, at
-    /// most `keyLimit` across both queues. The keys are only an optimization that keeps redundant children out of the
+    /// most `maxKeys` across both queues. The keys are only an optimization that keeps redundant children out of the
     /// result log.
     var keys: Set<OnceKey> = []
 
@@ -42,14 +42,14 @@ struct Outbox {
     }
   }
 
-  private static let keyLimit = 100_000
+  private static let maxKeys = 100_000
 
   private let limits: JournalMachine.Limits
   private var immediate = Queue()
   /// The breadth-first additions.
   private var nextLevel = Queue()
   /// The expansion in progress, if any.
-  private(set) var underWay: Expansion?
+  private(set) var currentExpansion: Expansion?
   /// The last `seq` of the most recently completed level.
   private var levelEnd = 0
 
@@ -104,7 +104,7 @@ struct Outbox {
   }
 
   private mutating func reserve(_ key: OnceKey, for additions: TaskAdditions) -> Bool {
-    guard immediate.keys.count + nextLevel.keys.count < Self.keyLimit else { return false }
+    guard immediate.keys.count + nextLevel.keys.count < Self.maxKeys else { return false }
     return additions.isBreadthFirst ? nextLevel.keys.insert(key).inserted : immediate.keys.insert(key).inserted
   }
 
@@ -118,22 +118,22 @@ struct Outbox {
   ///   - durable: the last `seq` that is durable.
   ///   - haveAllEnded: whether every task of the batch has a durable result.
   mutating func next(of batch: UUIDv7, durable: Int, haveAllEnded: Bool) -> Expansion? {
-    guard underWay == nil, !immediate.entries.isEmpty || !nextLevel.entries.isEmpty else { return nil }
+    guard currentExpansion == nil, !immediate.entries.isEmpty || !nextLevel.entries.isEmpty else { return nil }
     var group = immediate.prefix(through: durable, bytes: limits.expansionBytes)
     if group.isEmpty {
       let isLevelComplete = haveAllEnded && nextLevel.entries.first?.seq ?? 0 > levelEnd
       if isLevelComplete { levelEnd = durable }
       group = nextLevel.prefix(through: levelEnd, bytes: limits.expansionBytes)
     }
-    if !group.isEmpty { underWay = Expansion(batch: batch, group, offerBytes: limits.offerBytes) }
-    return underWay
+    if !group.isEmpty { currentExpansion = Expansion(batch: batch, group, maxOfferBytes: limits.offerBytes) }
+    return currentExpansion
   }
 
   /// Completes the current expansion, whose tasks are durable in the task log for the results up to `cursor`.
   ///
   /// - Returns: the number of results that were expanded.
   mutating func settle(through cursor: Expansion.Cursor) -> Int {
-    underWay = nil
+    currentExpansion = nil
     return cursor.isBreadthFirst ? nextLevel.remove(through: cursor.seq) : immediate.remove(through: cursor.seq)
   }
 }

@@ -10,7 +10,7 @@ protocol IntakeLog {
   /// The maximum number of tasks or items in the log.
   static var capacity: Int { get }
   /// The record that closes the log to further offers.
-  static var closing: JournalRecord { get }
+  static var closingRecord: JournalRecord { get }
   var writer: LogWriter { get set }
 
   /// Writes as much of an offer as one event loop iteration allows. After the last part, writes the record that marks
@@ -64,7 +64,7 @@ struct Intake<Log: IntakeLog> {
   var offers: some Sequence<Log.Offer> { entries.lazy.compactMap(\.offer) }
   var requests: [JournalMachine.Request] { entries.flatMap(\.requests) }
   var freeCapacity: Int { Log.capacity - offered }
-  private var closing: Int? { entries.lastIndex { $0.offer == nil } }
+  private var closingIndex: Int? { entries.lastIndex { $0.offer == nil } }
 
   mutating func add(
     _ offer: consuming Log.Offer, count: Int, _ request: JournalMachine.Request, into output: inout JournalOutput
@@ -85,7 +85,7 @@ struct Intake<Log: IntakeLog> {
   }
 
   mutating func close(_ request: JournalMachine.Request, into output: inout JournalOutput) {
-    if let closing { return entries[closing].requests.append(request) }
+    if let closingIndex { return entries[closingIndex].requests.append(request) }
     guard state == .open else { return output.emit(.acknowledge(request, nil)) }
     state = .closed
     entries.append(Entry(offer: nil, requests: [request]))
@@ -109,7 +109,7 @@ struct Intake<Log: IntakeLog> {
     while !hasYielded, written < entries.count {
       if position == 0 { entries[written].mark = log.writer.mark }
       if entries[written].offer == nil {
-        log.writer.append(Log.closing)
+        log.writer.append(Log.closingRecord)
       } else if let next = log.write(&entries[written].offer!, from: position, limits, into: &output) {
         (position, hasYielded) = (next, true)
         return output.emit(.yield(log.writer.log.owner))
@@ -135,7 +135,7 @@ struct Intake<Log: IntakeLog> {
   mutating func rollBack(retry: JournalMachine.Effect? = nil, into output: inout JournalOutput) {
     guard let mark = entries.first?.mark else { return }
     let refused = requests
-    if closing != nil, state == .closed { state = .open }
+    if closingIndex != nil, state == .closed { state = .open }
     // A `resume` call for a rejected offer may still arrive, which is harmless.
     (entries, written, position, hasYielded) = ([], 0, 0, false)
     output.abandonCommits(of: log.writer.log)

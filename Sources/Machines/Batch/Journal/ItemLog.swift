@@ -19,8 +19,8 @@ package struct ItemOffer {
 struct ItemLog: IntakeLog {
   /// A fixed cost per item that is added to the item's size when limiting the work done in one event loop iteration.
   private static let overheadBytes = 256
-  static let capacity = PoolLimits.items
-  static var closing: JournalRecord { .poolClosed }
+  static let capacity = PoolLimits.maxItems
+  static var closingRecord: JournalRecord { .poolClosed }
 
   var writer: LogWriter
   private(set) var manifest: PoolManifest

@@ -65,7 +65,7 @@ extension JournalMachine {
 
     // From the dispatch machine and the pool machine.
     /// Records the intent to send these non-repeatable tasks (tasks that must not run twice) to the shard's node.
-    case intend(Shard, wireID: UUIDv7, [UInt32])
+    case recordIntent(Shard, wireID: UUIDv7, [UInt32])
     /// Appends a record to a batch's result log. If `commits` is false, the record becomes durable with the log's next
     /// commit.
     case record(UUIDv7, JournalRecord, commits: Bool)
@@ -164,7 +164,7 @@ extension JournalMachine {
     /// The number of bytes that the lines keep allocated.
     package let byteCount: Int
     /// For each task, what happens to the pool items that it took. Empty for a batch without pools.
-    package let itemsEnds: [(index: Int, end: ItemsEnd)]
+    package let itemsEnds: [(index: Int, end: ItemOutcome)]
   }
 
   package struct Limits: Sendable {

@@ -22,7 +22,7 @@ package struct JournalMachine {
     var submission: Submission
     let request: Request
     /// The number of pools whose commit the batch is still waiting for.
-    var pools: Int
+    var pendingPoolCount: Int
   }
 
   private let limits: Limits
@@ -91,7 +91,7 @@ package struct JournalMachine {
     case .removePool(let id, let request): removePool(id, request)
     case .poolRestored(let recovery): restore(recovery)
     case .batchRestored(let batch): restore(batch)
-    case .intend(let shard, let wireID, let indexes):
+    case .recordIntent(let shard, let wireID, let indexes):
       let intent = JournalRecord.sent(shard: wireID, node: shard.node, indexes: indexes, history: shard.history)
       batches[shard.batch]?.append(intent, into: &output)
       batches[shard.batch]?.commit(then: .send(shard.id), into: &output)
@@ -108,7 +108,7 @@ package struct JournalMachine {
       batches[id]?.flush(into: &output)
     case .itemsSettled(let id, let settlements): append(settlements, to: id)
     case .committed(let commit):
-      for (_, step) in output.takeSteps(through: commit) { take(step, of: commit.log.owner, at: time) }
+      for (_, step) in output.takeSteps(through: commit) { perform(step, of: commit.log.owner, at: time) }
     case .erased(let erasure): output.complete(erasure)
     case .resume(let id): batches[id]?.resume(into: &output) ?? pools[id]?.resume(into: &output)
     case .flush(let id): update(id) { $0.flush(into: &$1) }
@@ -120,18 +120,18 @@ package struct JournalMachine {
     }
   }
 
-  private mutating func take(_ step: JournalOutput.Step, of id: UUIDv7, at time: Timestamp) {
+  private mutating func perform(_ step: JournalOutput.Step, of id: UUIDv7, at time: Timestamp) {
     switch step {
     case .acknowledge(let request): acknowledge(request)
-    case .poolKept(let batch):
-      submissions[batch]?.pools -= 1
+    case .poolCommitted(let batch):
+      submissions[batch]?.pendingPoolCount -= 1
       writeAcceptanceIfDue(of: batch)
     case .accept: accept(id)
     case .settleOffer: batches[id]?.settleOffer(at: time, into: &output) ?? settleItems(of: id)
-    case .send(let shard): output.emit(.schedule(.intended(shard)))
+    case .send(let shard): output.emit(.schedule(.intentRecorded(shard)))
     case .publish(let results): update(id) { $0.publish(results, into: &$1) }
     case .conclude(let progress): batches[id]?.conclude(progress, into: &output)
-    case .prerequisiteKept(let batch): batches[batch]?.prerequisiteKept(into: &output)
+    case .prerequisiteCommitted(let batch): batches[batch]?.prerequisiteCommitted(into: &output)
     case .end(let outcome):
       batches[id] = nil
       output.emit(.publish(id, .end(outcome)))
@@ -161,14 +161,14 @@ package struct JournalMachine {
   private mutating func submit(_ submission: Submission, _ request: Request) {
     let id = submission.manifest.id
     let named = submission.manifest.pools.filter { pools[$0] != nil }
-    submissions[id] = PendingBatch(submission: submission, request: request, pools: named.count)
-    for pool in named { pools[pool]?.commit(then: .poolKept(id), into: &output) }
+    submissions[id] = PendingBatch(submission: submission, request: request, pendingPoolCount: named.count)
+    for pool in named { pools[pool]?.commit(then: .poolCommitted(id), into: &output) }
     writeAcceptanceIfDue(of: id)
   }
 
   /// Writes the record that marks the batch as accepted, once all its pools are durable.
   private mutating func writeAcceptanceIfDue(of id: UUIDv7) {
-    guard submissions[id]?.pools == 0, let manifest = submissions[id]?.submission.manifest else { return }
+    guard submissions[id]?.pendingPoolCount == 0, let manifest = submissions[id]?.submission.manifest else { return }
     output.append(submissions[id]?.submission.log.accept(manifest))
     output.commit(LogID(id, .tasks), then: .accept)
   }
@@ -185,7 +185,7 @@ package struct JournalMachine {
     }
     batches[id] = batch
     output.emit(.publish(id, .batch(manifest, total: log.writer.total)))
-    pending.submission.table.anchor(at: manifest.createdAt)
+    pending.submission.table.resolveStartTimes(at: manifest.createdAt)
     output.emit(.schedule(.batchAdded(id, pending.submission.table, change)))
     acknowledge(pending.request)
   }

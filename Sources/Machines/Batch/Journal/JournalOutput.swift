@@ -8,7 +8,7 @@ struct JournalOutput {
   enum Step {
     case acknowledge(JournalMachine.Request)
     /// A pool that this submitted batch refers to is durable.
-    case poolKept(UUIDv7)
+    case poolCommitted(UUIDv7)
     /// A submitted batch is durable, and can be acknowledged and scheduled.
     case accept
     /// The oldest pending offer (a group of added tasks or items) is durable.
@@ -20,7 +20,7 @@ struct JournalOutput {
     /// All results of the batch are durable, so the batch can be finalized.
     case conclude(BatchProgress)
     /// One of the logs that must be durable before this batch's end is written has become durable.
-    case prerequisiteKept(UUIDv7)
+    case prerequisiteCommitted(UUIDv7)
     /// The batch's end is durable.
     case end(BatchOutcome)
   }

@@ -18,6 +18,6 @@ extension JournalRecord {
     self = .lost(
       LossRecord(
         node: loss.node, life: loss.life, at: time.milliseconds, trialSize: UInt32(clamping: loss.trialSize),
-        indexes: loss.indexes, survived: loss.survived))
+        indexes: loss.indexes, survivedSeconds: loss.survived))
   }
 }

@@ -22,7 +22,7 @@ struct JournaledBatch {
   private struct Delivery {
     /// The `seq` of the last delivered result.
     var through: Int
-    var isUnderWay = false
+    var isInProgress = false
   }
 
   private var manifest: BatchManifest
@@ -112,9 +112,9 @@ struct JournaledBatch {
     let tasks = JournalMachine.PublishedTasks(
       indexes: first..<total, hasIDs: staged.offer.hasIDs, addition: staged.manifest.addition,
       receipt: TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count),
-      taken: staged.offer.taken, refused: refused.counts)
+      taken: staged.offer.takenItems, refused: refused.counts)
     output.emit(.publish(id, .tasks(tasks)))
-    staged.table.anchor(at: time)
+    staged.table.resolveStartTimes(at: time)
     output.emit(.schedule(.tasksAdded(id, staged.table)))
     // Add these results only after the scheduler has the tasks, because they may use up a pool's last items, which
     // closes the batch.
@@ -124,7 +124,7 @@ struct JournaledBatch {
   /// Rejects the offers that are not durable. Child tasks are expanded again, because no client would resend them.
   mutating func rollBack(into output: inout JournalOutput) {
     let hasChildren = intake.offers.contains { $0.offer.cursor != nil }
-    intake.rollBack(retry: hasChildren ? outbox.underWay.map { .expand($0) } : nil, into: &output)
+    intake.rollBack(retry: hasChildren ? outbox.currentExpansion.map { .expand($0) } : nil, into: &output)
     cancelIfDue(into: &output)
   }
 
@@ -194,7 +194,7 @@ struct JournaledBatch {
   mutating func flush(into output: inout JournalOutput) { results.flush(into: &output) }
 
   mutating func take(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
-    results.take(encoded, into: &output)
+    results.appendEncoded(encoded, into: &output)
   }
 
   mutating func commitAfterResults(then step: JournalOutput.Step, into output: inout JournalOutput) {
@@ -216,9 +216,9 @@ struct JournaledBatch {
   /// Starts the next delivery, or concludes the batch if it has ended and everything is delivered. Deliveries run one
   /// at a time and include only durable results, because the pool's log records the last `seq` that it has received.
   mutating func deliver(into output: inout JournalOutput) {
-    if let delivery, delivery.isUnderWay || delivery.through < published {
-      if !delivery.isUnderWay { output.emit(.deliver(id, after: delivery.through, through: published)) }
-      self.delivery?.isUnderWay = true
+    if let delivery, delivery.isInProgress || delivery.through < published {
+      if !delivery.isInProgress { output.emit(.deliver(id, after: delivery.through, through: published)) }
+      self.delivery?.isInProgress = true
     } else if case .delivering(let progress) = stage {
       stage = .concluding
       output.emit(.conclude(id, progress))
@@ -236,13 +236,13 @@ struct JournaledBatch {
   /// ended batch, so its pools must first have recorded which items it used.
   mutating func end(_ outcome: consuming BatchOutcome, into output: inout JournalOutput) {
     if frontier.hasHistory || frontier.growth != BatchGrowth() { outcome.growth = frontier.growth }
-    let pools = manifest.joining?.sources.map(\.pool) ?? []
+    let pools = manifest.poolJoin?.sources.map(\.pool) ?? []
     stage = .ending(outcome, prerequisites: pools.count + 1)
-    for pool in pools { output.commit(LogID(pool, .uses), then: .prerequisiteKept(id)) }
-    results.commit(then: .prerequisiteKept(id), into: &output)
+    for pool in pools { output.commit(LogID(pool, .uses), then: .prerequisiteCommitted(id)) }
+    results.commit(then: .prerequisiteCommitted(id), into: &output)
   }
 
-  mutating func prerequisiteKept(into output: inout JournalOutput) {
+  mutating func prerequisiteCommitted(into output: inout JournalOutput) {
     guard case .ending(let outcome, let left) = stage else { return }
     stage = .ending(outcome, prerequisites: left - 1)
     guard left == 1 else { return }

@@ -29,27 +29,27 @@ package struct LogChunk: Sendable {
   /// The number of tasks, items or results in the log once this chunk is appended.
   package var total = 0
   /// The offsets of a sample of the chunk's tasks, items or results, relative to the chunk's first byte.
-  var offsets: [SparsePlaces.Place] = []
+  var offsets: [SparseIndex.Entry] = []
   /// For each result in the chunk, the index of its task.
   package var indexes: [UInt32] = []
   /// For each task or item in the chunk, a size estimate for its future result.
   var expectedResults: [ExpectedResults.Size] = []
 }
 
-/// `SparsePlaces` is a sparse index from the numbers of a log's records to their byte offsets.
-extension SparsePlaces {
+/// `SparseIndex` is a sparse index from the numbers of a log's records to their byte offsets.
+extension SparseIndex {
   /// Indexes a chunk that was appended to the log at `offset`.
   package mutating func note(_ chunk: LogChunk, at offset: Int) {
-    for sample in chunk.offsets { note(sample.number, at: offset + sample.offset) }
+    for sample in chunk.offsets { add(sample.number, at: offset + sample.offset) }
   }
 }
 
-extension [SparsePlaces.Place] {
+extension [SparseIndex.Entry] {
   /// Adds a record's offset unless it is too close to the previous one. This uses the smallest spacing that
-  /// `SparsePlaces` ever needs, and that index thins out the samples further.
+  /// `SparseIndex` ever needs, and that index thins out the samples further.
   mutating func sample(_ number: Int, at offset: Int) {
-    if let last, offset - last.offset < RecordLimits.densePlaceBytes { return }
-    append(SparsePlaces.Place(number: number, offset: offset))
+    if let last, offset - last.offset < RecordLimits.denseIndexSpacing { return }
+    append(SparseIndex.Entry(number: number, offset: offset))
   }
 }
 
@@ -68,7 +68,7 @@ struct LogWriter {
   let log: LogID
   private(set) var total: Int
   private var records = RecordWriter()
-  private var offsets: [SparsePlaces.Place] = []
+  private var offsets: [SparseIndex.Entry] = []
   private var expectedResults: [ExpectedResults.Size] = []
   private var flushedBytes = 0
 

@@ -37,7 +37,7 @@ struct ResultLog {
   private var lastNode: (name: String, number: UInt16)?
 
   init(_ manifest: BatchManifest, _ limits: JournalMachine.Limits) {
-    (created, usesItems, self.limits) = (manifest.createdAt, manifest.joining != nil, limits)
+    (created, usesItems, self.limits) = (manifest.createdAt, manifest.poolJoin != nil, limits)
     writer = LogWriter(LogID(manifest.id, .results))
   }
 
@@ -102,10 +102,10 @@ struct ResultLog {
   }
 
   mutating func flush(into output: inout JournalOutput) {
-    if case .coalescing = phase { advance(into: &output) }
+    if case .coalescing = phase { encodeNextGroup(into: &output) }
   }
 
-  mutating func take(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
+  mutating func appendEncoded(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
     guard case .encoding(let entry) = phase, encoded.chunk.total == lastSeq else {
       preconditionFailure("results through \(encoded.chunk.total) of \(batch.text) were not asked to be encoded")
     }
@@ -115,14 +115,14 @@ struct ResultLog {
     output.append(encoded.chunk)
     let results = JournalMachine.PublishedResults(
       lines: encoded.lines, through: lastSeq, counts: group.counts, byteCount: encoded.chunk.bytes.count,
-      itemsEnds: usesItems ? group.ends.map { ($0.index, ItemsEnd($0)) } : [])
+      itemsEnds: usesItems ? group.ends.map { ($0.index, ItemOutcome($0)) } : [])
     output.commit(writer.log, then: .publish(results))
     output.didAppend(group)
     for step in entry.steps { commit(then: step, into: &output) }
-    advance(into: &output)
+    encodeNextGroup(into: &output)
   }
 
-  private mutating func advance(into output: inout JournalOutput) {
+  private mutating func encodeNextGroup(into output: inout JournalOutput) {
     guard !entries.isEmpty else { return phase = .idle }
     let entry = entries.removeFirst()
     let group = entry.group

@@ -103,7 +103,7 @@ package struct ResultRecords: Sendable {
     // Reserve the full size up front, to avoid copying as the array grows.
     var records = RecordWriter()
     records.bytes.reserveCapacity(echoes.reduce(group.byteCount) { $0 + $1.count } + envelopeBytes)
-    var (offsets, ranges) = ([SparsePlaces.Place](), [Range<Int>]())
+    var (offsets, ranges) = ([SparseIndex.Entry](), [Range<Int>]())
     ranges.reserveCapacity(ends.count)
     for (position, end) in ends.enumerated() {
       let seq = firstSeq + position
@@ -111,7 +111,7 @@ package struct ResultRecords: Sendable {
       JournalRecord.ResultRecord(
         seq: UInt32(seq), index: UInt32(end.index), status: end.status, node: nodes[position],
         attempts: UInt16(clamping: end.attempts), durationMicroseconds: end.durationMicroseconds,
-        itemsEnd: usesItems ? ItemsEnd(end) : .used,
+        itemOutcome: usesItems ? ItemOutcome(end) : .used,
         additions: group.additions.isEmpty ? [] : group.additions[end.index]?[...] ?? [], line: []
       ).write(into: &records) { bytes in
         let start = bytes.count

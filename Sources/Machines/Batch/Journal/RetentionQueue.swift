@@ -56,7 +56,7 @@ package struct RetentionQueue: Sendable {
   /// How long an unread spared batch takes precedence over new work, measured like `sparedFor`.
   package static let blocksFor: Int64 = 60_000
   /// The maximum number of spared batches, which is small because each decision examines all of them.
-  private static let mostSpared = 64
+  private static let maxSpared = 64
 
   private let limit: Int
   private let headroom: Int
@@ -93,7 +93,7 @@ package struct RetentionQueue: Sendable {
       // The largest spared batch does not count toward the limit, so deleting the only spared batch helps only if it
       // exceeds the headroom.
       if let expendable, spared.count > 1 || largest > headroom { return .delete(expendable) }
-      guard spared.count < Self.mostSpared, !queue.isEmpty else {
+      guard spared.count < Self.maxSpared, !queue.isEmpty else {
         return deferred.first.map { .delete($0.id) } ?? .full
       }
       if let id = advance(at: now, lookup) { return .delete(id) }

@@ -28,9 +28,9 @@ struct StagedOffer {
 /// by number. A `once` key is a task's deduplication key, and `frontier` tracks the keys that the batch has seen.
 package struct TaskLog: IntakeLog {
   /// The maximum number of cached lanes. A lane that was evicted is written again under a new number.
-  private static let lanesRemembered = 100_000
-  static let capacity = TaskTable.countLimit
-  static var closing: JournalRecord { .closed }
+  private static let maxCachedLanes = 100_000
+  static let capacity = TaskTable.maxCount
+  static var closingRecord: JournalRecord { .closed }
 
   var writer: LogWriter
   private(set) var frontier = Frontier()
@@ -45,7 +45,7 @@ package struct TaskLog: IntakeLog {
 
   init(_ batch: UUIDv7, _ recovery: borrowing BatchRecovery) {
     writer = LogWriter(LogID(batch, .tasks), total: recovery.table.count)
-    (lanesWritten, frontier) = (recovery.lanesWritten, recovery.growth.frontier)
+    (lanesWritten, frontier) = (recovery.lastLaneNumber, recovery.growth.frontier)
   }
 
   /// Appends a task of the submission, unless an earlier task has the same `once` key.
@@ -79,7 +79,7 @@ package struct TaskLog: IntakeLog {
     let record = JournalRecord.TaskRecord(
       index: UInt32(writer.total), lane: lane(of: spec.traits), attempts: UInt16(clamping: spec.attempts),
       isRepeatable: spec.isRepeatable, followsType: spec.followsType, isRefused: isRefused,
-      concernsCoordinator: spec.concernsCoordinator, forbidsHedging: spec.forbidsHedging, once: once,
+      concernsCoordinator: spec.hasCoordinatorFields, forbidsHedging: spec.forbidsHedging, once: once,
       id: spec.id?.bytes ?? [], bytes: spec.bytes)
     writer.appendNumbered { record.write(into: &$0) }
     return writer.takeFullChunk()
@@ -104,7 +104,7 @@ package struct TaskLog: IntakeLog {
   }
 
   private mutating func addLane(_ traits: TaskTraits) -> UInt32 {
-    if lanes.count >= Self.lanesRemembered { lanes = [:] }
+    if lanes.count >= Self.maxCachedLanes { lanes = [:] }
     lanesWritten += 1
     lanes[traits] = lanesWritten
     writer.append(.lane(number: lanesWritten, traits))
@@ -157,8 +157,8 @@ package struct TaskLog: IntakeLog {
 
   private mutating func writeAcceptance(of staged: inout StagedOffer) {
     let (first, update) = (writer.total - staged.table.count, staged.update)
-    if let width = staged.offer.taken.first?.count {
-      writer.append(.taken(first: UInt32(first), width: width, items: staged.offer.taken.flatMap(\.self)))
+    if let width = staged.offer.takenItems.first?.count {
+      writer.append(.taken(first: UInt32(first), width: width, items: staged.offer.takenItems.flatMap(\.self)))
     }
     if !update.derivedKeys.isEmpty { writer.append(.keys(update.derivedKeys)) }
     if let context = update.context { writer.append(.context(context.bytes)) }

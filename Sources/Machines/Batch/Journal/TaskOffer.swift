@@ -25,7 +25,7 @@ package struct TaskOffer: Sendable {
   /// The idempotency key of the request, if it has one.
   package var addition: BatchManifest.Addition?
   /// For each task, the pool items that it was built from. Empty if the tasks do not come from pools.
-  package var taken: [[ItemUse]] = []
+  package var takenItems: [[ItemUse]] = []
   /// For child tasks, the position of the last parent result that this offer covers.
   var cursor: Expansion.Cursor?
   /// A new context that replaces the batch's current context.
@@ -50,7 +50,7 @@ package struct TaskOffer: Sendable {
       .task(task, once: child?.once ?? task.once, quota: child?.quota, siteQuota: child?.siteQuota, refusal: refusal))
     shortestDelay = count == 0 ? task.traits.delay : min(shortestDelay, task.traits.delay)
     count += 1
-    hasIDs = hasIDs || task.hasEcho
+    hasIDs = hasIDs || task.hasEchoedFields
   }
 
   /// Adds the skipped keys and the context changes from a result's additions, but not its child tasks.

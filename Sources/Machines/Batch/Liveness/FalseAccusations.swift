@@ -15,20 +15,20 @@ struct FalseAccusations: Sendable {
   private static let notableCount = 3
 
   /// The number of consecutive refuted accusations, each within `lifetime` of the previous one.
-  private var refuted = 0
-  /// When `refuted` expires.
+  private var refutedCount = 0
+  /// When `refutedCount` expires.
   private var refutedUntil = Instant.zero
   /// When the `ignoresChallenges` symptom expires.
   private var ignoredUntil = Instant.zero
 
   mutating func recordRefuted(at now: Instant, lifetime: Duration) {
-    (refuted, refutedUntil) = (now < refutedUntil ? refuted + 1 : 1, now + lifetime)
+    (refutedCount, refutedUntil) = (now < refutedUntil ? refutedCount + 1 : 1, now + lifetime)
   }
 
   mutating func recordIgnored(at now: Instant, lifetime: Duration) { ignoredUntil = now + lifetime }
 
   func symptom(at now: Instant) -> GossipSymptom? {
     if now < ignoredUntil { return .ignoresChallenges }
-    return now < refutedUntil && refuted >= Self.notableCount ? .accusedByPeers : nil
+    return now < refutedUntil && refutedCount >= Self.notableCount ? .accusedByPeers : nil
   }
 }

@@ -32,7 +32,7 @@ package struct ItemUse: Sendable, Equatable {
 }
 
 /// What happens to a task's items when the task ends. The raw value must fit in two bits.
-package enum ItemsEnd: UInt8, Sendable {
+package enum ItemOutcome: UInt8, Sendable {
   /// The task may have had side effects, so its items are used up.
   case used
   /// The task never started, so its items return to their pools.
@@ -42,7 +42,7 @@ package enum ItemsEnd: UInt8, Sendable {
 
   /// Error codes that mean that the task never reached its target. Other errors, such as bad arguments, are caused by
   /// the task itself, so the same items would only fail again.
-  private static let outside: Set<ErrorCode> = [.connect, .dns, .tls, .rejected, .lost, .unknownTask]
+  private static let undeliveredCodes: Set<ErrorCode> = [.connect, .dns, .tls, .rejected, .lost, .unknownTask]
 
   package init(_ end: TaskEnd) {
     guard !end.mayHaveActed else {
@@ -51,10 +51,10 @@ package enum ItemsEnd: UInt8, Sendable {
     }
     switch (end.status, end.detail) {
     case (.cancelled, _): self = .unsent
-    case (.error, .failure(let code, _)): self = Self.outside.contains(code) ? .failed : .used
+    case (.error, .failure(let code, _)): self = Self.undeliveredCodes.contains(code) ? .failed : .used
     case (.error, .error(let json)):
       let code = JSONValue(trusted: json)["code"]?.string.flatMap { ErrorCode(rawValue: $0) }
-      self = code.map(Self.outside.contains) == true ? .failed : .used
+      self = code.map(Self.undeliveredCodes.contains) == true ? .failed : .used
     default: self = .used
     }
   }
@@ -63,15 +63,15 @@ package enum ItemsEnd: UInt8, Sendable {
 /// A finished use of an item, and its outcome.
 package struct ItemSettlement: Sendable, Equatable {
   package var use: ItemUse
-  package var end: ItemsEnd
+  package var end: ItemOutcome
 
-  package init(_ use: ItemUse, _ end: ItemsEnd) { (self.use, self.end) = (use, end) }
+  package init(_ use: ItemUse, _ end: ItemOutcome) { (self.use, self.end) = (use, end) }
 
   static let byteCount = ItemUse.byteCount + 1
 
   init(_ reader: inout RecordReader) {
     use = ItemUse(&reader)
-    end = ItemsEnd(rawValue: reader.uint8()) ?? .used
+    end = ItemOutcome(rawValue: reader.uint8()) ?? .used
   }
 
   func write(into writer: inout RecordWriter) {

@@ -27,18 +27,18 @@ package struct Pool: Sendable {
   /// The number of times that an item was returned because its task had no side effects.
   package internal(set) var returned = 0
   /// The number of leased items whose tasks are not durable yet.
-  var unmade = 0
+  var uncommitted = 0
   /// The first item that has never been taken.
-  var next: UInt32 = 0
+  var nextUnused: UInt32 = 0
   /// Items that were taken and are free again. They are taken in this order, before any unused item.
-  var back = FIFO<ItemUse>()
+  var returnedItems = FIFO<ItemUse>()
   /// For each reusable item, the number of tasks that hold it.
   var loans: [UInt16] = []
   /// Reusable items that are below their loan limit, least recently lent first.
   var lendable = FIFO<UInt32>()
   /// Entries of `lendable` to skip, because loans restored after a restart have brought them to their limit. Removing
   /// each entry from the queue would take linear time.
-  var lentBefore: Set<UInt32> = []
+  var staleLendable: Set<UInt32> = []
   /// The batches that currently take items from this pool, by their numbers in `PoolMachine`.
   var takers: Set<Int> = []
 
@@ -46,13 +46,13 @@ package struct Pool: Sendable {
 
   /// The number of items that can be taken now.
   package var free: Int {
-    if case .lent = use { return lendable.count - lentBefore.count }
-    return count - Int(next) + back.count
+    if case .lent = use { return lendable.count - staleLendable.count }
+    return count - Int(nextUnused) + returnedItems.count
   }
 
   /// The number of items that have yet to become tasks. It is 0 for a reusable pool, because a batch's other pools
   /// determine its number of tasks.
-  package var pending: Int { isLent ? 0 : free + unmade }
+  package var pending: Int { isLent ? 0 : free + uncommitted }
 
   /// Whether no item can ever be taken again. A pool with leased items is not exhausted, because they may be returned.
   package var isExhausted: Bool {
@@ -63,62 +63,62 @@ package struct Pool: Sendable {
 
   package var isLent: Bool { if case .lent = use { true } else { false } }
 
-  mutating func add(_ more: Int) {
+  mutating func add(_ itemCount: Int) {
     if case .lent = use {
-      loans += repeatElement(0, count: more)
-      for item in count..<count + more { lendable.append(UInt32(item)) }
+      loans += repeatElement(0, count: itemCount)
+      for item in count..<count + itemCount { lendable.append(UInt32(item)) }
     }
-    count += more
+    count += itemCount
   }
 
   /// Leases the next item. The pool must have a free item.
   mutating func take() -> ItemUse {
     leased += 1
-    unmade += 1
-    guard case .lent(let most) = use else {
-      if var item = back.popFirst() {
+    uncommitted += 1
+    guard case .lent(let maxLoans) = use else {
+      if var item = returnedItems.popFirst() {
         item.use += 1
         return item
       }
-      next += 1
-      return ItemUse(item: next - 1, use: 1)
+      nextUnused += 1
+      return ItemUse(item: nextUnused - 1, use: 1)
     }
     var item = lendable.popFirst()
-    while let lent = item, lentBefore.remove(lent) != nil { item = lendable.popFirst() }
+    while let lent = item, staleLendable.remove(lent) != nil { item = lendable.popFirst() }
     guard let item else { preconditionFailure("nothing to lend") }
     loans[Int(item)] += 1
-    if loans[Int(item)] < most { lendable.append(item) }
+    if loans[Int(item)] < maxLoans { lendable.append(item) }
     return ItemUse(item: item)
   }
 
   /// Returns an item whose task was never created. The use stays counted, so that a rolled-back journal record of this
   /// use cannot be mistaken for the next use.
-  mutating func untake(_ item: ItemUse) {
-    unmade -= 1
+  mutating func rollBack(_ item: ItemUse) {
+    uncommitted -= 1
     guard !isLent else { return putBack(item.item) }
     leased -= 1
-    guard item.use < PoolLimits.uses else {
+    guard item.use < PoolLimits.maxUses else {
       failed += 1
       return
     }
-    back.append(item)
+    returnedItems.append(item)
   }
 
   /// Ends a lease.
   ///
   /// - Returns: whether the outcome must be written to the journal.
-  mutating func settle(_ item: ItemUse, _ end: ItemsEnd) -> Bool {
+  mutating func settle(_ item: ItemUse, _ end: ItemOutcome) -> Bool {
     guard !isLent else {
       putBack(item.item)
       return false
     }
     leased -= 1
-    note(item, end)
+    applyOutcome(item, end)
     return true
   }
 
   /// Applies the outcome of a use, without changing `leased`.
-  mutating func note(_ item: ItemUse, _ end: ItemsEnd) {
+  mutating func applyOutcome(_ item: ItemUse, _ end: ItemOutcome) {
     var item = item
     switch end {
     case .used:
@@ -127,28 +127,28 @@ package struct Pool: Sendable {
     case .failed: item.failures += 1
     case .unsent: break
     }
-    guard item.failures < PoolLimits.failures, item.use < PoolLimits.uses else {
+    guard item.failures < PoolLimits.maxFailures, item.use < PoolLimits.maxUses else {
       failed += 1
       return
     }
     returned += 1
-    back.append(item)
+    returnedItems.append(item)
   }
 
   private mutating func putBack(_ item: UInt32) {
     leased -= 1
-    guard case .lent(let most) = use else { return }
+    guard case .lent(let maxLoans) = use else { return }
     loans[Int(item)] -= 1
     // An item that was below its loan limit is already in `lendable`.
-    if Int(loans[Int(item)]) == most - 1, lentBefore.remove(item) == nil { lendable.append(item) }
+    if Int(loans[Int(item)]) == maxLoans - 1, staleLendable.remove(item) == nil { lendable.append(item) }
   }
 
   /// Restores a loan to a task that an earlier coordinator created.
-  mutating func lend(_ item: UInt32) {
-    guard case .lent(let most) = use, Int(item) < count else { return }
+  mutating func restoreLoan(_ item: UInt32) {
+    guard case .lent(let maxLoans) = use, Int(item) < count else { return }
     leased += 1
     loans[Int(item)] += 1
     // The count can exceed the limit, if the limit was higher when the loans were made.
-    if Int(loans[Int(item)]) == most { lentBefore.insert(item) }
+    if Int(loans[Int(item)]) == maxLoans { staleLendable.insert(item) }
   }
 }

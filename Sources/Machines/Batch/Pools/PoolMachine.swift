@@ -27,13 +27,13 @@ package struct PoolMachine: Sendable {
     /// Restores the items held by unfinished tasks that an earlier coordinator created, by task index.
     case restored(UUIDv7, [(index: Int, items: [ItemUse])])
     /// Sets the number of additional tasks that may be created for the batch.
-    case room(UUIDv7, Int)
+    case credit(UUIDv7, Int)
     /// The tasks built from these items are durable. They have consecutive indexes, starting at `first`.
-    case made(UUIDv7, first: Int, [[ItemUse]])
+    case tasksCommitted(UUIDv7, first: Int, [[ItemUse]])
     /// The tasks for these items could not be created, so the items return to their pools.
-    case unmade(UUIDv7, [[ItemUse]])
+    case tasksRolledBack(UUIDv7, [[ItemUse]])
     /// These tasks of the batch have ended.
-    case ended(UUIDv7, [(index: Int, end: ItemsEnd)])
+    case ended(UUIDv7, [(index: Int, end: ItemOutcome)])
     /// No more tasks may be created for the batch.
     case stopped(UUIDv7)
     /// All tasks of the batch have ended.
@@ -42,7 +42,7 @@ package struct PoolMachine: Sendable {
 
   package enum Effect: Sendable, Equatable {
     /// Create one task for the batch from each inner array, which has one item from each of the batch's pools.
-    case make(UUIDv7, [[ItemUse]])
+    case createTasks(UUIDv7, [[ItemUse]])
     /// These uses of the pool's items have ended. Write them to the pool's log.
     case settled(UUIDv7, [ItemSettlement])
     /// One of the batch's pools is closed and empty, so the batch gets no more tasks.
@@ -56,7 +56,7 @@ package struct PoolMachine: Sendable {
     let id: UUIDv7
     let pools: [UUIDv7]
     /// The number of additional tasks that may be created for the batch.
-    var room = 0
+    var credit = 0
     /// The value of `served` when the batch last got a task.
     var servedAt: UInt64 = 0
     /// The items that unfinished tasks hold, by task index.
@@ -68,11 +68,11 @@ package struct PoolMachine: Sendable {
   /// The batches, keyed by a number that is assigned in order of arrival.
   private var takers: [Int: Taker] = [:]
   private var takerNumbers: [UUIDv7: Int] = [:]
-  private var takersSeen = 0
+  private var lastTakerNumber = 0
   /// The number of tasks created for all batches. It serves as the logical clock for fairness.
   private var served: UInt64 = 0
   /// Batches to recheck, because they may be able to create a task or may have an exhausted pool.
-  private var due: Set<Int> = []
+  private var takersToCheck: Set<Int> = []
   private var changedPools: Set<UUIDv7> = []
 
   package init() {}
@@ -88,7 +88,7 @@ package struct PoolMachine: Sendable {
   package func isTaking(_ batch: UUIDv7) -> Bool { number(batch).map { takers[$0]?.isTaking ?? false } ?? false }
 
   /// The batch's pools that currently have no free item.
-  package func missing(of batch: UUIDv7) -> [UUIDv7] {
+  package func emptyPools(of batch: UUIDv7) -> [UUIDv7] {
     guard let taker = number(batch).flatMap({ takers[$0] }), taker.isTaking else { return [] }
     return taker.pools.filter { pools[$0].map { $0.free == 0 } ?? true }
   }
@@ -106,25 +106,25 @@ package struct PoolMachine: Sendable {
     case .poolClosed(let id): change(id, into: &effects) { $0.isClosed = true }
     case .poolRemoved(let id): pools[id] = nil
     case .batchAdded(let id, let pools): add(id, pools)
-    case .restored(let id, let tasks): hold(id, tasks)
-    case .room(let id, let room):
+    case .restored(let id, let tasks): restoreLeases(id, tasks)
+    case .credit(let id, let credit):
       guard let number = number(id) else { break }
-      takers[number]?.room = room
-      due.insert(number)
-    case .made(let id, let first, let tasks): lease(tasks, to: id, from: first)
-    case .unmade(let id, let tasks): unmake(id, tasks)
+      takers[number]?.credit = credit
+      takersToCheck.insert(number)
+    case .tasksCommitted(let id, let first, let tasks): lease(tasks, to: id, from: first)
+    case .tasksRolledBack(let id, let tasks): rollBack(id, tasks)
     case .ended(let id, let ends): settle(id, ends, into: &effects)
     case .stopped(let id): if let number = number(id) { stop(number) }
     case .batchEnded(let id): remove(id, into: &effects)
     }
     endExhausted(into: &effects)
-    make(into: &effects)
+    createTasks(into: &effects)
   }
 
   private func number(_ batch: UUIDv7) -> Int? { takerNumbers[batch] }
 
   private mutating func touch(_ pool: UUIDv7) {
-    due.formUnion(pools[pool]?.takers ?? [])
+    takersToCheck.formUnion(pools[pool]?.takers ?? [])
     changedPools.insert(pool)
   }
 
@@ -137,18 +137,18 @@ package struct PoolMachine: Sendable {
   // MARK: Batches
 
   private mutating func add(_ id: UUIDv7, _ sources: [UUIDv7]) {
-    takersSeen += 1
+    lastTakerNumber += 1
     // A new batch counts as just served, so it does not overtake the existing batches.
-    takers[takersSeen] = Taker(id: id, pools: sources, servedAt: served)
-    takerNumbers[id] = takersSeen
-    for source in sources { pools[source]?.takers.insert(takersSeen) }
-    due.insert(takersSeen)
+    takers[lastTakerNumber] = Taker(id: id, pools: sources, servedAt: served)
+    takerNumbers[id] = lastTakerNumber
+    for source in sources { pools[source]?.takers.insert(lastTakerNumber) }
+    takersToCheck.insert(lastTakerNumber)
   }
 
   private mutating func stop(_ number: Int) {
     takers[number]?.isTaking = false
     for source in takers[number]?.pools ?? [] { pools[source]?.takers.remove(number) }
-    due.remove(number)
+    takersToCheck.remove(number)
   }
 
   private mutating func remove(_ id: UUIDv7, into effects: inout [Effect]) {
@@ -160,12 +160,12 @@ package struct PoolMachine: Sendable {
     takerNumbers[id] = nil
   }
 
-  private mutating func hold(_ id: UUIDv7, _ tasks: [(index: Int, items: [ItemUse])]) {
+  private mutating func restoreLeases(_ id: UUIDv7, _ tasks: [(index: Int, items: [ItemUse])]) {
     guard let number = number(id), let sources = takers[number]?.pools else { return }
     for (index, items) in tasks where items.count == sources.count {
       takers[number]?.leases[index] = items
       for (item, source) in zip(items, sources) where item != .none && pools[source]?.isLent == true {
-        pools[source]?.lend(item.item)
+        pools[source]?.restoreLoan(item.item)
       }
     }
   }
@@ -174,25 +174,25 @@ package struct PoolMachine: Sendable {
 
   private mutating func lease(_ tasks: [[ItemUse]], to id: UUIDv7, from first: Int) {
     guard let number = number(id), let sources = takers[number]?.pools else { return }
-    for (place, items) in tasks.enumerated() { takers[number]?.leases[first + place] = items }
-    for source in sources { pools[source]?.unmade -= tasks.count }
+    for (offset, items) in tasks.enumerated() { takers[number]?.leases[first + offset] = items }
+    for source in sources { pools[source]?.uncommitted -= tasks.count }
     changedPools.formUnion(sources)
   }
 
-  private mutating func unmake(_ id: UUIDv7, _ tasks: [[ItemUse]]) {
+  private mutating func rollBack(_ id: UUIDv7, _ tasks: [[ItemUse]]) {
     guard let number = number(id), let sources = takers[number]?.pools else { return }
-    for (item, source) in tasks.lazy.flatMap({ zip($0, sources) }) { pools[source]?.untake(item) }
+    for (item, source) in tasks.lazy.flatMap({ zip($0, sources) }) { pools[source]?.rollBack(item) }
     for source in sources { touch(source) }
   }
 
-  private mutating func settle(_ id: UUIDv7, _ ends: [(index: Int, end: ItemsEnd)], into effects: inout [Effect]) {
+  private mutating func settle(_ id: UUIDv7, _ ends: [(index: Int, end: ItemOutcome)], into effects: inout [Effect]) {
     guard let number = number(id), let sources = takers[number]?.pools else { return }
     var settled = sources.map { _ in [ItemSettlement]() }
     for (index, end) in ends {
       guard let items = takers[number]?.leases.removeValue(forKey: index) else { continue }
-      for (place, item) in items.enumerated() where item != .none {
-        guard pools[sources[place]]?.settle(item, end) == true else { continue }
-        settled[place].append(ItemSettlement(item, end))
+      for (offset, item) in items.enumerated() where item != .none {
+        guard pools[sources[offset]]?.settle(item, end) == true else { continue }
+        settled[offset].append(ItemSettlement(item, end))
       }
     }
     for (source, settlements) in zip(sources, settled) {
@@ -202,7 +202,7 @@ package struct PoolMachine: Sendable {
   }
 
   private mutating func endExhausted(into effects: inout [Effect]) {
-    for number in due.sorted() {
+    for number in takersToCheck.sorted() {
       guard let taker = takers[number] else { continue }
       // A pool that is missing because its log is unreadable counts as exhausted.
       guard let empty = taker.pools.first(where: { pools[$0].map(\.isExhausted) ?? true }) else { continue }
@@ -213,32 +213,34 @@ package struct PoolMachine: Sendable {
 
   // MARK: Creating tasks
 
-  private func canMake(_ number: Int) -> Bool {
-    guard let taker = takers[number], taker.isTaking, taker.room > 0 else { return false }
+  private func canCreateTask(_ number: Int) -> Bool {
+    guard let taker = takers[number], taker.isTaking, taker.credit > 0 else { return false }
     return taker.pools.allSatisfy { pools[$0].map { $0.free > 0 } ?? false }
   }
 
   /// Creates as many tasks as possible, round-robin across batches. A batch that cannot create a task is dropped from
   /// the rotation, because pools only get emptier during this call.
-  private mutating func make(into effects: inout [Effect]) {
-    guard !due.isEmpty else { return }
-    var line = due.filter(canMake).sorted { (takers[$0]!.servedAt, $0) < (takers[$1]!.servedAt, $1) }
-    due.removeAll()
-    guard !line.isEmpty else { return }
-    let all = line
+  private mutating func createTasks(into effects: inout [Effect]) {
+    guard !takersToCheck.isEmpty else { return }
+    var rotation = takersToCheck.filter(canCreateTask).sorted {
+      (takers[$0]!.servedAt, $0) < (takers[$1]!.servedAt, $1)
+    }
+    takersToCheck.removeAll()
+    guard !rotation.isEmpty else { return }
+    let all = rotation
     var made: [Int: [[ItemUse]]] = [:]
-    while !line.isEmpty {
-      line.removeAll { number in
-        guard canMake(number), let sources = takers[number]?.pools else { return true }
+    while !rotation.isEmpty {
+      rotation.removeAll { number in
+        guard canCreateTask(number), let sources = takers[number]?.pools else { return true }
         served += 1
         takers[number]?.servedAt = served
-        takers[number]?.room -= 1
+        takers[number]?.credit -= 1
         made[number, default: []].append(sources.map { pools[$0]!.take() })
         return false
       }
     }
     for number in all {
-      if let tasks = made[number], let id = takers[number]?.id { effects.append(.make(id, tasks)) }
+      if let tasks = made[number], let id = takers[number]?.id { effects.append(.createTasks(id, tasks)) }
     }
   }
 }

@@ -23,7 +23,7 @@ package struct PoolManifest: Sendable, Equatable {
       switch json["reuse"]?.int {
       case nil: .undecided
       case 0?: .once
-      case let most?: .lent(most)
+      case let maxLoans?: .lent(maxLoans)
       }
     self.init(id: id, name: name, createdAt: Timestamp(milliseconds: Int64(created)), use: use)
   }
@@ -37,7 +37,7 @@ package struct PoolManifest: Sendable, Equatable {
       switch use {
       case .undecided: break
       case .once: $0.member("reuse", 0)
-      case .lent(let most): $0.member("reuse", most)
+      case .lent(let maxLoans): $0.member("reuse", maxLoans)
       }
     }
     return writer.bytes

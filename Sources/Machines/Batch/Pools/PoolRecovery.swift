@@ -6,7 +6,7 @@ package import Clockwork
 /// Items that no `itemsAccepted` record follows were never acknowledged, and are dropped. Only the latest use of an
 /// item counts, so it does not matter which log recorded a use, or whether two logs did.
 package struct PoolRecovery: Sendable {
-  private enum State: UInt8 { case fresh, leased, used, back }
+  private enum State: UInt8 { case fresh, leased, used, returned }
 
   /// The recovered state of one item. It takes four bytes, and is needed only until the `Pool` is built.
   private struct Item: Sendable {
@@ -19,9 +19,9 @@ package struct PoolRecovery: Sendable {
   package private(set) var manifest: PoolManifest?
   package private(set) var isClosed = false
   /// A sparse index from item numbers to offsets in the item log.
-  package private(set) var places = SparsePlaces()
+  package private(set) var itemIndex = SparseIndex()
   /// The offset at which the acknowledged records end. The log must be truncated here before more is written.
-  package private(set) var promisedEnd = 0
+  package private(set) var committedEnd = 0
   /// The idempotency keys of the requests that added items, oldest first.
   package private(set) var additions: [BatchManifest.Addition] = []
   /// For each batch whose results are added to this pool, the sequence number of the last result that was covered.
@@ -29,13 +29,13 @@ package struct PoolRecovery: Sendable {
   /// When results were last added, if that was recorded, in milliseconds of the coordinators' cumulative running time.
   package private(set) var resultsAddedAt: Int64?
   /// Human-readable descriptions of lost data. Empty if nothing was lost.
-  package private(set) var damage: [String] = []
+  package private(set) var corruptionReports: [String] = []
   /// Whether a batch may have taken items whose records are lost. If so, an item with no recorded use counts as used if
   /// a later item was taken.
-  package var mayLackTakes = false
+  package var mayHaveLostUses = false
   /// The maximum number of items that were taken and whose records are lost. Items are taken in order, so this many
   /// items after the last one known to be taken also count as used.
-  package var lostTakes = 0
+  package var maxLostUses = 0
 
   /// The number of items in the log. Only the first `count` of them were acknowledged.
   private var written = 0
@@ -48,18 +48,18 @@ package struct PoolRecovery: Sendable {
   package init() {}
 
   /// Applies one record of the item log.
-  package mutating func takeItem(_ payload: ArraySlice<UInt8>, at offset: Int) {
-    let end = offset + RecordFrame.headBytes + payload.count
+  package mutating func applyItemRecord(_ payload: ArraySlice<UInt8>, at offset: Int) {
+    let end = offset + RecordFrame.headerBytes + payload.count
     switch JournalRecord(payload) {
     case .pool(let bytes)?:
       manifest = PoolManifest(bytes) ?? manifest
-      promisedEnd = end
+      committedEnd = end
     case .item(let number, _)?:
       guard Int(number) >= written else { return }
       written = Int(number) + 1
-      places.note(Int(number), at: offset)
+      itemIndex.add(Int(number), at: offset)
     case .itemsAccepted(let total, let bytes)?:
-      (count, written, promisedEnd) = (total, max(written, total), end)
+      (count, written, committedEnd) = (total, max(written, total), end)
       switch ItemOrigin(bytes) {
       case .call(let addition)?: additions.append(addition)
       case .results(let batch, let seq, let workedAt)?:
@@ -67,57 +67,57 @@ package struct PoolRecovery: Sendable {
         resultsAddedAt = workedAt
       case nil: break
       }
-    case .poolClosed?: (isClosed, promisedEnd) = (true, end)
+    case .poolClosed?: (isClosed, committedEnd) = (true, end)
     default: break
     }
   }
 
   /// - Parameter scanner: the scanner that read the item log, after it has finished.
   package mutating func endItems(_ scanner: RecordScanner) {
-    places.cut(at: promisedEnd)
-    note(scanner, in: "items.log")
+    itemIndex.truncate(at: committedEnd)
+    recordCorruption(scanner, in: "items.log")
   }
 
   /// Applies one record of the log of uses.
-  package mutating func takeUse(_ payload: ArraySlice<UInt8>) {
+  package mutating func applyUseRecord(_ payload: ArraySlice<UInt8>) {
     guard case .itemsSettled(let settlements)? = JournalRecord(payload) else { return }
-    for settlement in settlements { _ = note(settlement.use, settlement.end) }
+    for settlement in settlements { _ = apply(settlement.use, settlement.end) }
   }
 
   package mutating func endUses(_ scanner: RecordScanner) {
-    note(scanner, in: "uses.log")
-    if !scanner.damage.isEmpty { mayLackTakes = true }
+    recordCorruption(scanner, in: "uses.log")
+    if !scanner.corruptRanges.isEmpty { mayHaveLostUses = true }
   }
 
-  private mutating func note(_ scanner: RecordScanner, in log: String) {
-    guard let first = scanner.damage.first else { return }
-    damage.append("\(scanner.damagedBytes) bytes of \(log) are corrupt, starting at byte \(first.offset)")
+  private mutating func recordCorruption(_ scanner: RecordScanner, in log: String) {
+    guard let first = scanner.corruptRanges.first else { return }
+    corruptionReports.append("\(scanner.corruptBytes) bytes of \(log) are corrupt, starting at byte \(first.offset)")
   }
 
   /// Applies a use that a running batch has recorded. A batch's log is not recovered once the batch has ended, so an
   /// outcome that the pool's own log lacks is added to `unwritten`.
-  package mutating func noteTaken(_ use: ItemUse, _ end: ItemsEnd?) {
-    guard note(use, end), let end else { return }
+  package mutating func applyBatchUse(_ use: ItemUse, _ end: ItemOutcome?) {
+    guard apply(use, end), let end else { return }
     unwritten.append(ItemSettlement(use, end))
   }
 
   /// Applies a use of an item. `end` is nil if the use has not ended.
   ///
   /// - Returns: whether the use changed the item's state.
-  private mutating func note(_ use: ItemUse, _ end: ItemsEnd?) -> Bool {
-    let place = Int(use.item)
-    guard use.use > 0, place < max(written, count) else { return false }
-    if items.count <= place { items += repeatElement(Item(), count: place + 1 - items.count) }
-    guard use.use > items[place].use || use.use == items[place].use && items[place].state == State.leased.rawValue
+  private mutating func apply(_ use: ItemUse, _ end: ItemOutcome?) -> Bool {
+    let index = Int(use.item)
+    guard use.use > 0, index < max(written, count) else { return false }
+    if items.count <= index { items += repeatElement(Item(), count: index + 1 - items.count) }
+    guard use.use > items[index].use || use.use == items[index].use && items[index].state == State.leased.rawValue
     else { return false }
-    items[place].use = use.use
-    items[place].failures = use.failures
+    items[index].use = use.use
+    items[index].failures = use.failures
     switch end {
-    case nil: items[place].state = State.leased.rawValue
-    case .used?: items[place].state = State.used.rawValue
+    case nil: items[index].state = State.leased.rawValue
+    case .used?: items[index].state = State.used.rawValue
     case .unsent?, .failed?:
-      if end == .failed { items[place].failures += 1 }
-      items[place].state = State.back.rawValue
+      if end == .failed { items[index].failures += 1 }
+      items[index].state = State.returned.rawValue
       returned += 1
     }
     return true
@@ -125,16 +125,16 @@ package struct PoolRecovery: Sendable {
 
   /// Whether this use is the item's latest, and has not ended.
   package func isHeld(_ use: ItemUse) -> Bool {
-    let place = Int(use.item)
-    if use.use == 0 { return place < count }
-    return place < items.count && items[place].use == use.use && items[place].state == State.leased.rawValue
+    let index = Int(use.item)
+    if use.use == 0 { return index < count }
+    return index < items.count && items[index].use == use.use && items[index].state == State.leased.rawValue
   }
 
   /// The outcome of the item's latest use, with `failed` reported as `unsent`. Nil if the item is unused or leased.
-  func end(of item: Int) -> ItemsEnd? {
+  func end(of item: Int) -> ItemOutcome? {
     switch item < items.count ? State(rawValue: items[item].state) : nil {
     case .used?: .used
-    case .back?: .unsent
+    case .returned?: .unsent
     case .fresh?, .leased?, nil: nil
     }
   }
@@ -148,16 +148,16 @@ package struct PoolRecovery: Sendable {
       return pool
     }
     pool.count = count
-    let taken = min(count, items.count + min(count, mayLackTakes ? lostTakes : 0))
-    pool.next = UInt32(taken)
+    let taken = min(count, items.count + min(count, mayHaveLostUses ? maxLostUses : 0))
+    pool.nextUnused = UInt32(taken)
     for number in 0..<taken {
       let item = number < items.count ? items[number] : Item()
       switch State(rawValue: item.state) ?? .used {
       case .leased: pool.leased += 1
       case .used: pool.used += 1
-      case .fresh where mayLackTakes: pool.used += 1
-      case .fresh: pool.back.append(ItemUse(item: UInt32(number)))
-      case .back: pool.note(ItemUse(item: UInt32(number), use: item.use, failures: item.failures), .unsent)
+      case .fresh where mayHaveLostUses: pool.used += 1
+      case .fresh: pool.returnedItems.append(ItemUse(item: UInt32(number)))
+      case .returned: pool.applyOutcome(ItemUse(item: UInt32(number), use: item.use, failures: item.failures), .unsent)
       }
     }
     pool.returned = max(0, returned - pool.failed)

@@ -10,18 +10,18 @@ package struct RestoredPools: Sendable {
   /// - Parameters:
   ///   - pools: the recovered pools. A pool without a manifest is ignored.
   ///   - batches: the running batches.
-  ///   - isWhole: whether every batch was readable.
-  package init(_ pools: [PoolRecovery], takenBy batches: [BatchRecovery], isWhole: Bool) {
+  ///   - allBatchesAreReadable: whether every batch was readable.
+  package init(_ pools: [PoolRecovery], takenBy batches: [BatchRecovery], allBatchesAreReadable: Bool) {
     for pool in pools { if let id = pool.manifest?.id { byID[id] = pool } }
-    for batch in batches { batch.forEachTake { pool, use, end in byID[pool]?.noteTaken(use, end) } }
+    for batch in batches { batch.forEachItemUse { pool, use, end in byID[pool]?.applyBatchUse(use, end) } }
     for id in byID.keys.sorted() {
-      let lost = batches.compactMap { $0.lostTakes(of: id) }
-      guard !lost.isEmpty || !isWhole else { continue }
-      byID[id]?.mayLackTakes = true
+      let lost = batches.compactMap { $0.maxLostUses(of: id) }
+      guard !lost.isEmpty || !allBatchesAreReadable else { continue }
+      byID[id]?.mayHaveLostUses = true
       // An unreadable batch may have taken any item of any pool. No such item is handed out until the batch is readable
       // or deleted.
-      byID[id]?.lostTakes = isWhole ? lost.reduce(0, +) : .max
-      if !isWhole { withheld.append(id) }
+      byID[id]?.maxLostUses = allBatchesAreReadable ? lost.reduce(0, +) : .max
+      if !allBatchesAreReadable { withheld.append(id) }
     }
   }
 
@@ -30,10 +30,10 @@ package struct RestoredPools: Sendable {
 
   /// The items that the batch's unfinished tasks hold.
   package func uses(of batch: borrowing BatchRecovery) -> [(index: Int, items: [ItemUse])] {
-    guard let sources = batch.manifest?.joining?.sources else { return [] }
+    guard let sources = batch.manifest?.poolJoin?.sources else { return [] }
     var tasks: [(index: Int, items: [ItemUse])] = []
     for index in batch.seqs.indices where batch.seqs[index] == 0 {
-      let uses = batch.taken[index * sources.count..<(index + 1) * sources.count]
+      let uses = batch.takenItems[index * sources.count..<(index + 1) * sources.count]
       let items = zip(uses, sources).map { use, source in byID[source.pool]?.isHeld(use) == true ? use : .none }
       tasks.append((index, items))
     }
@@ -43,22 +43,24 @@ package struct RestoredPools: Sendable {
 
 extension BatchRecovery {
   /// Calls `body` for each item that a task took, with the pool, the use and the outcome (nil for an unfinished task).
-  fileprivate func forEachTake(_ body: (UUIDv7, ItemUse, ItemsEnd?) -> Void) {
-    guard let sources = manifest?.joining?.sources else { return }
+  fileprivate func forEachItemUse(_ body: (UUIDv7, ItemUse, ItemOutcome?) -> Void) {
+    guard let sources = manifest?.poolJoin?.sources else { return }
     for index in seqs.indices {
-      let end = seqs[index] == 0 ? nil : itemsEnds[UInt32(index)] ?? .used
-      for (place, source) in sources.enumerated() { body(source.pool, taken[index * sources.count + place], end) }
+      let end = seqs[index] == 0 ? nil : itemOutcomes[UInt32(index)] ?? .used
+      for (sourceIndex, source) in sources.enumerated() {
+        body(source.pool, takenItems[index * sources.count + sourceIndex], end)
+      }
     }
   }
 
   /// The maximum number of items that the batch took from the pool and whose records are lost. Nil if the batch's logs
   /// are intact, or if the batch does not take from the pool.
-  fileprivate func lostTakes(of pool: UUIDv7) -> Int? {
-    guard !damage.isEmpty, let sources = manifest?.joining?.sources,
-      let place = sources.firstIndex(where: { $0.pool == pool })
+  fileprivate func maxLostUses(of pool: UUIDv7) -> Int? {
+    guard !corruptionReports.isEmpty, let sources = manifest?.poolJoin?.sources,
+      let sourceIndex = sources.firstIndex(where: { $0.pool == pool })
     else { return nil }
-    let withoutItem = seqs.indices.count { taken[$0 * sources.count + place].use == 0 }
+    let withoutItem = seqs.indices.count { takenItems[$0 * sources.count + sourceIndex].use == 0 }
     // Child tasks, which results added, never had an item.
-    return unpromisedTasks + max(0, withoutItem - growth.frontier.growth.added)
+    return maxLostTailTasks + max(0, withoutItem - growth.frontier.growth.added)
   }
 }

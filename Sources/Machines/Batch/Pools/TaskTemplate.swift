@@ -22,11 +22,11 @@ package struct TaskTemplate: Sendable {
   }
 
   /// The stub that is recorded instead of a task when the items do not produce a valid task.
-  package let refused: TaskSpec
+  package let refusedTaskStub: TaskSpec
   /// The task type, which is the same for all generated tasks.
   package let type: String
   private let template: Template
-  private let names: [String]
+  private let poolNames: [String]
   private let isFlow: Bool
   /// The number of secret placeholders in the template. Items must not add any.
   private let secretCount: Int
@@ -53,7 +53,7 @@ package struct TaskTemplate: Sendable {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["once"]), "a template cannot have once, because each item makes a task; remove it")
     }
-    guard !Self.hasPlace(task) else {
+    guard !Self.hasPlaceholder(task) else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "task must be the same for all tasks and cannot contain a {{placeholder}}")
     }
@@ -62,14 +62,14 @@ package struct TaskTemplate: Sendable {
         .tooLarge, at: JSONPointer(), "a template must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task")
     }
     let reader = Reader(names: names, isFlow: FetchKind(type: type) == .flow)
-    (self.type, self.names, isFlow, self.defaults) = (type, names, reader.isFlow, defaults)
+    (self.type, self.poolNames, isFlow, self.defaults) = (type, names, reader.isFlow, defaults)
     secretCount = SecretPlaceholder.occurrences(in: value)
-    refused = try TaskSpec(.object { $0.member("task", type) })
+    refusedTaskStub = try TaskSpec(.object { $0.member("task", type) })
     template = try reader.template(value, at: JSONPointer())
     try checkConstants(value)
   }
 
-  private static func hasPlace(_ value: JSONValue) -> Bool {
+  private static func hasPlaceholder(_ value: JSONValue) -> Bool {
     value.string.map { text in
       let bytes = Array(text.utf8)
       return bytes.indices.dropLast().contains { bytes[$0] == 0x7b && bytes[$0 + 1] == 0x7b }
@@ -123,25 +123,25 @@ package struct TaskTemplate: Sendable {
   }
 
   private func write(
-    _ template: Template, _ items: [JSONValue], at spot: Spot = .task, into writer: inout JSONWriter
+    _ template: Template, _ items: [JSONValue], at location: Location = .task, into writer: inout JSONWriter
   ) throws(Refusal) {
     switch template {
     case .constant(let value): writer.value(value)
     case .singlePlaceholder(let reference):
       let value = try value(of: reference, items)
       // JSON rows often have numeric IDs, but a task's `id` and `key` must be strings.
-      if spot == .name, value.kind == .number { return writer.string(value.text) }
+      if location == .name, value.kind == .number { return writer.string(value.text) }
       writer.value(isFlow ? FlowText.escaped(value) : value)
     case .text(let pieces): writer.string(try text(pieces, items))
     case .array(let elements):
       try writer.array { array throws(Refusal) in
-        for element in elements { try write(element, items, at: spot, into: &array) }
+        for element in elements { try write(element, items, at: location, into: &array) }
       }
     case .object(let members):
       try writer.object { object throws(Refusal) in
         for member in members {
           object.key(member.name)
-          let inner = spot.inside(member.name, type)
+          let inner = location.inside(member.name, type)
           if inner.isURL, case .text(let pieces) = member.value {
             let method = member.name == "url" ? try method(among: members, items) : member.name
             object.string(try text(pieces, items, isURL: true, hasSideEffects: FlowPath.hasSideEffects(method)))
@@ -158,13 +158,13 @@ package struct TaskTemplate: Sendable {
   }
 
   /// A location in the task's JSON. It distinguishes request URLs from other members that are merely named `url`.
-  private enum Spot: Equatable {
+  private enum Location: Equatable {
     case task, name, arguments, url, elsewhere
     case flow(FlowPath)
 
     var isURL: Bool { self == .url || self == .flow(.url) }
 
-    func inside(_ member: String, _ type: String) -> Spot {
+    func inside(_ member: String, _ type: String) -> Location {
       switch (self, member) {
       case (.task, "id"), (.task, "key"): .name
       case (.task, "args"):
@@ -197,7 +197,7 @@ package struct TaskTemplate: Sendable {
     _ pieces: [Template.Piece], _ items: [JSONValue], isURL: Bool = false, hasSideEffects: Bool = false
   ) throws(Refusal) -> String {
     var text: [UInt8] = []
-    for (place, piece) in pieces.enumerated() {
+    for (pieceIndex, piece) in pieces.enumerated() {
       switch piece {
       case .literal(let literal): text += literal.utf8
       case .reference(let reference):
@@ -206,11 +206,11 @@ package struct TaskTemplate: Sendable {
         if isURL {
           do throws(URLSlot.AmbiguousValueError) {
             filled = try URLSlot.fill(
-              place, of: pieces, after: text, with: filled, isNull: value.isNull, name: label(of: reference),
+              pieceIndex, of: pieces, after: text, with: filled, isNull: value.isNull, name: label(of: reference),
               hasSideEffects: hasSideEffects)
           } catch {
             throw Refusal(
-              message: error.message(about: label(of: reference)), source: names.firstIndex(of: reference.name))
+              message: error.message(about: label(of: reference)), source: poolNames.firstIndex(of: reference.name))
           }
         }
         text += isFlow ? FlowText.escaped(filled) : filled
@@ -220,7 +220,7 @@ package struct TaskTemplate: Sendable {
   }
 
   private func value(of reference: Reference, _ items: [JSONValue]) throws(Refusal) -> JSONValue {
-    guard let source = names.firstIndex(of: reference.name) else {
+    guard let source = poolNames.firstIndex(of: reference.name) else {
       throw Refusal(message: "{{\(reference.text)}} names no pool", source: nil)
     }
     // A column may be called `link|url`.
@@ -243,22 +243,22 @@ extension TaskTemplate {
     let names: [String]
     let isFlow: Bool
 
-    func template(_ value: JSONValue, at place: JSONPointer) throws(TaskSpecError) -> Template {
+    func template(_ value: JSONValue, at pointer: JSONPointer) throws(TaskSpecError) -> Template {
       switch value.kind {
       case .null, .bool, .number: return .constant(value)
-      case .string: return try text(value, at: place)
+      case .string: return try text(value, at: pointer)
       case .array:
         var elements: [Template] = []
         for (number, element) in (value.elements ?? []).enumerated() {
-          elements.append(try template(element, at: place.appending(number)))
+          elements.append(try template(element, at: pointer.appending(number)))
         }
         return elements.allSatisfy(\.isConstant) ? .constant(value) : .array(elements)
       case .object:
         var members: [(name: String, value: Template)] = []
         for (key, member) in value.members ?? [] {
-          members.append((key.string, try template(member, at: place.appending(key.string))))
+          members.append((key.string, try template(member, at: pointer.appending(key.string))))
         }
-        let isFixed = !place.tokens.isEmpty && members.allSatisfy(\.value.isConstant)
+        let isFixed = !pointer.tokens.isEmpty && members.allSatisfy(\.value.isConstant)
         return isFixed ? .constant(value) : .object(members)
       }
     }
@@ -267,29 +267,29 @@ extension TaskTemplate {
       text.split(separator: old, omittingEmptySubsequences: false).joined(separator: new)
     }
 
-    private func text(_ value: JSONValue, at place: JSONPointer) throws(TaskSpecError) -> Template {
-      guard let text = value.string, TaskTemplate.hasPlace(value) else { return .constant(value) }
+    private func text(_ value: JSONValue, at pointer: JSONPointer) throws(TaskSpecError) -> Template {
+      guard let text = value.string, TaskTemplate.hasPlaceholder(value) else { return .constant(value) }
       // The node fills in secrets, so here they are literal text.
       let marked = Self.replacing("{{$secret.", with: "\\{{$secret.", in: text)
-      var pieces = try Template.pieces(of: marked, extended: true) { TaskSpecError(at: place, "the template \($0)") }
-      var isOwn = false
+      var pieces = try Template.pieces(of: marked, extended: true) { TaskSpecError(at: pointer, "the template \($0)") }
+      var refersToPool = false
       for number in pieces.indices {
         switch pieces[number] {
         case .literal(let literal):
           // Escape the literal again, because the flow's parser removes one level of escaping.
           guard isFlow else { continue }
-          let kept = String(decoding: FlowText.escaped(Array(literal.utf8)), as: UTF8.self)
-          pieces[number] = .literal(Self.replacing("\\{{$secret.", with: "{{$secret.", in: kept))
-        case .reference(let reference) where names.contains(reference.name): isOwn = true
+          let escaped = String(decoding: FlowText.escaped(Array(literal.utf8)), as: UTF8.self)
+          pieces[number] = .literal(Self.replacing("\\{{$secret.", with: "{{$secret.", in: escaped))
+        case .reference(let reference) where names.contains(reference.name): refersToPool = true
         case .reference(let reference) where isFlow: pieces[number] = .literal("{{\(reference.text)}}")
         case .reference(let reference):
           throw TaskSpecError(
-            at: place,
+            at: pointer,
             "{{\(reference.text)}} names no pool that the batch takes from: \(names.joined(separator: ", ")); "
               + "write literal braces as \\{{")
         }
       }
-      guard isOwn else {
+      guard refersToPool else {
         if isFlow { return .constant(value) }
         return .text(pieces)
       }

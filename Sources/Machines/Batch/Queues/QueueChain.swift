@@ -7,22 +7,22 @@ package import Clockwork
 /// A `seq` is a result's sequence number within its segment. Times are in milliseconds.
 package struct QueueChain: Sendable {
   package struct Limits: Sendable {
-    package var segmentTasks = 100_000
+    package var maxSegmentTasks = 100_000
     /// The age at which a segment is replaced. Times within a batch are 32-bit milliseconds, and age-based retention
     /// can delete only batches that have ended.
-    package var segmentAge: Int64 = 86_400_000
-    package var segmentBytes: Int
-    package var unfinishedSegments = 100
+    package var maxSegmentAge: Int64 = 86_400_000
+    package var maxSegmentBytes: Int
+    package var maxUnfinishedSegments = 100
     /// The maximum size of unacknowledged segments. Applies only if the queue retains results until they are
     /// acknowledged.
-    package var unacknowledgedBytes: Int
+    package var maxUnacknowledgedBytes: Int
     /// How long a segment is retained after a newer one of its kind replaces it, so that a restarted coordinator finds
     /// its idempotency keys.
-    package var predecessorKept: Int64 = 600_000
+    package var predecessorRetention: Int64 = 600_000
 
     /// - Parameter keepBytes: the journal's retention limit, in bytes.
     package init(keepBytes: Int) {
-      (segmentBytes, unacknowledgedBytes) = (min(64 << 20, keepBytes / 16), keepBytes / 4)
+      (maxSegmentBytes, maxUnacknowledgedBytes) = (min(64 << 20, keepBytes / 16), keepBytes / 4)
     }
   }
 
@@ -81,10 +81,10 @@ package struct QueueChain: Sendable {
     case expired(resume: QueueCursor)
   }
 
-  private static let remembersDeleted = 1_000
+  private static let maxRememberedDeletions = 1_000
 
   /// Whether the queue retains results until a consumer acknowledges them.
-  package let holds: Bool
+  package let holdsResults: Bool
   /// Sorted by number.
   package private(set) var segments: [Segment] = []
   /// The numbers of the unfinished segments, in ascending order.
@@ -100,8 +100,8 @@ package struct QueueChain: Sendable {
   private var deleted: [(number: Int, results: Int)] = []
 
   /// - Parameter generation: a random number that changes each time the chain is restored from the journal.
-  package init(id: UUIDv7, holds: Bool, limits: Limits, generation: UInt32) {
-    (self.id, self.holds, self.limits, self.generation) = (id, holds, limits, Int(generation))
+  package init(id: UUIDv7, holdsResults: Bool, limits: Limits, generation: UInt32) {
+    (self.id, self.holdsResults, self.limits, self.generation) = (id, holdsResults, limits, Int(generation))
   }
 
   package subscript(number: Int) -> Segment? { index(of: number).map { segments[$0] } }
@@ -137,25 +137,27 @@ package struct QueueChain: Sendable {
     }
     count(segment, sign: -1)
     deleted.append((number, segment.results))
-    if deleted.count > Self.remembersDeleted { deleted.removeFirst() }
+    if deleted.count > Self.maxRememberedDeletions { deleted.removeFirst() }
   }
 
   // MARK: Adding tasks
 
-  package var mayGrow: Bool { unfinished.count < limits.unfinishedSegments }
+  package var mayGrow: Bool { unfinished.count < limits.maxUnfinishedSegments }
 
   package func rotation(of heads: PerKind<QueueRotation.Head?>) -> QueueRotation {
     QueueRotation(heads, unfinishedSegments: unfinished.count, limits: limits)
   }
 
   /// Whether the queue exceeds its limit on unacknowledged bytes, so that new tasks must wait for an acknowledgement.
-  package func exceedsShare(unfinishedBytes: Int) -> Bool {
-    holds && finished.unacknowledgedBytes + unfinishedBytes > limits.unacknowledgedBytes
+  package func exceedsUnacknowledgedLimit(unfinishedBytes: Int) -> Bool {
+    holdsResults && finished.unacknowledgedBytes + unfinishedBytes > limits.maxUnacknowledgedBytes
   }
 
   /// Whether the unfinished segments alone exceed the limit on unacknowledged bytes, so that no acknowledgement can
   /// help.
-  package func isPinned(unfinishedBytes: Int) -> Bool { holds && unfinishedBytes > limits.unacknowledgedBytes }
+  package func isPinned(unfinishedBytes: Int) -> Bool {
+    holdsResults && unfinishedBytes > limits.maxUnacknowledgedBytes
+  }
 
   // MARK: Reading
 
@@ -170,7 +172,7 @@ package struct QueueChain: Sendable {
     guard cursor.generation != generation else { return ([], cursor) }
     let marks = cursor.positions.compactMap { position -> Mark? in
       guard let segment = self[position.number], position.seq > 0, position.seq <= segment.results else { return nil }
-      return Mark(segment: segment.id, seq: position.seq, fingerprint: position.result)
+      return Mark(segment: segment.id, seq: position.seq, fingerprint: position.resultFingerprint)
     }
     var verified = cursor
     verified.generation = generation
@@ -199,7 +201,7 @@ package struct QueueChain: Sendable {
   /// Advances the cursor within `read` to the result `seq`, whose NDJSON line is `line`.
   package func advance(_ cursor: inout QueueCursor, in read: Read, through seq: Int, line: ArraySlice<UInt8>) {
     guard let index = cursor.positions.firstIndex(where: { $0.number == read.number }) else { return }
-    cursor.positions[index] = .init(number: read.number, seq: seq, result: QueueCursor.fingerprint(of: line))
+    cursor.positions[index] = .init(number: read.number, seq: seq, resultFingerprint: QueueCursor.fingerprint(of: line))
     if isExhausted(cursor.positions[index]) { cursor.positions.remove(at: index) }
   }
 
@@ -245,7 +247,7 @@ package struct QueueChain: Sendable {
   package func isWorthAcknowledging(_ cursor: QueueCursor) -> Bool { !acknowledged(by: cursor).isEmpty }
 
   private func acknowledged(by cursor: QueueCursor) -> [Int] {
-    guard holds else { return [] }
+    guard holdsResults else { return [] }
     let listed = Set(cursor.positions.map(\.number))
     return (0..<firstIndex(from: cursor.next)).filter {
       !segments[$0].isAcknowledged && !listed.contains(segments[$0].number)
@@ -255,10 +257,10 @@ package struct QueueChain: Sendable {
   /// The finished, unreleased segments that the queue no longer needs, except possibly to copy their failed tasks.
   package func releasable(at now: Int64) -> [Segment] {
     let needed = SegmentKind.allCases.flatMap { kind in
-      now - rotatedAt[kind] < limits.predecessorKept ? latest(2, of: kind).map(\.number) : []
+      now - rotatedAt[kind] < limits.predecessorRetention ? latest(2, of: kind).map(\.number) : []
     }
     return segments.dropLast().filter {
-      $0.end != nil && !$0.isReleased && ($0.isAcknowledged || !holds) && !needed.contains($0.number)
+      $0.end != nil && !$0.isReleased && ($0.isAcknowledged || !holdsResults) && !needed.contains($0.number)
     }
   }
 

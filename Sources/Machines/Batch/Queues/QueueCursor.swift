@@ -14,12 +14,12 @@ package struct QueueCursor: Sendable, Equatable {
     /// The sequence number of the last result that was read.
     var seq = 0
     /// The fingerprint of the last result that was read.
-    var result = 0
+    var resultFingerprint = 0
   }
 
   /// The valid segment numbers. The upper bound keeps sums from overflowing.
   static let numbers = 1...1 << 60
-  private static let mostBytes = 8 << 10
+  private static let maxBytes = 8 << 10
 
   /// The fingerprint of the queue's ID.
   let queue: Int
@@ -48,20 +48,21 @@ package struct QueueCursor: Sendable, Equatable {
   /// The cursor as dot-separated base-36 numbers. The last number is a checksum, because a truncated cursor would
   /// otherwise acknowledge the segments whose positions were cut off.
   package var text: String {
-    let numbers = [queue, generation, next, previous, skipped] + positions.flatMap { [$0.number, $0.seq, $0.result] }
+    let numbers =
+      [queue, generation, next, previous, skipped] + positions.flatMap { [$0.number, $0.seq, $0.resultFingerprint] }
     let body = numbers.map { String($0, radix: 36) }.joined(separator: ".")
     return "\(body).\(String(CRC32C.checksum(Array(body.utf8)[...]), radix: 36))"
   }
 
   package init?(_ text: String) {
-    guard text.utf8.count <= Self.mostBytes else { return nil }
+    guard text.utf8.count <= Self.maxBytes else { return nil }
     let fields = text.split(separator: ".").dropLast().compactMap { Int($0, radix: 36) }
     guard fields.count >= 5, (fields.count - 5).isMultiple(of: 3),
       fields.allSatisfy({ (0...Self.numbers.upperBound).contains($0) })
     else { return nil }
     (queue, generation, next, previous, skipped) = (fields[0], fields[1], fields[2], fields[3], fields[4])
     positions = stride(from: 5, to: fields.count, by: 3).map {
-      Position(number: fields[$0], seq: fields[$0 + 1], result: fields[$0 + 2])
+      Position(number: fields[$0], seq: fields[$0 + 1], resultFingerprint: fields[$0 + 2])
     }
     let numbers = [0] + positions.map(\.number) + [next]
     guard zip(numbers, numbers.dropFirst()).allSatisfy(<), self.text == text else { return nil }

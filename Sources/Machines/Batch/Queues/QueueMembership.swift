@@ -9,7 +9,7 @@ package struct QueueMembership: Sendable, Equatable {
   package let queue: UUIDv7
   package let name: String
   /// Whether results are retained until a consumer acknowledges them.
-  package let holds: Bool
+  package let holdsResults: Bool
   /// A digest of the options that the queue was created with, some of which may have been changed since.
   package let options: String
   /// Segments are numbered from 1.
@@ -20,15 +20,16 @@ package struct QueueMembership: Sendable, Equatable {
   /// previous segment.
   package var source: Int?
 
-  package init(queue: UUIDv7, name: String, holds: Bool, options: String) {
-    (self.queue, self.name, self.holds, self.options) = (queue, name, holds, options)
+  package init(queue: UUIDv7, name: String, holdsResults: Bool, options: String) {
+    (self.queue, self.name, self.holdsResults, self.options) = (queue, name, holdsResults, options)
   }
 
   init?(_ json: JSONValue) {
     guard let queue = json["id"]?.string.flatMap({ UUIDv7($0) }), let name = json["name"]?.string,
       let number = json["segment"]?.int, QueueCursor.numbers.contains(number)
     else { return nil }
-    self.init(queue: queue, name: name, holds: json["hold"]?.bool ?? false, options: json["options"]?.string ?? "")
+    self.init(
+      queue: queue, name: name, holdsResults: json["hold"]?.bool ?? false, options: json["options"]?.string ?? "")
     self.number = number
     if json["delayed"]?.bool == true { kind = .delayed }
     source = json["source"]?.int
@@ -38,7 +39,7 @@ package struct QueueMembership: Sendable, Equatable {
     object.member("id", queue.text)
     object.member("name", name)
     object.member("segment", number)
-    if holds { object.member("hold", true) }
+    if holdsResults { object.member("hold", true) }
     if kind == .delayed { object.member("delayed", true) }
     object.member("source", ifPresent: source)
     object.member("options", options)

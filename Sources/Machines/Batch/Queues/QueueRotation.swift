@@ -34,7 +34,7 @@ package struct QueueRotation: Sendable {
   package init(_ heads: PerKind<Head?>, unfinishedSegments: Int, limits: QueueChain.Limits) {
     self.heads = heads
     self.limits = limits
-    mayGrow = unfinishedSegments < limits.unfinishedSegments
+    mayGrow = unfinishedSegments < limits.maxUnfinishedSegments
   }
 
   /// Decides where tasks of this kind go. No segment is created during a pause, because its tasks would escape the
@@ -57,13 +57,13 @@ package struct QueueRotation: Sendable {
     SegmentKind.allCases.first { kind in
       guard let head = heads[kind] else { return kind == .ordinary && step(for: kind) == .create(kind) }
       // Tiny segments would free little, and shorten the time for which idempotency keys are stored.
-      let isWorthFreeing = isPinned && head.results == head.tasks && head.bytes >= limits.segmentBytes / 8
+      let isWorthFreeing = isPinned && head.results == head.tasks && head.bytes >= limits.maxSegmentBytes / 8
       return head.tasks > 0 && (isFull(head) || isWorthFreeing) && mayGrow && !isPaused(kind)
     }
   }
 
   private func isFull(_ head: Head) -> Bool {
-    head.tasks >= limits.segmentTasks || head.bytes >= limits.segmentBytes || head.age >= limits.segmentAge
+    head.tasks >= limits.maxSegmentTasks || head.bytes >= limits.maxSegmentBytes || head.age >= limits.maxSegmentAge
   }
 
   private func isPaused(_ kind: SegmentKind) -> Bool {

@@ -9,7 +9,7 @@ package struct QueueSettings: Sendable, Equatable {
   /// The task defaults that can be changed. Other fields, such as `args`, are excluded because they may hold
   /// credentials.
   package static let changeableDefaults = ["attempts", "timeout_s"]
-  private static let mostNames = 100
+  private static let maxNames = 100
   private static let nameBytes = 1...256
 
   /// The clients, other than the owner, that may add tasks. Nil if never set.
@@ -64,8 +64,8 @@ package struct QueueSettings: Sendable, Equatable {
   private static func names(_ field: String, in change: JSONValue) throws(TaskSpecError) -> [String]? {
     guard let value = change[field] else { return nil }
     let names = value.elements?.map { $0.string ?? "" }
-    guard let names, names.count <= mostNames, names.allSatisfy({ nameBytes.contains($0.utf8.count) }) else {
-      throw TaskFields.invalidValue(field, "an array of up to \(mostNames) names of tokens or certificates", value)
+    guard let names, names.count <= maxNames, names.allSatisfy({ nameBytes.contains($0.utf8.count) }) else {
+      throw TaskFields.invalidValue(field, "an array of up to \(maxNames) names of tokens or certificates", value)
     }
     return Set(names).sorted()
   }

@@ -14,7 +14,7 @@ package struct AttemptNote: Sendable {
   let shard: UUIDv7?
 
   /// - Parameter timestamp: converts a monotonic instant to wall-clock time.
-  package init(_ failed: FailedAttempt, toldBy shard: UUIDv7?, _ timestamp: (Instant) -> Timestamp) {
+  package init(_ failed: FailedAttempt, reportedBy shard: UUIDv7?, _ timestamp: (Instant) -> Timestamp) {
     (attempt, node, self.shard) = (failed.attempt, failed.node, shard)
     (startedAt, endedAt) = (timestamp(failed.startedAt), timestamp(failed.endedAt))
     error = Self.withoutBody(JSONValue(trusted: failed.error))

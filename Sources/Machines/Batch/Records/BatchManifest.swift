@@ -44,7 +44,7 @@ package struct BatchManifest: Sendable, Equatable {
   /// For an open batch, the default values of task fields, as JSON.
   package var defaults: [UInt8]?
   /// The task template and the pools whose items fill it in. Nil unless the batch builds its tasks from pools.
-  package var joining: Joining?
+  package var poolJoin: PoolJoin?
   /// The pool that receives the result values of successful tasks.
   package var resultsTo: NamedPool?
   /// Nil unless the batch is a segment of a queue (a queue is a chain of open batches).
@@ -78,7 +78,7 @@ package struct BatchManifest: Sendable, Equatable {
     package init(name: String, pool: UUIDv7) { (self.name, self.pool) = (name, pool) }
   }
 
-  package struct Joining: Sendable, Equatable {
+  package struct PoolJoin: Sendable, Equatable {
     package var template: [UInt8]
     package var sources: [NamedPool]
 
@@ -86,7 +86,7 @@ package struct BatchManifest: Sendable, Equatable {
   }
 
   /// The IDs of all pools that the batch reads from or writes to.
-  package var pools: [UUIDv7] { ((joining?.sources ?? []) + (resultsTo.map { [$0] } ?? [])).map(\.pool) }
+  package var pools: [UUIDv7] { ((poolJoin?.sources ?? []) + (resultsTo.map { [$0] } ?? [])).map(\.pool) }
 
   /// Identifies a request that added tasks to a batch or items to a pool, so that a repeated request is detected.
   package struct Addition: Sendable, Equatable {
@@ -132,7 +132,7 @@ package struct BatchManifest: Sendable, Equatable {
     secretNames = json["secret_names"]?.elements?.compactMap(\.string) ?? []
     isOpen = json["open"]?.bool ?? false
     defaults = json["defaults"].map { Array($0.bytes) }
-    joining = Joining(json)
+    poolJoin = PoolJoin(json)
     resultsTo = json["results_to"].flatMap { NamedPool.list($0).first }
     queue = json["queue"].flatMap(QueueMembership.init)
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
@@ -157,9 +157,9 @@ package struct BatchManifest: Sendable, Equatable {
     if !secretNames.isEmpty { writer.member("secret_names", secretNames) }
     if isOpen { writer.member("open", true) }
     if let defaults { writer.member("defaults", JSONValue(trusted: defaults[...])) }
-    if let joining {
-      writer.member("template", JSONValue(trusted: joining.template[...]))
-      writer.object("take") { take in for source in joining.sources { take.member(source.name, source.pool.text) } }
+    if let poolJoin {
+      writer.member("template", JSONValue(trusted: poolJoin.template[...]))
+      writer.object("take") { take in for source in poolJoin.sources { take.member(source.name, source.pool.text) } }
     }
     if let resultsTo { writer.object("results_to") { $0.member(resultsTo.name, resultsTo.pool.text) } }
     if let queue { writer.object("queue") { queue.write(into: &$0) } }
@@ -206,7 +206,7 @@ extension BatchManifest.Retry {
   }
 }
 
-extension BatchManifest.Joining {
+extension BatchManifest.PoolJoin {
   fileprivate init?(_ json: JSONValue) {
     guard let template = json["template"], let take = json["take"] else { return nil }
     self.init(template: Array(template.bytes), sources: BatchManifest.NamedPool.list(take))

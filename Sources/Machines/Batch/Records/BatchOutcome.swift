@@ -17,7 +17,7 @@ package struct BatchOutcome: Sendable, Equatable {
   /// Task durations, in microseconds.
   package var durations: Histogram
   /// A description of any corruption that was found in the batch's logs. Nil if there was none.
-  package var damage: String?
+  package var corruptionReport: String?
   /// Nil if an earlier release wrote the record.
   package var errors: ErrorGroups?
   /// Empty if an earlier release wrote the record.
@@ -27,28 +27,29 @@ package struct BatchOutcome: Sendable, Equatable {
   /// The settings that the client changed after submission. They also apply when the failed tasks are retried.
   package var change: BatchChange
   /// The `Retry-After` pauses and rate limit intervals that may outlast the batch.
-  package var pauses: KeptPauses
+  package var pauses: StoredPauses
   /// The counts of child tasks that results added or skipped. Nil if there were none, and the batch inherited none from
   /// a batch that it retries (see `GrowthHistory`).
   package internal(set) var growth: BatchGrowth?
 
   package init(
     progress: BatchProgress, finishedAt: Timestamp, resultCount: Int, nodeCounts: [String: Int], durations: Histogram,
-    workedAt: Int64 = 0, damage: String? = nil, errors: ErrorGroups? = nil, change: BatchChange = BatchChange(),
-    pauses: KeptPauses = KeptPauses()
+    workedAt: Int64 = 0, corruptionReport: String? = nil, errors: ErrorGroups? = nil,
+    change: BatchChange = BatchChange(),
+    pauses: StoredPauses = StoredPauses()
   ) {
     (self.workedAt, self.errors, self.change, self.pauses) = (workedAt, errors, change, pauses)
     (self.progress, self.finishedAt, self.resultCount) = (progress, finishedAt, resultCount)
-    (self.nodeCounts, self.durations, self.damage) = (nodeCounts, durations, damage)
+    (self.nodeCounts, self.durations, self.corruptionReport) = (nodeCounts, durations, corruptionReport)
   }
 
-  private static let ends: [TaskState] = [.ok, .error, .cancelled, .unknown]
+  private static let finalStates: [TaskState] = [.ok, .error, .cancelled, .unknown]
 
   /// Decodes an outcome. Returns nil if the JSON is not a valid outcome.
   package init?(_ json: JSONValue) {
     guard let finished = json["finished_ms"]?.int, let resultCount = json["results"]?.int else { return nil }
     var progress = BatchProgress()
-    for state in Self.ends {
+    for state in Self.finalStates {
       guard let count = json[state.name]?.int, count >= 0 else { return nil }
       progress.counts.add(state, count)
     }
@@ -67,9 +68,9 @@ package struct BatchOutcome: Sendable, Equatable {
       progress: progress, finishedAt: Timestamp(milliseconds: Int64(finished)), resultCount: resultCount,
       nodeCounts: nodes,
       durations: Histogram(buckets: buckets, maximum: UInt64(max(0, json["longest"]?.int ?? 0))),
-      workedAt: Int64(json["worked_ms"]?.int ?? 0), damage: json["damage"]?.string,
+      workedAt: Int64(json["worked_ms"]?.int ?? 0), corruptionReport: json["damage"]?.string,
       errors: json["errors"].map { ErrorGroups($0, others: json["other_errors"]?.int ?? 0) },
-      change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: KeptPauses(json["pauses"]))
+      change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: StoredPauses(json["pauses"]))
     (warnings, responses) = (WarningCounts(in: json), ResponseCounts(in: json))
     growth = json["growth"].flatMap(BatchGrowth.init)
   }
@@ -78,7 +79,7 @@ package struct BatchOutcome: Sendable, Equatable {
     writer.member("finished_ms", finishedAt.milliseconds)
     writer.member("worked_ms", workedAt)
     writer.member("results", resultCount)
-    for state in Self.ends { writer.member(state.name, progress.counts[state]) }
+    for state in Self.finalStates { writer.member(state.name, progress.counts[state]) }
     writer.member("retried", progress.retried)
     writer.member("hedged", progress.hedged)
     writer.member("is_cancelled", progress.isCancelled)
@@ -86,7 +87,7 @@ package struct BatchOutcome: Sendable, Equatable {
       for (name, count) in nodeCounts.sorted(by: { $0.key < $1.key }) { nodes.member(name, count) }
     }
     writer.array("durations") { array in
-      for (bucket, count) in durations.filled {
+      for (bucket, count) in durations.nonEmptyBuckets {
         array.array {
           $0.int(bucket)
           $0.int(count)
@@ -94,7 +95,7 @@ package struct BatchOutcome: Sendable, Equatable {
       }
     }
     writer.member("longest", durations.maximum)
-    writer.member("damage", ifPresent: damage)
+    writer.member("damage", ifPresent: corruptionReport)
     if !change.isEmpty {
       writer.object("change") {
         change.write(into: &$0)
@@ -107,6 +108,6 @@ package struct BatchOutcome: Sendable, Equatable {
     responses.write(into: &writer)
     guard let errors else { return }
     writer.array("errors") { errors.write(into: &$0) }
-    if errors.others > 0 { writer.member("other_errors", errors.others) }
+    if errors.ungroupedCount > 0 { writer.member("other_errors", errors.ungroupedCount) }
   }
 }

@@ -5,16 +5,17 @@ import Messages
 /// the shards that the nodes still hold. A task that is not repeatable must never run twice.
 extension BatchRecovery {
   /// - Parameters:
-  ///   - kept: the batch's shards that nodes still hold, including finished shards.
-  ///   - hasAnswered: whether the named node has reported which shards it holds.
+  ///   - heldShards: the batch's shards that nodes still hold, including finished shards.
+  ///   - hasReported: whether the named node has reported which shards it holds.
   ///   - history: returns the ID of the named node's current `ShardHistory` (its record of accepted shards), if known.
   /// - Returns: the task table for the scheduler, and the results of the tasks that end without being scheduled.
   package func takeOver(
-    _ batch: UUIDv7, kept: [AdoptedShard], history: (String) -> UInt64? = { _ in nil }, hasAnswered: (String) -> Bool
+    _ batch: UUIDv7, heldShards: [AdoptedShard], history: (String) -> UInt64? = { _ in nil },
+    hasReported: (String) -> Bool
   ) -> (table: TaskTable, ends: [TaskEnd]) {
     var table = table
     table.pendingParents = growth.pending.count
-    markThoseThatMayHaveActed(in: &table)
+    markPossiblyExecutedTasks(in: &table)
     table.pause(pauses.mapValues { manifest?.age(at: $0) ?? 0 })
     table.paces = paces.sorted { $0.key.hash < $1.key.hash }.map {
       ($0.key, manifest?.age(at: $0.value.until) ?? 0, .milliseconds($0.value.interval))
@@ -22,22 +23,22 @@ extension BatchRecovery {
     var ends = endsOfLostTasks(batch, &table) + endsOfRefusedTasks(batch, &table)
     // A task may appear in several shards, and only the latest shard has its current state. For a non-repeatable task,
     // the journal names that shard. An earlier shard could report that the task never ran, while it is in fact running.
-    table.adopted = kept.sorted { $0.wireID > $1.wireID }.compactMap { shard in
+    table.adopted = heldShards.sorted { $0.wireID > $1.wireID }.compactMap { shard in
       var shard = shard
       shard.indexes.removeAll { [id = shard.wireID] in
-        sent[$0].map { $0.shard != id } ?? heard[$0]?.contains(id) ?? false
+        sent[$0].map { $0.shard != id } ?? reportedShards[$0]?.contains(id) ?? false
       }
       return shard.indexes.isEmpty ? nil : shard
     }
-    ends += settleSent(batch, &table, listed: Set(kept.map(\.wireID)), history, hasAnswered)
+    ends += settleSent(batch, &table, listed: Set(heldShards.map(\.wireID)), history, hasReported)
     return (table, ends)
   }
 
   /// In a batch that builds its tasks from pools of input items, marks each unfinished task that may have been sent, so
   /// that its items are not returned to their pools. This includes every repeatable task, because the journal does not
   /// record when those are sent.
-  private func markThoseThatMayHaveActed(in table: inout TaskTable) {
-    guard manifest?.joining != nil else { return }
+  private func markPossiblyExecutedTasks(in table: inout TaskTable) {
+    guard manifest?.poolJoin != nil else { return }
     for index in seqs.indices where seqs[index] == 0 && (table.mayRepeat(index) || sent[UInt32(index)] != nil) {
       table.markMayHaveActed(index)
     }
@@ -57,13 +58,13 @@ extension BatchRecovery {
 
   /// Fails the tasks that were recorded as invalid, but whose error results were not yet durable.
   private func endsOfRefusedTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
-    let why =
-      manifest?.joining == nil
+    let message =
+      manifest?.poolJoin == nil
       ? "another task added this one, and it is not a valid task"
       : "the template cannot be filled in with the task's items, or the result is not a valid task"
     return refusedTasks.filter { seqs[$0] == 0 }.map { index in
       table.restore(index, as: .error, attempts: 0)
-      return TaskEnd(batch: batch, index: index, status: .error, detail: .failure(.badArguments, message: why))
+      return TaskEnd(batch: batch, index: index, status: .error, detail: .failure(.badArguments, message: message))
     }
   }
 
@@ -72,28 +73,28 @@ extension BatchRecovery {
   /// never arrived. In those cases the shard is adopted, so that the coordinator requests it from the node.
   private func settleSent(
     _ batch: UUIDv7, _ table: inout TaskTable, listed: Set<UUIDv7>, _ history: (String) -> UInt64?,
-    _ hasAnswered: (String) -> Bool
+    _ hasReported: (String) -> Bool
   ) -> [TaskEnd] {
     let heldTasks = Set(table.adopted.flatMap(\.indexes))
     var ends: [TaskEnd] = []
-    var unseen: [Sent: [UInt32]] = [:]
+    var unconfirmed: [Sent: [UInt32]] = [:]
     for (index, sent) in sent.sorted(by: { $0.key < $1.key }) where !heldTasks.contains(index) {
       let mayBeProven = sent.history.map { $0 == history(sent.node) ?? $0 } ?? false
-      guard hasAnswered(sent.node), !mayBeProven || listed.contains(sent.shard) else {
-        unseen[sent, default: []].append(index)
+      guard hasReported(sent.node), !mayBeProven || listed.contains(sent.shard) else {
+        unconfirmed[sent, default: []].append(index)
         continue
       }
       let attempts = table.attempts(of: Int(index)) + 1
       table.restore(Int(index), as: .unknown, attempts: UInt16(clamping: attempts))
-      let why =
+      let message =
         "Ignareo restarted and lost track of the attempt while the task may have executed, "
         + "and it is not repeatable; resend it if that is safe"
       ends.append(
         TaskEnd(
-          batch: batch, index: Int(index), status: .unknown, detail: .failure(.lost, message: why),
+          batch: batch, index: Int(index), status: .unknown, detail: .failure(.lost, message: message),
           node: sent.node, attempts: attempts, arrivalMilliseconds: table.arrivals[Int(index)]))
     }
-    for (sent, indexes) in unseen.sorted(by: { $0.key.shard < $1.key.shard }) {
+    for (sent, indexes) in unconfirmed.sorted(by: { $0.key.shard < $1.key.shard }) {
       table.adopted.append(AdoptedShard(wireID: sent.shard, node: sent.node, indexes: indexes))
     }
     return ends

@@ -33,16 +33,16 @@ package struct BatchRecovery: Sendable {
   package private(set) var lostTasks: [Int] = []
   /// The offset at which the acknowledged records of the task log end. The log must be truncated here before more is
   /// written.
-  package private(set) var promisedEnd = 0
+  package private(set) var committedEnd = 0
   /// Whether an open batch has been closed to new tasks.
   package private(set) var isClosed = false
   /// The idempotency keys of the requests that added tasks to an open batch, oldest first.
   package private(set) var additions: [BatchManifest.Addition] = []
   /// The highest lane number in the log. A lane is a group of tasks with the same scheduling properties.
-  package private(set) var lanesWritten: UInt32 = 0
+  package private(set) var lastLaneNumber: UInt32 = 0
   /// Sparse indexes from record numbers to offsets in the two logs.
-  package private(set) var taskPlaces = SparsePlaces()
-  package private(set) var resultPlaces = SparsePlaces()
+  package private(set) var taskOffsets = SparseIndex()
+  package private(set) var resultOffsets = SparseIndex()
   /// For each task index, the `seq` of the task's result, or 0 if it has none.
   package private(set) var seqs: [UInt32] = []
   package private(set) var expectedResults = ExpectedResults()
@@ -63,13 +63,13 @@ package struct BatchRecovery: Sendable {
   /// The unfinished, non-repeatable tasks that may have started, by index.
   package private(set) var sent: [UInt32: Sent] = [:]
   /// For each unfinished task that has failed before, the shards whose failure reports are already in the log.
-  private(set) var heard: [UInt32: HeardShards] = [:]
+  private(set) var reportedShards: [UInt32: ReportedShards] = [:]
   /// For each task whose target requested a pause with `Retry-After`, the end of the pause in milliseconds since 1970.
   package private(set) var pauses: [UInt32: Int64] = [:]
   /// For each rate limit key with a long interval between starts, the end and the length of its latest interval, in
   /// milliseconds.
   private(set) var paces: [TaskKey: (until: Int64, interval: UInt32)] = [:]
-  package private(set) var keyPauses = KeptPauses()
+  package private(set) var keyPauses = StoredPauses()
   /// Node failures that interrupted tasks, oldest first.
   package private(set) var losses: [JournalRecord.LossRecord] = []
   package private(set) var isCancelled = false
@@ -78,52 +78,52 @@ package struct BatchRecovery: Sendable {
   package private(set) var stopReason: String?
   package private(set) var change = BatchChange()
   /// The pool items that the tasks took, in task order. Each task has one entry per pool.
-  package private(set) var taken: [ItemUse] = []
+  package private(set) var takenItems: [ItemUse] = []
   /// The outcome of each finished task's items, by task index. The outcome `used` is omitted.
-  package private(set) var itemsEnds: [UInt32: ItemsEnd] = [:]
+  package private(set) var itemOutcomes: [UInt32: ItemOutcome] = [:]
   /// An upper bound on the tasks after the last intact `accepted` record that may have been acknowledged. It is nonzero
   /// only if that part of the log is corrupt, because the corrupt bytes may have held another `accepted` record.
-  package private(set) var unpromisedTasks = 0
+  package private(set) var maxLostTailTasks = 0
   /// Invalid tasks, which were built from unsuitable pool items or added by a result.
   package private(set) var refusedTasks: [Int] = []
   /// Recovers the state of the child tasks that results add.
   private(set) var growth = GrowthRecovery()
   /// Human-readable descriptions of lost data. Empty if nothing was lost.
-  package private(set) var damage: [String] = []
+  package private(set) var corruptionReports: [String] = []
 
-  private var promisedTotal = 0
+  private var committedTaskCount = 0
   private let noteLimit: Int
   /// The maximum number of failures that are parsed and grouped. Further failures are only counted.
-  private static let errorsRead = 100_000
+  private static let maxParsedErrors = 100_000
   private var lanes: [UInt32: TaskTraits] = [:]
   /// The number of records that were ignored because they are invalid or inconsistent with earlier records.
-  private var strays = 0
-  private var hasMetUnknownTask = false
+  private var invalidRecordCount = 0
+  private var hasSeenUnknownTask = false
 
   /// - Parameter noteLimit: the maximum number of failed attempts to keep in `notes`.
   init(noteLimit: Int) { self.noteLimit = noteLimit }
 
   /// Whether a record was ignored, because it is corrupt or is about a task that had not been accepted yet.
-  var hasSkippedRecords: Bool { strays > 0 || hasMetUnknownTask }
+  var hasSkippedRecords: Bool { invalidRecordCount > 0 || hasSeenUnknownTask }
 
   // MARK: The task log
 
-  mutating func takeTask(_ payload: ArraySlice<UInt8>, at offset: Int) {
+  mutating func applyTaskRecord(_ payload: ArraySlice<UInt8>, at offset: Int) {
     switch JournalRecord(payload) {
     case .lane(let number, let lane)?:
       lanes[number] = lane
-      lanesWritten = max(lanesWritten, number)
-    case .task(let task)?: add(task, at: offset, bytes: RecordFrame.headBytes + payload.count)
-    case .accepted(let total, let json)?: accept(total, json, through: offset + RecordFrame.headBytes + payload.count)
-    case .taken(let first, let width, let items)?: take(items, width, from: Int(first))
+      lastLaneNumber = max(lastLaneNumber, number)
+    case .task(let task)?: add(task, at: offset, bytes: RecordFrame.headerBytes + payload.count)
+    case .accepted(let total, let json)?: accept(total, json, through: offset + RecordFrame.headerBytes + payload.count)
+    case .taken(let first, let width, let items)?: appendTakenItems(items, width, from: Int(first))
     case .keys(let keys)?: growth.take(keys: keys)
-    case .context(let json)?: if !growth.take(context: json) { strays += 1 }
-    case .growth(let json)?: if !growth.take(growth: json) { strays += 1 }
+    case .context(let json)?: if !growth.take(context: json) { invalidRecordCount += 1 }
+    case .growth(let json)?: if !growth.take(growth: json) { invalidRecordCount += 1 }
     case .code(let code)?: growth.take(code)
     case .closed?:
       isClosed = true
-      promisedEnd = offset + RecordFrame.headBytes + payload.count
-    default: strays += 1
+      committedEnd = offset + RecordFrame.headerBytes + payload.count
+    default: invalidRecordCount += 1
     }
   }
 
@@ -132,11 +132,11 @@ package struct BatchRecovery: Sendable {
 
   private mutating func add(_ task: JournalRecord.TaskRecord, at offset: Int, bytes: Int) {
     guard Int(task.index) >= table.count, let traits = lanes[task.lane] else {
-      strays += 1
+      invalidRecordCount += 1
       return
     }
     fill(upTo: Int(task.index))
-    taskPlaces.note(Int(task.index), at: offset)
+    taskOffsets.add(Int(task.index), at: offset)
     expectedResults.append(ExpectedResults.Size(taskBytes: bytes))
     if let key = task.once { growth.take(keys: CollectionOfOne(key)) }
     if task.isRefused { refusedTasks.append(table.count) }
@@ -146,13 +146,13 @@ package struct BatchRecovery: Sendable {
   }
 
   /// Appends the items of the tasks from `first` on. Earlier tasks whose `taken` record is lost get placeholders.
-  private mutating func take(_ items: [ItemUse], _ width: Int, from first: Int) {
-    guard width > 0, taken.count <= first * width else {
-      strays += 1
+  private mutating func appendTakenItems(_ items: [ItemUse], _ width: Int, from first: Int) {
+    guard width > 0, takenItems.count <= first * width else {
+      invalidRecordCount += 1
       return
     }
-    taken += repeatElement(.none, count: first * width - taken.count)
-    taken += items
+    takenItems += repeatElement(.none, count: first * width - takenItems.count)
+    takenItems += items
   }
 
   /// Appends placeholders for tasks whose records are missing, so that later tasks keep their indexes.
@@ -166,7 +166,7 @@ package struct BatchRecovery: Sendable {
 
   private mutating func accept(_ total: Int, _ json: ArraySlice<UInt8>, through end: Int) {
     guard let value = try? JSONValue.parse(json), var manifest = BatchManifest(value) else {
-      strays += 1
+      invalidRecordCount += 1
       return
     }
     fill(upTo: total)
@@ -174,47 +174,47 @@ package struct BatchRecovery: Sendable {
     seqs += repeatElement(0, count: max(0, total - seqs.count))
     if let addition = manifest.addition { additions.append(addition) }
     if let added = manifest.addedAt {
-      table.acceptLater(from: promisedTotal, by: manifest.age(at: added.milliseconds))
+      table.recordLateArrival(from: committedTaskCount, by: manifest.age(at: added.milliseconds))
     }
     (manifest.addition, manifest.addedAt) = (nil, nil)
-    (self.manifest, promisedTotal, promisedEnd) = (manifest, total, end)
+    (self.manifest, committedTaskCount, committedEnd) = (manifest, total, end)
   }
 
   /// Drops the tasks of a request that was interrupted before it was acknowledged.
-  private mutating func dropUnpromised() {
-    guard promisedTotal < table.count else { return }
-    table.shorten(to: promisedTotal)
-    expectedResults.truncate(to: promisedTotal)
-    lostTasks.removeAll { $0 >= promisedTotal }
-    refusedTasks.removeAll { $0 >= promisedTotal }
-    taskPlaces.cut(at: promisedEnd)
+  private mutating func dropUncommitted() {
+    guard committedTaskCount < table.count else { return }
+    table.truncate(to: committedTaskCount)
+    expectedResults.truncate(to: committedTaskCount)
+    lostTasks.removeAll { $0 >= committedTaskCount }
+    refusedTasks.removeAll { $0 >= committedTaskCount }
+    taskOffsets.truncate(at: committedEnd)
   }
 
   /// - Parameter scanner: the scanner that read the task log, after it has finished.
   mutating func endTasks(_ scanner: RecordScanner) {
-    note(scanner, in: "tasks.log")
-    if scanner.damageEnd > promisedEnd {
-      unpromisedTasks = table.count - promisedTotal + scanner.damagedBytes / RecordFrame.headBytes
+    recordCorruption(scanner, in: "tasks.log")
+    if scanner.corruptionEnd > committedEnd {
+      maxLostTailTasks = table.count - committedTaskCount + scanner.corruptBytes / RecordFrame.headerBytes
     }
-    dropUnpromised()
+    dropUncommitted()
     if !lostTasks.isEmpty {
-      damage.append("\(lostTasks.count) tasks are lost, the first of them \(lostTasks[0])")
+      corruptionReports.append("\(lostTasks.count) tasks are lost, the first of them \(lostTasks[0])")
     }
     seqs.removeLast(seqs.count - table.count)
-    guard let width = manifest?.joining?.sources.count else { return }
+    guard let width = manifest?.poolJoin?.sources.count else { return }
     let count = table.count * width
-    if taken.count > count { taken.removeLast(taken.count - count) }
-    taken += repeatElement(.none, count: count - taken.count)
+    if takenItems.count > count { takenItems.removeLast(takenItems.count - count) }
+    takenItems += repeatElement(.none, count: count - takenItems.count)
   }
 
   // MARK: The result log
 
-  mutating func takeResult(_ payload: ArraySlice<UInt8>, at offset: Int) {
+  mutating func applyResultRecord(_ payload: ArraySlice<UInt8>, at offset: Int) {
     switch JournalRecord(payload) {
     case .node(let number, let name)?:
       nodeNames[number] = name
       noteNode(number)
-    case .result(let result)?: add(result, at: offset, bytes: RecordFrame.headBytes + payload.count)
+    case .result(let result)?: add(result, at: offset, bytes: RecordFrame.headerBytes + payload.count)
     case .attempt(let index, let attempts, let detail)?:
       if isAccepted(index), seqs[index] == 0 { addAttempt(of: index, counted: attempts, Array(detail)) }
     case .sent(let shard, let node, let indexes, let history)?:
@@ -228,15 +228,15 @@ package struct BatchRecovery: Sendable {
       stopReason = reason
     case .changed(let json)?:
       guard let value = try? JSONValue.parse(json), let later = try? BatchChange(value) else {
-        strays += 1
+        invalidRecordCount += 1
         return
       }
       change.merge(later)
-      if later.doubt != nil { distrustIntents() }
+      if later.doubt != nil { invalidateDeliveryProofs() }
       // A pending operator decision implies a pause. The pause has its own record after this one, which may be lost.
       if later.doubt?.decision == .pending { isPaused = true }
     case .lost(let loss)?: losses.append(loss)
-    case .growth(let json)?: if !growth.take(revocation: json, after: resultCount) { strays += 1 }
+    case .growth(let json)?: if !growth.take(revocation: json, after: resultCount) { invalidRecordCount += 1 }
     case .paused(let index, let until)?:
       guard isAccepted(Int(index)) else { return }
       pauses[index] = until
@@ -245,19 +245,20 @@ package struct BatchRecovery: Sendable {
       guard isAccepted(Int(index)), let key = table.target(of: Int(index)).subject else { return }
       paces[key] = (until, interval)
       keyPauses.add(key, until: Timestamp(milliseconds: until), interval: .milliseconds(interval))
-    default: strays += 1
+    default: invalidRecordCount += 1
     }
   }
 
   private mutating func isAccepted(_ index: Int) -> Bool {
-    if index >= seqs.count { hasMetUnknownTask = true }
+    if index >= seqs.count { hasSeenUnknownTask = true }
     return index < seqs.count
   }
 
   private mutating func addAttempt(of index: Int, counted: UInt16, _ detail: [UInt8]) {
     let note = AttemptNote(detail)
     if let shard = note?.shard {
-      heard[UInt32(index), default: HeardShards()].add(shard, endsAttempt: counted > table.attempts(of: index))
+      reportedShards[UInt32(index), default: ReportedShards()].add(
+        shard, endsAttempt: counted > table.attempts(of: index))
     }
     if note?.error["code"]?.string == ErrorCode.timeout.rawValue { table.forbidHedging(index) }
     retried += 1
@@ -271,17 +272,17 @@ package struct BatchRecovery: Sendable {
   private mutating func add(_ result: JournalRecord.ResultRecord, at offset: Int, bytes: Int) {
     let index = Int(result.index)
     guard isAccepted(index), seqs[index] == 0, Int(result.seq) > resultCount else {
-      strays += 1
+      invalidRecordCount += 1
       return
     }
-    resultPlaces.note(Int(result.seq), at: offset)
+    resultOffsets.add(Int(result.seq), at: offset)
     resultCount = Int(result.seq)
     seqs[index] = result.seq
     expectedResults.finish(CollectionOfOne(result.index), recordBytes: bytes)
     sent[result.index] = nil
     growth.take(result)
-    if !heard.isEmpty { heard[result.index] = nil }
-    if result.itemsEnd != .used { itemsEnds[result.index] = result.itemsEnd }
+    if !reportedShards.isEmpty { reportedShards[result.index] = nil }
+    if result.itemOutcome != .used { itemOutcomes[result.index] = result.itemOutcome }
     table.restore(index, as: result.status, attempts: result.attempts)
     if result.status != .ok { noteFailure(result) }
     warnings.add(ofResult: result.line)
@@ -293,7 +294,7 @@ package struct BatchRecovery: Sendable {
   }
 
   private mutating func noteFailure(_ result: JournalRecord.ResultRecord) {
-    guard errors.count < Self.errorsRead else { return errors.addOther() }
+    guard errors.count < Self.maxParsedErrors else { return errors.addUngrouped() }
     guard let line = try? JSONValue.parse(result.line), let manifest else { return }
     errors.add(result: line, of: manifest.createdAt)
   }
@@ -309,20 +310,20 @@ package struct BatchRecovery: Sendable {
   }
 
   mutating func endResults(_ scanner: RecordScanner) {
-    note(scanner, in: "results.log")
+    recordCorruption(scanner, in: "results.log")
     growth.endResults(through: resultCount)
-    if strays > 0 { damage.append("\(strays) records are out of place") }
-    if strays > 0 || !scanner.damage.isEmpty { distrustIntents() }
+    if invalidRecordCount > 0 { corruptionReports.append("\(invalidRecordCount) records are out of place") }
+    if invalidRecordCount > 0 || !scanner.corruptRanges.isEmpty { invalidateDeliveryProofs() }
   }
 
   /// Removes the history IDs from `sent`, so that no node can prove that a task never arrived. The tasks may have been
   /// sent again, either by another coordinator or with a record that is lost.
-  private mutating func distrustIntents() {
+  private mutating func invalidateDeliveryProofs() {
     sent = sent.mapValues { Sent(shard: $0.shard, node: $0.node) }
   }
 
-  private mutating func note(_ scanner: RecordScanner, in log: String) {
-    guard let first = scanner.damage.first else { return }
-    damage.append("\(scanner.damagedBytes) bytes of \(log) are corrupt, starting at byte \(first.offset)")
+  private mutating func recordCorruption(_ scanner: RecordScanner, in log: String) {
+    guard let first = scanner.corruptRanges.first else { return }
+    corruptionReports.append("\(scanner.corruptBytes) bytes of \(log) are corrupt, starting at byte \(first.offset)")
   }
 }

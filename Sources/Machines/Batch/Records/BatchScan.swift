@@ -20,21 +20,21 @@ package struct BatchScan: Sendable {
   /// Whether interleaving the two logs cannot have affected the outcome. If false, scan again, reading the whole task
   /// log before the result log.
   package var isExact: Bool {
-    !recovery.hasSkippedRecords && tasks.scanner.damagedBytes == 0 && results.scanner.damagedBytes == 0
+    !recovery.hasSkippedRecords && tasks.scanner.corruptBytes == 0 && results.scanner.corruptBytes == 0
   }
 
   package mutating func takeTasks(_ piece: [UInt8]) {
     tasks.bytes += piece.count
-    _ = tasks.scanner.take(piece) {
-      recovery.takeTask($1, at: $0)
+    _ = tasks.scanner.feed(piece) {
+      recovery.applyTaskRecord($1, at: $0)
       return true
     }
   }
 
   package mutating func takeResults(_ piece: [UInt8]) {
     results.bytes += piece.count
-    _ = results.scanner.take(piece) {
-      recovery.takeResult($1, at: $0)
+    _ = results.scanner.feed(piece) {
+      recovery.applyResultRecord($1, at: $0)
       return true
     }
   }
@@ -43,17 +43,17 @@ package struct BatchScan: Sendable {
   ///   they would be committed together with the next submission.
   package mutating func endTasks() -> Int {
     let end = tasks.scanner.finish {
-      recovery.takeTask($1, at: $0)
+      recovery.applyTaskRecord($1, at: $0)
       return true
     }
     recovery.endTasks(tasks.scanner)
-    return min(end, recovery.promisedEnd)
+    return min(end, recovery.committedEnd)
   }
 
   /// - Returns: the offset at which to truncate the result log, to remove a partly written last record.
   package mutating func endResults() -> Int {
     let end = results.scanner.finish {
-      recovery.takeResult($1, at: $0)
+      recovery.applyResultRecord($1, at: $0)
       return true
     }
     recovery.endResults(results.scanner)

@@ -2,21 +2,21 @@
 /// The hash is not cryptographic, because a client that forges a collision only hides its own mistake.
 package struct BodyDigest: Equatable {
   /// The digest of the bytes so far, in the form that the journal stores.
-  package private(set) var kept = BatchManifest.Digest(
+  package private(set) var value = BatchManifest.Digest(
     first: 0xcbf2_9ce4_8422_2325, second: 0x9ae1_6a3b_2f90_404f, count: 0)
 
   package init() {}
 
-  package var text: String { "\(String(kept.first, radix: 16))-\(String(kept.second, radix: 16))-\(kept.count)" }
+  package var text: String { "\(String(value.first, radix: 16))-\(String(value.second, radix: 16))-\(value.count)" }
 
   package mutating func update(_ bytes: ArraySlice<UInt8>) {
-    var (first, second, count) = (kept.first, kept.second, kept.count)
+    var (first, second, count) = (value.first, value.second, value.count)
     for byte in bytes {
       first = (first ^ UInt64(byte)) &* 0x0000_0100_0000_01b3
       second = (second &+ UInt64(byte) &+ 1) &* 0x9fb2_1c65_1e98_df25
       second ^= second >> 29
       count &+= 1
     }
-    kept = BatchManifest.Digest(first: first, second: second, count: count)
+    value = BatchManifest.Digest(first: first, second: second, count: count)
   }
 }

@@ -1,6 +1,6 @@
 /// Encodes the records in the logs of a pool (a collection of input values, called items, from which tasks are built).
 extension JournalRecord {
-  func writeOfPool(into writer: inout RecordWriter) {
+  func writePoolRecord(into writer: inout RecordWriter) {
     switch self {
     case .pool(let manifest): writer.record(.pool) { $0.raw(manifest) }
     case .item(let number, let bytes):

@@ -86,11 +86,13 @@ package enum JournalRecord: Sendable {
     package var indexes: [UInt32]
     /// For how many seconds the node survived after the tasks started. Older records lack this field, which then counts
     /// as 0.
-    package var survived: UInt32
+    package var survivedSeconds: UInt32
 
-    package init(node: String, life: UInt64, at: Int64, trialSize: UInt32, indexes: [UInt32], survived: UInt32 = 0) {
+    package init(
+      node: String, life: UInt64, at: Int64, trialSize: UInt32, indexes: [UInt32], survivedSeconds: UInt32 = 0
+    ) {
       (self.node, self.life, self.at) = (node, life, at)
-      (self.trialSize, self.indexes, self.survived) = (trialSize, indexes, survived)
+      (self.trialSize, self.indexes, self.survivedSeconds) = (trialSize, indexes, survivedSeconds)
     }
   }
 
@@ -99,13 +101,13 @@ package enum JournalRecord: Sendable {
     var reader = RecordReader(payload)
     guard let kind = Kind(rawValue: reader.uint8()) else { return nil }
     switch kind {
-    case .accepted: self = .accepted(total: Int(reader.uint32()), manifest: reader.rest)
+    case .accepted: self = .accepted(total: Int(reader.uint32()), manifest: reader.remaining)
     case .lane: self = .lane(number: reader.uint32(), TaskTraits(&reader))
     case .task: self = .task(TaskRecord(&reader))
     case .keys: self = .keys(Self.list(&reader, bytes: 8) { OnceKey(hash: $0.uint64()) })
-    case .context: self = .context(reader.rest)
-    case .growth: self = .growth(reader.rest)
-    case .code: self = .code(ShippedCode(hash: reader.text(), bytes: Array(reader.rest)))
+    case .context: self = .context(reader.remaining)
+    case .growth: self = .growth(reader.remaining)
+    case .code: self = .code(ShippedCode(hash: reader.text(), bytes: Array(reader.remaining)))
     case .closed: self = .closed
     case .taken:
       let (first, width) = (reader.uint32(), Int(reader.uint8()))
@@ -115,39 +117,41 @@ package enum JournalRecord: Sendable {
       guard let result = ResultRecord(&reader) else { return nil }
       self = .result(result)
     case .attempt:
-      self = .attempt(index: Int(reader.uint32()), attempts: reader.uint16(), detail: reader.rest)
+      self = .attempt(index: Int(reader.uint32()), attempts: reader.uint16(), detail: reader.remaining)
     case .sent:
       guard let shard = UUIDv7(high: reader.uint64(), low: reader.uint64()) else { return nil }
       let (node, indexes) = (reader.text(), Self.indexes(&reader))
-      self = .sent(shard: shard, node: node, indexes: indexes, history: reader.rest.isEmpty ? nil : reader.uint64())
+      self = .sent(
+        shard: shard, node: node, indexes: indexes, history: reader.remaining.isEmpty ? nil : reader.uint64())
     case .returned: self = .returned(indexes: Self.indexes(&reader))
     case .cancelled: self = .cancelled
-    case .suspended: self = .suspended(reader.uint8() != 0, reason: reader.rest.isEmpty ? nil : reader.text())
-    case .changed: self = .changed(reader.rest)
+    case .suspended: self = .suspended(reader.uint8() != 0, reason: reader.remaining.isEmpty ? nil : reader.text())
+    case .changed: self = .changed(reader.remaining)
     case .lost: self = .lost(Self.loss(&reader))
     case .paused:
       let (index, until) = (reader.uint32(), Int64(bitPattern: reader.uint64()))
       self =
-        reader.rest.isEmpty
+        reader.remaining.isEmpty
         ? .paused(index: index, until: until) : .paced(index: index, until: until, interval: reader.uint32())
-    case .ended: self = .ended(reader.rest)
-    case .called: self = .called(reader.rest)
+    case .ended: self = .ended(reader.remaining)
+    case .called: self = .called(reader.remaining)
     case .gone: self = .gone
-    case .pool: self = .pool(reader.rest)
-    case .item: self = .item(number: reader.uint32(), bytes: reader.rest)
-    case .itemsAccepted: self = .itemsAccepted(total: Int(reader.uint32()), origin: reader.rest)
+    case .pool: self = .pool(reader.remaining)
+    case .item: self = .item(number: reader.uint32(), bytes: reader.remaining)
+    case .itemsAccepted: self = .itemsAccepted(total: Int(reader.uint32()), origin: reader.remaining)
     case .poolClosed: self = .poolClosed
     case .itemsSettled:
       self = .itemsSettled(Self.list(&reader, bytes: ItemSettlement.byteCount) { ItemSettlement(&$0) })
     }
-    if reader.isShort { return nil }
+    if reader.isTruncated { return nil }
   }
 
   private static func loss(_ reader: inout RecordReader) -> LossRecord {
     let (node, life, at) = (reader.text(), reader.uint64(), Int64(bitPattern: reader.uint64()))
     let (trialSize, indexes) = (reader.uint32(), indexes(&reader))
-    let survived = reader.rest.isEmpty ? 0 : reader.uint32()
-    return LossRecord(node: node, life: life, at: at, trialSize: trialSize, indexes: indexes, survived: survived)
+    let survivedSeconds = reader.remaining.isEmpty ? 0 : reader.uint32()
+    return LossRecord(
+      node: node, life: life, at: at, trialSize: trialSize, indexes: indexes, survivedSeconds: survivedSeconds)
   }
 
   private static func indexes(_ reader: inout RecordReader) -> [UInt32] {
@@ -158,7 +162,7 @@ package enum JournalRecord: Sendable {
     _ reader: inout RecordReader, bytes: Int, _ element: (inout RecordReader) -> Element
   ) -> [Element] {
     let count = Int(reader.uint32())
-    guard count <= reader.rest.count / bytes else {
+    guard count <= reader.remaining.count / bytes else {
       _ = reader.bytes(.max)
       return []
     }
@@ -232,7 +236,7 @@ package enum JournalRecord: Sendable {
     case .ended(let detail): writer.record(.ended) { $0.raw(detail) }
     case .called(let detail): writer.record(.called) { $0.raw(detail) }
     case .gone: writer.record(.gone) { _ in }
-    case .pool, .item, .itemsAccepted, .poolClosed, .itemsSettled: writeOfPool(into: &writer)
+    case .pool, .item, .itemsAccepted, .poolClosed, .itemsSettled: writePoolRecord(into: &writer)
     }
   }
 }
@@ -260,7 +264,7 @@ extension JournalRecord.LossRecord {
       $0.uint64(UInt64(bitPattern: at))
       $0.uint32(trialSize)
       $0.indexes(indexes)
-      if survived > 0 { $0.uint32(survived) }
+      if survivedSeconds > 0 { $0.uint32(survivedSeconds) }
     }
   }
 }

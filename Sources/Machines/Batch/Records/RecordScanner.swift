@@ -3,17 +3,17 @@
 /// Any bytes that are not a valid record count as corruption, even at the end of the log. The only exception is a torn
 /// tail: a last record that starts correctly but is shorter than its length field, because its write was interrupted.
 package struct RecordScanner {
-  package struct Damage: Equatable, Sendable {
+  package struct CorruptRange: Equatable, Sendable {
     package let offset: Int
     package let bytes: Int
   }
 
-  /// The first `RecordLimits.damageTold` corrupt ranges.
-  package private(set) var damage: [Damage] = []
+  /// The first `RecordLimits.maxReportedCorruptRanges` corrupt ranges.
+  package private(set) var corruptRanges: [CorruptRange] = []
   /// The total size of all corrupt ranges, including those that are not listed individually.
-  package private(set) var damagedBytes = 0
+  package private(set) var corruptBytes = 0
   /// The offset at which the last corrupt range ends, or 0 if there is none.
-  package private(set) var damageEnd = 0
+  package private(set) var corruptionEnd = 0
   private var bytes: [UInt8] = []
   /// The index in `bytes` at which scanning resumes. Earlier bytes are discarded only when the next chunk arrives,
   /// which avoids a copy.
@@ -23,7 +23,7 @@ package struct RecordScanner {
   private var hole: Hole?
   /// The running checksum of the next record, so that a very large record is checksummed incrementally instead of all
   /// at once.
-  private var summed = RecordFrame.Sum()
+  private var partialChecksum = RecordFrame.PartialChecksum()
 
   /// A range without valid records whose end has not been found yet.
   private struct Hole {
@@ -39,12 +39,12 @@ package struct RecordScanner {
   /// only during that call. `record` returns whether to continue.
   ///
   /// - Returns: false if `record` stopped the scan.
-  package mutating func take(_ piece: [UInt8], _ record: (Int, ArraySlice<UInt8>) -> Bool) -> Bool {
+  package mutating func feed(_ chunk: [UInt8], _ record: (Int, ArraySlice<UInt8>) -> Bool) -> Bool {
     if next == bytes.count {
-      bytes = piece
+      bytes = chunk
     } else {
       bytes.removeFirst(next)
-      bytes += piece
+      bytes += chunk
     }
     next = 0
     return scan(isLast: false, record)
@@ -57,47 +57,49 @@ package struct RecordScanner {
   package mutating func finish(_ record: (Int, ArraySlice<UInt8>) -> Bool) -> Int {
     _ = scan(isLast: true, record)
     if let hole, hole.mayBeTorn { return hole.start }
-    endDamage(at: offset)
+    endCorruptRange(at: offset)
     return offset
   }
 
   private mutating func scan(isLast: Bool, _ record: (Int, ArraySlice<UInt8>) -> Bool) -> Bool {
     let bytes = bytes
-    var place = next
+    var position = next
     let offset = offset - next
     var wantsMore = true
-    var begun = RecordFrame.Sum()
-    scanning: while wantsMore, place < bytes.count {
-      let before = place == next ? summed : RecordFrame.Sum()
-      switch bytes.withUnsafeBytes({ RecordFrame.read($0, at: place, summed: before) }) {
+    var pendingChecksum = RecordFrame.PartialChecksum()
+    scanning: while wantsMore, position < bytes.count {
+      let before = position == next ? partialChecksum : RecordFrame.PartialChecksum()
+      switch bytes.withUnsafeBytes({ RecordFrame.read($0, at: position, partialChecksum: before) }) {
       case .record(let payload):
-        endDamage(at: offset + place)
-        wantsMore = record(offset + place, bytes[payload])
-        place = payload.upperBound
+        endCorruptRange(at: offset + position)
+        wantsMore = record(offset + position, bytes[payload])
+        position = payload.upperBound
       case .incomplete where !isLast:
-        begun = bytes.withUnsafeBytes { RecordFrame.sum($0, at: place, before) }
+        pendingChecksum = bytes.withUnsafeBytes { RecordFrame.extendChecksum($0, at: position, before) }
         break scanning
       case .incomplete:
-        let mayBeTorn = !bytes.withUnsafeBytes { RecordFrame.isWholeButForLength($0, at: place) }
-        hole = hole ?? Hole(start: offset + place, mayBeTorn: mayBeTorn)
-        place = nextMarker(in: bytes, from: place + 1)
-      case .damaged:
-        hole = hole ?? Hole(start: offset + place, mayBeTorn: false)
-        place = nextMarker(in: bytes, from: place + 1)
+        let mayBeTorn = !bytes.withUnsafeBytes { RecordFrame.hasOnlyCorruptLength($0, at: position) }
+        hole = hole ?? Hole(start: offset + position, mayBeTorn: mayBeTorn)
+        position = nextMarker(in: bytes, from: position + 1)
+      case .corrupt:
+        hole = hole ?? Hole(start: offset + position, mayBeTorn: false)
+        position = nextMarker(in: bytes, from: position + 1)
       }
     }
-    next = place
-    self.offset = offset + place
-    summed = begun
+    next = position
+    self.offset = offset + position
+    partialChecksum = pendingChecksum
     return wantsMore
   }
 
-  private mutating func endDamage(at place: Int) {
+  private mutating func endCorruptRange(at position: Int) {
     guard let start = hole?.start else { return }
     hole = nil
-    damageEnd = place
-    damagedBytes += place - start
-    if damage.count < RecordLimits.damageTold { damage.append(Damage(offset: start, bytes: place - start)) }
+    corruptionEnd = position
+    corruptBytes += position - start
+    if corruptRanges.count < RecordLimits.maxReportedCorruptRanges {
+      corruptRanges.append(CorruptRange(offset: start, bytes: position - start))
+    }
   }
 
   private func nextMarker(in bytes: [UInt8], from start: Int) -> Int {

@@ -21,7 +21,7 @@ package struct RecordSearch: Sendable {
     }
   }
 
-  /// Adjacent spans of `SparsePlaces`, or one piece of a span that is longer than a step.
+  /// Adjacent spans of `SparseIndex`, or one piece of a span that is longer than a step.
   private struct Read: Sendable {
     var range: Range<Int>
     /// The offset in `wanted` after the last record that this read looks for.
@@ -41,12 +41,12 @@ package struct RecordSearch: Sendable {
   /// The records found so far, in ascending order. A record that is corrupt or does not exist is omitted.
   package private(set) var found: [JournalRecord] = []
   /// Where the record after the last found one begins.
-  package private(set) var end: SparsePlaces.Place?
+  package private(set) var end: SparseIndex.Entry?
 
   /// - Parameters:
   ///   - wanted: the record numbers, in ascending order.
   ///   - byteLimit: the search ends once the found payloads exceed this size.
-  ///   - spans: the span of each wanted record, from `SparsePlaces`.
+  ///   - spans: the span of each wanted record, from `SparseIndex`.
   package init(_ kind: Kind, _ wanted: [Int], in spans: [Range<Int>], byteLimit: Int = .max) {
     (self.kind, self.wanted, self.byteLimit) = (kind.byte, wanted, byteLimit)
     reads = Self.plan(spans)
@@ -56,17 +56,17 @@ package struct RecordSearch: Sendable {
   /// An estimate of the search's peak memory use: the records that it may find, plus the bytes of one step.
   package var byteCount: Int {
     let total = reads.reduce(0) { $0 + $1.range.count }
-    return total - RecordLimits.stepBytes > byteLimit ? byteLimit + RecordLimits.stepBytes : total
+    return total - RecordLimits.maxStepBytes > byteLimit ? byteLimit + RecordLimits.maxStepBytes : total
   }
 
   /// Whether the byte limit has ended the search before its last record.
-  package var isCutShort: Bool { foundBytes > byteLimit && nextWanted < wanted.count }
+  package var isTruncated: Bool { foundBytes > byteLimit && nextWanted < wanted.count }
 
   private static func plan(_ spans: [Range<Int>]) -> [Read] {
     var merged: [Read] = []
     for (offset, span) in spans.enumerated() {
       if let last = merged.last?.range, span.lowerBound <= last.upperBound,
-        span.upperBound <= max(last.upperBound, last.lowerBound + RecordLimits.mergedBytes)
+        span.upperBound <= max(last.upperBound, last.lowerBound + RecordLimits.maxMergedBytes)
       {
         merged[merged.count - 1] = Read(
           range: last.lowerBound..<max(last.upperBound, span.upperBound), wantedEnd: offset + 1)
@@ -74,13 +74,13 @@ package struct RecordSearch: Sendable {
         merged.append(Read(range: span, wantedEnd: offset + 1))
       }
     }
-    guard merged.contains(where: { $0.range.count > RecordLimits.stepBytes }) else { return merged }
+    guard merged.contains(where: { $0.range.count > RecordLimits.maxStepBytes }) else { return merged }
     return merged.flatMap(pieces)
   }
 
   private static func pieces(of read: Read) -> [Read] {
-    stride(from: read.range.lowerBound, to: read.range.upperBound, by: RecordLimits.stepBytes).map { start in
-      let range = read.range[start...].prefix(RecordLimits.stepBytes)
+    stride(from: read.range.lowerBound, to: read.range.upperBound, by: RecordLimits.maxStepBytes).map { start in
+      let range = read.range[start...].prefix(RecordLimits.maxStepBytes)
       return Read(
         range: range, wantedEnd: read.wantedEnd, isFirstPiece: start == read.range.lowerBound,
         isLastPiece: range.upperBound == read.range.upperBound)
@@ -89,13 +89,13 @@ package struct RecordSearch: Sendable {
 
   // MARK: Steps
 
-  /// The ranges to read next, which total at most `RecordLimits.stepBytes`. Empty once the search has ended.
+  /// The ranges to read next, which total at most `RecordLimits.maxStepBytes`. Empty once the search has ended.
   package var nextRanges: [Range<Int>] {
     guard foundBytes <= byteLimit else { return [] }
     var (ranges, bytes) = ([Range<Int>](), 0)
     for read in reads[nextRead...] {
       bytes += read.range.count
-      guard bytes <= RecordLimits.stepBytes else { break }
+      guard bytes <= RecordLimits.maxStepBytes else { break }
       ranges.append(read.range)
     }
     return ranges
@@ -145,7 +145,7 @@ package struct RecordSearch: Sendable {
       offset += payload.count
     }
     (nextWanted, foundBytes) = (next, foundBytes + payloadBytes)
-    end = SparsePlaces.Place(number: wanted[next - 1] + 1, offset: read.range.lowerBound + last.upperBound)
+    end = SparseIndex.Entry(number: wanted[next - 1] + 1, offset: read.range.lowerBound + last.upperBound)
     return true
   }
 
@@ -179,7 +179,7 @@ package struct RecordSearch: Sendable {
 
   private mutating func scan(_ bytes: [UInt8], of read: Read) {
     var scanner = read.isFirstPiece ? RecordScanner(from: read.range.lowerBound) : exchange(&scanner, with: .init())
-    let wantsMore = scanner.take(bytes) { examine($1, at: $0, upTo: read.wantedEnd) }
+    let wantsMore = scanner.feed(bytes) { examine($1, at: $0, upTo: read.wantedEnd) }
     guard wantsMore else { return }
     guard read.isLastPiece || bytes.count < read.range.count else { return self.scanner = scanner }
     // Records may follow a corrupt length that points beyond the range.
@@ -195,7 +195,7 @@ package struct RecordSearch: Sendable {
       found.append(record)
       foundBytes += payload.count
       while nextWanted < wantedEnd, wanted[nextWanted] == number { nextWanted += 1 }
-      end = SparsePlaces.Place(number: number + 1, offset: offset + RecordFrame.headBytes + payload.count)
+      end = SparseIndex.Entry(number: number + 1, offset: offset + RecordFrame.headerBytes + payload.count)
     }
     return nextWanted < wantedEnd && foundBytes <= byteLimit
   }

@@ -7,13 +7,13 @@ package struct RecordWriter {
   /// Writes one record. `body` writes the part of the payload that follows the kind byte.
   mutating func record(_ kind: JournalRecord.Kind, _ body: (inout RecordWriter) -> Void) {
     let start = bytes.count
-    bytes.append(addingCapacity: RecordFrame.headBytes + 1) {
-      $0.append(repeating: 0, count: RecordFrame.headBytes)
+    bytes.append(addingCapacity: RecordFrame.headerBytes + 1) {
+      $0.append(repeating: 0, count: RecordFrame.headerBytes)
       $0.append(kind.rawValue)
     }
     body(&self)
     put(RecordFrame.marker, at: start)
-    put(UInt32(bytes.count - start - RecordFrame.headBytes), at: start + 8)
+    put(UInt32(bytes.count - start - RecordFrame.headerBytes), at: start + 8)
     put(bytes.withUnsafeBytes { CRC32C.checksum(UnsafeRawBufferPointer(rebasing: $0[(start + 8)...])) }, at: start + 4)
   }
 
@@ -35,9 +35,9 @@ package struct RecordWriter {
     bytes += utf8
   }
 
-  private mutating func put(_ value: UInt32, at place: Int) {
+  private mutating func put(_ value: UInt32, at offset: Int) {
     bytes.withUnsafeMutableBytes {
-      $0.storeBytes(of: value.littleEndian, toByteOffset: place, as: UInt32.self)
+      $0.storeBytes(of: value.littleEndian, toByteOffset: offset, as: UInt32.self)
     }
   }
 }
@@ -60,17 +60,17 @@ struct PackedIntegers {
   }
 }
 
-/// Reads the fields of a record's payload in order. A read past the end sets `isShort`. That read and all later reads
-/// return zero or an empty value.
+/// Reads the fields of a record's payload in order. A read past the end sets `isTruncated`. That read and all later
+/// reads return zero or an empty value.
 struct RecordReader {
   private let payload: ArraySlice<UInt8>
   /// The number of bytes read so far.
-  private var place = 0
-  private(set) var isShort = false
+  private var position = 0
+  private(set) var isTruncated = false
 
   init(_ payload: ArraySlice<UInt8>) { self.payload = payload }
 
-  var rest: ArraySlice<UInt8> { payload[(payload.startIndex + place)...] }
+  var remaining: ArraySlice<UInt8> { payload[(payload.startIndex + position)...] }
 
   mutating func uint8() -> UInt8 { number() }
   mutating func uint16() -> UInt16 { number() }
@@ -80,7 +80,7 @@ struct RecordReader {
 
   mutating func bytes(_ count: Int) -> ArraySlice<UInt8> {
     guard let start = step(over: count) else { return [] }
-    return payload[payload.startIndex + start..<payload.startIndex + place]
+    return payload[payload.startIndex + start..<payload.startIndex + position]
   }
 
   private mutating func number<Number: FixedWidthInteger & BitwiseCopyable>() -> Number {
@@ -90,9 +90,9 @@ struct RecordReader {
 
   /// - Returns: the offset of the skipped bytes, or nil if the payload is too short.
   private mutating func step(over count: Int) -> Int? {
-    isShort = isShort || count > payload.count - place
-    guard !isShort else { return nil }
-    place += count
-    return place - count
+    isTruncated = isTruncated || count > payload.count - position
+    guard !isTruncated else { return nil }
+    position += count
+    return position - count
   }
 }

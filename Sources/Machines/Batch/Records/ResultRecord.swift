@@ -12,7 +12,7 @@ extension JournalRecord {
     package var durationMicroseconds: UInt64
     /// What happens to the pool items (input values) that the task was built from. It is part of this record so that it
     /// is committed atomically with the result.
-    package var itemsEnd: ItemsEnd
+    package var itemOutcome: ItemOutcome
     /// The child tasks and other `TaskAdditions` that the result adds to its batch, as JSON, or empty if there are
     /// none. They are also committed atomically with the result.
     package var additions: ArraySlice<UInt8>
@@ -21,9 +21,9 @@ extension JournalRecord {
 
     package init(
       seq: UInt32, index: UInt32, status: TaskState, node: UInt16?, attempts: UInt16, durationMicroseconds: UInt64,
-      itemsEnd: ItemsEnd = .used, additions: ArraySlice<UInt8> = [], line: ArraySlice<UInt8>
+      itemOutcome: ItemOutcome = .used, additions: ArraySlice<UInt8> = [], line: ArraySlice<UInt8>
     ) {
-      (self.itemsEnd, self.additions) = (itemsEnd, additions)
+      (self.itemOutcome, self.additions) = (itemOutcome, additions)
       (self.seq, self.index, self.status, self.node) = (seq, index, status, node)
       (self.attempts, self.durationMicroseconds, self.line) = (attempts, durationMicroseconds, line)
     }
@@ -32,27 +32,28 @@ extension JournalRecord {
 
 extension JournalRecord.ResultRecord {
   /// The flag in the status byte that marks a record with additions. The low five bits hold the `TaskState`, and the
-  /// top two bits hold the `ItemsEnd`.
+  /// top two bits hold the `ItemOutcome`.
   private static let hasAdditions: UInt8 = 0x20
 
   init?(_ reader: inout RecordReader) {
     let (seq, index, status, node) = (reader.uint32(), reader.uint32(), reader.uint8(), reader.uint16())
     let (attempts, duration) = (reader.uint16(), reader.uint64())
-    guard let state = TaskState(rawValue: status & 0x1f), state.hasEnded, let items = ItemsEnd(rawValue: status >> 6)
+    guard let state = TaskState(rawValue: status & 0x1f), state.hasEnded, let items = ItemOutcome(rawValue: status >> 6)
     else { return nil }
     let additions = status & Self.hasAdditions != 0 ? reader.bytes(Int(reader.uint32())) : []
     self.init(
       seq: seq, index: index, status: state, node: node == .max ? nil : node, attempts: attempts,
-      durationMicroseconds: duration, itemsEnd: items, additions: additions, line: reader.rest)
+      durationMicroseconds: duration, itemOutcome: items, additions: additions, line: reader.remaining)
   }
 
-  /// - Parameter rest: appends the remainder of the line directly to the output, which avoids copying a long value.
-  package func write(into writer: inout RecordWriter, rest: (inout [UInt8]) -> Void = { _ in }) {
+  /// - Parameter appendRemainder: appends the remainder of the line directly to the output, which avoids copying a long
+  ///   value.
+  package func write(into writer: inout RecordWriter, appendRemainder: (inout [UInt8]) -> Void = { _ in }) {
     writer.record(.result) {
       var fields = PackedIntegers()
       fields.add(seq as UInt32)
       fields.add(index as UInt32)
-      fields.add(status.rawValue | itemsEnd.rawValue << 6 | (additions.isEmpty ? 0 : Self.hasAdditions) as UInt8)
+      fields.add(status.rawValue | itemOutcome.rawValue << 6 | (additions.isEmpty ? 0 : Self.hasAdditions) as UInt8)
       fields.add(node ?? UInt16.max)
       fields.add(attempts as UInt16)
       fields.add(durationMicroseconds as UInt64)
@@ -62,7 +63,7 @@ extension JournalRecord.ResultRecord {
         $0.raw(additions)
       }
       $0.raw(line)
-      rest(&$0.bytes)
+      appendRemainder(&$0.bytes)
     }
   }
 }

@@ -15,12 +15,12 @@ package struct RetryLink: Sendable, Equatable {
 
   /// The maximum number of runs in one link. It keeps the link's JSON within the size limit for one line of a
   /// submission.
-  fileprivate static let mostRuns = 20_000
+  fileprivate static let maxRuns = 20_000
   /// The maximum number of runs in all links of a batch, which are stored in the batch's manifest.
-  package static let mostRunsPerBatch = 100_000
-  package static let mostLinksPerBatch = 1_024
+  package static let maxRunsPerBatch = 100_000
+  package static let maxLinksPerBatch = 1_024
   /// The maximum number of a batch's links to one source. It bounds the cost of comparing two batches' links pairwise.
-  package static let mostLinksPerSource = mostRunsPerBatch / mostRuns
+  package static let maxLinksPerSource = maxRunsPerBatch / maxRuns
 
   package let source: UUIDv7
   /// Disjoint, and sorted by source index.
@@ -32,7 +32,7 @@ package struct RetryLink: Sendable, Equatable {
 
   package init?(_ json: JSONValue) {
     guard let source = json["retry_of"]?.string.flatMap({ UUIDv7($0) }), let elements = json["runs"]?.elements,
-      (1...Self.mostRuns).contains(elements.count)
+      (1...Self.maxRuns).contains(elements.count)
     else { return nil }
     let runs = elements.compactMap { element -> Run? in
       let numbers = element.elements?.map { $0.integer(as: Int32.self) ?? -1 } ?? []
@@ -111,10 +111,10 @@ extension RetryLink {
         open[source]?.append(Run(source: last.source, target: last.target, count: last.count + 1))
         return true
       }
-      guard runCount < RetryLink.mostRunsPerBatch, full.count + open.count < RetryLink.mostLinksPerBatch else {
+      guard runCount < RetryLink.maxRunsPerBatch, full.count + open.count < RetryLink.maxLinksPerBatch else {
         return false
       }
-      if open[source]?.count == RetryLink.mostRuns, let runs = open.removeValue(forKey: source) {
+      if open[source]?.count == RetryLink.maxRuns, let runs = open.removeValue(forKey: source) {
         full.append(RetryLink(source: source, runs: runs))
       }
       open[source, default: []].append(Run(source: Int32(index), target: Int32(target), count: 1))

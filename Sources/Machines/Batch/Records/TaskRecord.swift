@@ -44,7 +44,7 @@ extension JournalRecord.TaskRecord {
     self.init(
       index: index, lane: lane, attempts: attempts, isRepeatable: flags & 1 != 0, followsType: flags & 4 != 0,
       isRefused: flags & 2 != 0, concernsCoordinator: flags & 8 != 0, forbidsHedging: flags & 16 != 0, once: once,
-      id: id, bytes: reader.rest)
+      id: id, bytes: reader.remaining)
   }
 
   func write(into writer: inout RecordWriter) {

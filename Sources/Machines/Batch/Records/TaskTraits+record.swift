@@ -35,7 +35,7 @@ extension TaskTraits {
     if flags.contains(.host) { host = HostAddress(key: TaskKey(hash: reader.uint64()), port: reader.uint16()) }
     var limit = TaskLimit(ratePerSecond: rate, concurrency: concurrency, isAuto: flags.contains(.auto))
     if limit.isAuto, case let outage = reader.uint32(), outage > 0 { limit.outageTimeout = .milliseconds(outage) }
-    let startAt = reader.rest.isEmpty ? nil : Timestamp(milliseconds: Int64(bitPattern: reader.uint64()))
+    let startAt = reader.remaining.isEmpty ? nil : Timestamp(milliseconds: Int64(bitPattern: reader.uint64()))
     self.init(
       NodeConstraint(type: type, tags: tags), priority: Int(priority), key: key,
       limit: limit == TaskLimit() ? nil : limit,

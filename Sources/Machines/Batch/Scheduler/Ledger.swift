@@ -98,7 +98,7 @@ struct Ledger: Sendable {
 
   /// Queues a task that was running or in backoff.
   mutating func requeue(_ index: Int, in batch: BatchID, atFront: Bool) {
-    if Abandonment.intercepts(index, in: batch, &self) { return }
+    if Abandonment.abandonIfNeeded(index, in: batch, &self) { return }
     batches[batch].move(index, to: .queued)
     guard batches[batch].isSuspect(index) else { return enqueue(index, in: batch, atFront: atFront) }
     batches[batch].losses.enqueue(index)
@@ -128,7 +128,9 @@ struct Ledger: Sendable {
   /// million hosts the counters would use more memory than the batch.
   mutating func countQueued(_ tasks: Int, in ref: LaneRef) {
     let lane = batches[ref.batch].lanes[ref.lane.offset]
-    guard tasks != 0, ref.lane.offset < SchedulerLimits.lanesCounted, let subject = lane.target.subject else { return }
+    guard tasks != 0, ref.lane.offset < SchedulerLimits.maxLanesCounted, let subject = lane.target.subject else {
+      return
+    }
     let key = keys.open(subject)
     keys.countQueued(tasks, of: key)
     if tasks > 0 { keys.setExample(Int(lane.head), in: ref.batch, of: key) } else { keys.markChanged(key) }
@@ -152,7 +154,7 @@ struct Ledger: Sendable {
       nodes[node].crashes.mark(entries[first...].count { batches[ref.batch].tasks[Int($0.index)].hasLosses })
     }
     let key = enter(Transition(tasks: number, from: nil, to: stage), profile, shard, last: entries[entries.count - 1])
-    if let key, ref.lane.offset < SchedulerLimits.lanesCounted { keys.countQueued(-number, of: key) }
+    if let key, ref.lane.offset < SchedulerLimits.maxLanesCounted { keys.countQueued(-number, of: key) }
   }
 
   /// Moves a suspect, which is in no lane, into a shard.
@@ -218,12 +220,12 @@ struct Ledger: Sendable {
     guard let limit = profile.limit else { return key }
     keys[key].limiter.charge(transition.tasks, limit, hasGate: shards[shard].hasGate, at: now)
     if let rate = limit.ratePerSecond, case let interval = Duration(secondsClamped: 1 / rate),
-      interval >= SchedulerLimits.journaledInterval, let start = keys[key].limiter.lastStart
+      interval >= SchedulerLimits.minJournaledInterval, let start = keys[key].limiter.lastStart
     {
       let pause = KeyPause(
         batch: batches[batch].id, index: Int(last.index), key: profile.target.subject, until: start + interval,
         interval: interval)
-      effects.append(.paused(pause))
+      effects.append(.keyPaused(pause))
     }
     return key
   }
@@ -323,7 +325,7 @@ struct Ledger: Sendable {
       batch: batches[batch].id, index: index, status: status, detail: detail,
       node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts) + uncounted,
       mayHaveActed: task.mayHaveActed, arrivalMilliseconds: arrival,
-      queuedMilliseconds: (origin - batches[batch].moment(arrival)).inMilliseconds + (end?.startedMilliseconds ?? 0),
+      queuedMilliseconds: (origin - batches[batch].instant(arrival)).inMilliseconds + (end?.startedMilliseconds ?? 0),
       durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
       target: batches[batch].lanes[task.lane.offset].target, lateMilliseconds: end?.lateMilliseconds,
       additions: status == .ok ? end?.additions : nil, worker: end?.worker, warnings: end?.warnings)
@@ -347,7 +349,7 @@ struct Ledger: Sendable {
         TaskEnd(
           batch: batches[batch].id, index: index, status: .cancelled, detail: detail, attempts: Int(task.attempts),
           mayHaveActed: task.mayHaveActed, arrivalMilliseconds: arrival,
-          queuedMilliseconds: (now - batches[batch].moment(arrival)).inMilliseconds)))
+          queuedMilliseconds: (now - batches[batch].instant(arrival)).inMilliseconds)))
   }
 
   mutating func endIfDone(_ batch: BatchID) {
@@ -370,8 +372,8 @@ struct Ledger: Sendable {
     agenda.touch(node)
   }
 
-  mutating func backOff(_ node: NodeID, atLeast least: Duration = .zero) {
-    nodes[node].backOff(atLeast: least, at: now)
+  mutating func backOff(_ node: NodeID, atLeast minimum: Duration = .zero) {
+    nodes[node].backOff(atLeast: minimum, at: now)
     timers.add(nodes[node].backoffUntil, .node(node))
     // Other nodes may now take over this node's queued tasks.
     agenda.touchAllNodes()
@@ -405,7 +407,7 @@ struct Ledger: Sendable {
   mutating func restorePace(of key: TaskKey, until end: Instant, _ interval: Duration) {
     guard end > now else { return }
     let id = keys.open(key)
-    keys[id].limiter.inherit(RateDebt(lastStart: end + (.zero - interval), settled: end))
+    keys[id].limiter.inherit(RateDebt(lastStart: end + (.zero - interval), settledAt: end))
     keys.markChanged(id)
   }
 

@@ -67,7 +67,7 @@ package struct Scheduler: Sendable {
     handleEvents()
     starts.arm(&ledger)
     if let due = ledger.timers.takeWakeupRequest() { ledger.effects.append(.wake(at: due)) }
-    assert(Audit.smallBatchesHold(ledger), "the scheduler's counts do not match its tasks")
+    assert(Audit.smallBatchesAreConsistent(ledger), "the scheduler's counts do not match its tasks")
   }
 
   /// The arrival time of the batch's oldest task that is waiting for its first attempt and never had a delay.
@@ -113,7 +113,7 @@ package struct Scheduler: Sendable {
     case .shardStranded(let shard): if ledger.shards.contains(shard) { settlement.strand(shard, &ledger) }
     case .keyPaused(let key, let left): ledger.pause(key, until: ledger.now + left)
     case .keyPaced(let key, let left, let interval): ledger.restorePace(of: key, until: ledger.now + left, interval)
-    case .full(let isFull):
+    case .resultStorageFull(let isFull):
       guard exchange(&self.isFull, with: isFull), !isFull else { return }
       ledger.agenda.touchAllNodes()
       hedger.unblock(&ledger)
@@ -142,7 +142,7 @@ package struct Scheduler: Sendable {
       case .silence: break
       }
     }
-    for batch in starts.expireSilence(&ledger) { hedger.watch(batch, &ledger) }
+    for batch in starts.expireReportTimeouts(&ledger) { hedger.watch(batch, &ledger) }
     ledger.keys.expireDebts(at: ledger.now)
   }
 
@@ -160,7 +160,7 @@ package struct Scheduler: Sendable {
       case .retired: break
       case .hasLosses(let batch): quarantine.watchLosses(of: batch)
       case .hasSuspects(let batch): quarantine.add(batch)
-      case .awaitsSilence(let shard): starts.awaitSilence(of: shard, ledger)
+      case .awaitsSilence(let shard): starts.startReportTimeout(of: shard, ledger)
       case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
       case .lastBatchEnded(let constraint, let errors):
         suspender.lastBatchEnded(with: constraint, errors: errors, ledger)
@@ -216,7 +216,7 @@ package struct Scheduler: Sendable {
   // MARK: Nodes
 
   private mutating func update(_ report: NodeReport) {
-    if let process = report.process { quarantine.clear(report.name, ProcessTag(process: process), &ledger) }
+    if let process = report.process { quarantine.retractLosses(report.name, ProcessTag(process: process), &ledger) }
     hedger.unblock(&ledger)
     if let node = ledger.nodes.id(of: report.name) {
       let process = ledger.nodes[node].process
@@ -239,7 +239,7 @@ package struct Scheduler: Sendable {
 
   private mutating func removeNode(_ name: String) {
     guard let node = ledger.nodes.id(of: name) else { return ledger.effects.append(.ignored(.unknownNode(name))) }
-    ledger.nodes[node].crashes.exchangeBroke()
+    ledger.nodes[node].crashes.recordBrokenShard()
     for shard in ledger.shards.ids where ledger.shards[shard].node == node {
       ledger.effects.append(.dropShard(shard))
       settlement.close(shard, .died, &ledger)
@@ -284,7 +284,7 @@ package struct Scheduler: Sendable {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     if let reason = settlement.settle(ends, of: shard, &suspender, &ledger), !ledger.batches[batch].isPaused {
       setPaused(true, batch)
-      ledger.effects.append(.stopped(ledger.batches[batch].id, reason: reason))
+      ledger.effects.append(.batchAutoPaused(ledger.batches[batch].id, reason: reason))
     }
     // A node sends no acknowledgement for a shard that finishes before the acknowledgement is due.
     if ledger.shards[shard].remaining == 0, ends.last?.isComplete == true { starts.apply([], to: shard, &ledger) }

@@ -23,7 +23,7 @@ extension Scheduler {
     /// An attempt failed, but it was not the task's last attempt.
     indirect case attemptFailed(FailedAttempt)
     /// Record a `Retry-After` or the interval of a slow rate limit, which a restarted coordinator must still obey.
-    indirect case paused(KeyPause)
+    indirect case keyPaused(KeyPause)
     /// Record that a node went down while it had tasks. A restarted coordinator needs this history to find tasks that
     /// crash their nodes.
     indirect case nodeLost(NodeLossReport)
@@ -34,7 +34,7 @@ extension Scheduler {
     /// A node has a new problem, but stays in service.
     indirect case nodeImpaired(ImpairedNode)
     /// The scheduler has paused a batch on its own initiative.
-    case stopped(UUIDv7, reason: String)
+    case batchAutoPaused(UUIDv7, reason: String)
     /// Every task of the batch has a result, and the scheduler has removed the batch.
     indirect case batchEnded(UUIDv7, BatchProgress)
     /// Deliver `Input.wake` at this time. The scheduler requests any later wakeup after that input.

@@ -36,14 +36,14 @@ extension Scheduler {
     /// Pauses (true) or resumes (false) a batch. No tasks of a paused batch are sent.
     case pause(UUIDv7, Bool)
     /// Restores the remaining time of a `Retry-After` that an earlier coordinator received.
-    case keyPaused(TaskKey, left: Duration)
+    case keyPaused(TaskKey, remaining: Duration)
     /// Restores the remaining wait until a slow rate limit allows the next start, as recorded by an earlier
     /// coordinator.
-    case keyPaced(TaskKey, left: Duration, interval: Duration)
+    case keyPaced(TaskKey, remaining: Duration, interval: Duration)
     /// A batch has a new priority or new limits.
     case change(UUIDv7, BatchChange)
     /// Whether the storage for results is full. No tasks are sent while it is full.
-    case full(Bool)
+    case resultStorageFull(Bool)
     /// The time that `Effect.wake` requested has come.
     case wake
   }

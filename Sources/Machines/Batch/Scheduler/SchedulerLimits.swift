@@ -11,35 +11,35 @@ import Messages
 /// - Gate: the component of a node that enforces rate and concurrency limits.
 /// - Held task: a task that a node has accepted but not started.
 enum SchedulerLimits {
-  static let attempts = TaskLimits.attemptsRange.upperBound
-  static let priority = TaskLimits.priorityRange
-  static let tasksInBatch = Int(UInt32.max) - 1
+  static let maxAttempts = TaskLimits.attemptsRange.upperBound
+  static let priorityRange = TaskLimits.priorityRange
+  static let maxTasksPerBatch = Int(UInt32.max) - 1
   /// The maximum number of characters of a task's error that are quoted in a node's `problem` field.
-  static let causeCharacters = 300
+  static let maxCauseCharacters = 300
 
   // MARK: Shards
 
   /// The target size of a shard, as the time that its node needs for it at the measured throughput.
-  static let shardWork: Duration = .milliseconds(100)
-  static let shardTasks = 1_000
+  static let targetShardDuration: Duration = .milliseconds(100)
+  static let maxShardTasks = 1_000
   /// At this size and above, a shard's overhead is small compared with the cost of its tasks.
   static let efficientShardTasks = 120
   /// The size of a shard before its node's throughput is known. A sixteenth of the node's capacity is used if that is
   /// larger.
-  static let firstShardTasks = 64
+  static let initialShardTasks = 64
   /// While many tasks are queued, a node's capacity is filled with at most this many shards, because each shard needs a
   /// connection.
   static let shardsAcrossCapacity = 64
   /// Once a node has this many open shards, the scheduler waits for more credit instead of sending small shards.
-  static let exchangesBeforeWaiting = 32
-  static let exchangesPerNode = 1_024
+  static let maxOpenShardsForSmallShards = 32
+  static let maxOpenShardsPerNode = 1_024
   /// How long the scheduler waits for more credit when a node has too little for a full shard.
   static let linger: Duration = .milliseconds(100)
   /// One in this many slots of a node is reserved for batches with few outstanding tasks.
   static let reserveDivisor = 64
   /// How far a batch that could not run may lag in fair-share scheduling, in tasks divided by the weight of their
   /// priority. This limits the burst with which the batch catches up.
-  static let turnsBehind = 1_000.0
+  static let maxFairShareLag = 1_000.0
   /// Tasks with a custom key spill over from a saturated node to other nodes, as long as the cluster could run more
   /// than this multiple of its current load (Mirrokni, Thorup, Zadimoghaddam: "Consistent hashing with bounded loads",
   /// 2017).
@@ -51,31 +51,31 @@ enum SchedulerLimits {
   static let acknowledgementDelay: Duration = .milliseconds(35)
   static let initialWindow = 2_000
   /// A smaller window would leave a node idle after every brief delay.
-  static let smallestWindow = 256
+  static let minWindow = 256
   /// The cap on the network round-trip time that is used to size a window.
-  static let longestPath: Duration = .milliseconds(500)
+  static let maxRoundTrip: Duration = .milliseconds(500)
   /// A window holds this many shards, so that the next shard has arrived when the node has read the previous one.
   static let shardsInWindow = 3
   /// A node that was idle for this long starts again with the initial window.
-  static let windowKept: Duration = .seconds(1)
+  static let windowIdleTimeout: Duration = .seconds(1)
   /// Nodes of older releases do not acknowledge shards, but report held tasks within 250 ms. If no report arrives
   /// within this time, their tasks count as started.
-  static let silenceMeansStarted: Duration = .milliseconds(400)
+  static let startReportTimeout: Duration = .milliseconds(400)
 
   // MARK: Queues on nodes
 
   /// However slow the tasks are, a node may queue one task for every this many worker processes or connections.
   static let slotsPerQueuedTask = 16
-  /// A node's queue is sized to drain within `shardWork`. A task that is held for this long shows that tasks are slower
-  /// than estimated.
-  static let heldTooLong: Duration = shardWork * 5
+  /// A node's queue is sized to drain within `targetShardDuration`. A task that is held for this long shows that tasks
+  /// are slower than estimated.
+  static let maxHoldTime: Duration = targetShardDuration * 5
   /// The number of starts per second that is assumed for an adaptive limit before the node has reported any.
   static let adaptiveQueuePerSecond = 8.0
-  static let longestGateQueue = 4_096
+  static let maxGateQueueLength = 4_096
   /// Queues at gates are refilled at multiples of this interval, so that one shard serves many keys.
-  static let refillGrid: Duration = .milliseconds(500)
+  static let refillInterval: Duration = .milliseconds(500)
   /// The assumed maximum age of a node's latest report of its held tasks.
-  static let heldReportAge: Duration = .milliseconds(500)
+  static let maxHeldReportAge: Duration = .milliseconds(500)
 
   // MARK: Keys
 
@@ -84,28 +84,28 @@ enum SchedulerLimits {
   static let limitBurst: Duration = .milliseconds(20)
   /// When a key's highest rate is determined, a rate still counts for this long after it would have allowed the next
   /// start.
-  static let rateInUse: Duration = .milliseconds(250)
+  static let rateRetention: Duration = .milliseconds(250)
   /// When a key tracks this many different limits, the unused ones are dropped.
-  static let limitsPerKey = 64
+  static let maxLimitsPerKey = 64
   /// When a host tracks this many backlogs (one per node and port), the empty ones are dropped.
-  static let backlogsPerHost = 64
+  static let maxBacklogsPerHost = 64
   /// The maximum number of groups of waiting lanes that one wakeup of a key examines.
-  static let groupsPerWake = 64
+  static let maxGroupsPerWake = 64
   /// The minimum number of new `RateDebt` entries (the rate limit state of idle keys) between sweeps for expired ones.
   static let debtsPerSweep = 4_096
   /// Per-key counts of queued tasks cover only this many lanes of a batch.
-  static let lanesCounted = 65_536
+  static let maxLanesCounted = 65_536
   /// A batch with more lanes than this is not searched for misspelled keys.
-  static let lanesSearched = 1_000_000
+  static let maxLanesSearched = 1_000_000
   /// The maximum numbers of lanes and tasks that are visited to estimate a queue position.
-  static let lanesSampled = 1_000
-  static let tasksSampled = 1_000_000
+  static let maxLanesSampled = 1_000
+  static let maxTasksSampled = 1_000_000
   /// The longest `Retry-After` that is obeyed.
   static let pauseCap: Duration = .seconds(3600)
   /// The shortest `Retry-After` pause, and the shortest interval between starts, that are written to the journal.
   /// Shorter ones are over before a coordinator has restarted.
-  static let journaledPause: Duration = .seconds(1)
-  static let journaledInterval: Duration = .seconds(2)
+  static let minJournaledPause: Duration = .seconds(1)
+  static let minJournaledInterval: Duration = .seconds(2)
 
   // MARK: Backoff
 
@@ -118,9 +118,9 @@ enum SchedulerLimits {
   /// How long a batch waits after its tasks could not be read from the journal.
   static let withheldBackoff: Duration = .milliseconds(500)
   /// How long a node gets no downloads for a directory store (a download destination) that it failed to write to.
-  static let failedStore: Duration = .seconds(60)
+  static let failedStoreBackoff: Duration = .seconds(60)
   /// A task gets at least this many attempts if the node's responses cannot be parsed.
-  static let garbledAttempts: UInt16 = 3
+  static let minGarbledAttempts: UInt16 = 3
   /// The time that a node needs, after the coordinator reconnects to an earlier coordinator's shard, to send the
   /// results that it already has.
   static let adoptionGrace: Duration = .seconds(1)
@@ -131,18 +131,18 @@ enum SchedulerLimits {
   /// 99th percentile latency.
   static let hedgeFactor = 3
   /// The minimum delay before hedging. Shorter delays are noise.
-  static let hedgeFloor: Duration = .milliseconds(100)
+  static let minHedgeDelay: Duration = .milliseconds(100)
   /// The number of attempts of a batch that must complete before its tasks are hedged.
-  static let hedgeSamples: UInt64 = 10
-  /// At most one in this many tasks of a batch is hedged at a time, but `hedgesAtLeast` hedges are always allowed.
-  static let hedgeShare = 100
-  static let hedgesAtLeast = 10
+  static let minHedgeSamples: UInt64 = 10
+  /// At most one in this many tasks of a batch is hedged at a time, but `minHedgeLimit` hedges are always allowed.
+  static let tasksPerHedge = 100
+  static let minHedgeLimit = 10
   /// The minimum time between two scans of a batch for stragglers.
-  static let hedgeScanGap: Duration = .milliseconds(25)
+  static let minHedgeScanInterval: Duration = .milliseconds(25)
   /// The longest delay of the timer for such a scan.
-  static let longestHedgeWait: Duration = .seconds(60)
+  static let maxHedgeTimerDelay: Duration = .seconds(60)
   /// The maximum number of nodes that get hedged tasks in one scan.
-  static let hedgeDestinations = 16
+  static let maxHedgeDestinations = 16
 
   // MARK: Quarantine
 
@@ -153,17 +153,17 @@ enum SchedulerLimits {
   static let lateLossSeconds: UInt32 = 3
   /// The total weight of losses that makes a task a suspect. A late loss weighs 1 and an early loss 2. Either weighs 1
   /// less once the task has outlived it (see `survivalFactor`).
-  static let weightOfSuspect = 4
+  static let suspectWeight = 4
   /// The total weight at which a suspect is rejected, if a node goes down while the suspect is alone in its trial.
-  static let weightOfConvict = 6
+  static let rejectionWeight = 6
   /// A task has outlived a loss once it has run for this multiple of the time that it had run before that loss.
   static let survivalFactor: UInt32 = 2
   /// A task that starts within this time counts as started when its shard was sent.
   static let promptStart: Duration = .seconds(1)
   /// Up to this many suspects with early losses get a trial each. Larger numbers are split into this many groups.
-  static let suspectsTriedAlone = 64
+  static let maxSuspectsTriedAlone = 64
   /// The maximum number of suspects that are examined for one node's trial during one input.
-  static let suspectsExamined = 1_000
+  static let maxSuspectsExamined = 1_000
 
   // MARK: Work per input
 
@@ -178,9 +178,9 @@ enum SchedulerLimits {
   static let routingGap: Duration = .milliseconds(5)
   /// How long routed lanes wait for further routing steps before shards are sent to their nodes.
   static let routingLinger: Duration = .milliseconds(500)
-  static let shardsPerInput = 64
+  static let maxShardsPerInput = 64
   /// With this many nodes or fewer, ranking them costs no more than a lookup in the `HomeCache`, which caches each
   /// key's preferred node.
-  static let nodesWithoutHomeCache = 32
-  static let homesCached = 16_384
+  static let maxNodesWithoutHomeCache = 32
+  static let homeCacheSize = 16_384
 }

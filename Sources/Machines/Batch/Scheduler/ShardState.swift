@@ -15,7 +15,7 @@ struct ShardState: Sendable {
   /// When the shard was transmitted or adopted.
   private(set) var sentAt: Instant
   /// When an earlier coordinator sent the shard; nil unless the shard is adopted.
-  private(set) var adoptedFrom: Instant?
+  private(set) var originallySentAt: Instant?
   /// Whether the node may have received the shard.
   private(set) var isTransmitted = false
   /// Whether the shard tests if a node that was taken out of service (ejected or suspended) works again.
@@ -26,7 +26,7 @@ struct ShardState: Sendable {
   /// The number of remaining entries that are not known to have started.
   private(set) var unstarted = 0
   /// The node's number of unacknowledged tasks right after this shard was sent; nil once the shard is acknowledged.
-  private(set) var windowUse: Int?
+  private(set) var unacknowledgedAtSend: Int?
   /// The indexes of tasks that the node was asked to return. A task stays in this set until the node returns it or
   /// reports it as started.
   private var recalled: Set<Int> = []
@@ -38,9 +38,9 @@ struct ShardState: Sendable {
     (self.batch, self.node, self.hasGate, self.process, sentAt) = (batch, node, hasGate, process, now)
   }
 
-  var isAcknowledged: Bool { windowUse == nil }
+  var isAcknowledged: Bool { unacknowledgedAtSend == nil }
   /// The instant that the times in the node's results are relative to.
-  var origin: Instant { adoptedFrom ?? sentAt }
+  var origin: Instant { originallySentAt ?? sentAt }
 
   /// The most recent start time among the tasks that have started.
   var latestStart: Instant { max(sentAt, latestDelayedStart) }
@@ -54,10 +54,10 @@ struct ShardState: Sendable {
   }
 
   mutating func fill(_ entries: [Shard.Entry], windowUse: Int) {
-    (self.entries, remaining, self.windowUse) = (entries, entries.count, windowUse)
+    (self.entries, remaining, self.unacknowledgedAtSend) = (entries, entries.count, windowUse)
   }
 
-  mutating func adopt(sentAt: Instant) { (adoptedFrom, isTransmitted) = (sentAt, true) }
+  mutating func adopt(sentAt: Instant) { (originallySentAt, isTransmitted) = (sentAt, true) }
 
   /// Resets `sentAt`, because the time spent on reading the tasks and journaling the send says nothing about the node's
   /// speed.
@@ -67,7 +67,7 @@ struct ShardState: Sendable {
 
   mutating func strand() { isStranded = true }
 
-  mutating func acknowledge() { windowUse = nil }
+  mutating func acknowledge() { unacknowledgedAtSend = nil }
 
   /// Updates the counts after tasks have entered the shard, changed their stage or left the shard.
   mutating func apply(_ transition: Transition) {

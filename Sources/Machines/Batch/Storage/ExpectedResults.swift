@@ -26,7 +26,7 @@ package struct ExpectedResults: Sendable {
   /// The ceiling for a result is the size of its task plus this many bytes.
   private static let ceilingOverhead = 512
   /// The number of results needed before their mean size is used.
-  private static let resultsForMean = 100
+  private static let minResultsForMean = 100
 
   /// Indexed by task. Zero for a task that already has a result.
   private var sizes: [Size] = []
@@ -42,7 +42,7 @@ package struct ExpectedResults: Sendable {
   package init() {}
 
   package var bytes: Int {
-    guard resultCount >= Self.resultsForMean else {
+    guard resultCount >= Self.minResultsForMean else {
       return ceiling - unfinishedCount * (Self.ceilingOverhead - Footprint.resultOverhead)
     }
     // Small tasks with small results do not imply that larger tasks will have equally small results. So add the amount

@@ -47,7 +47,7 @@ package struct BatchChange: Sendable, Equatable {
           throw TaskFields.invalidValue("priority", "an integer from -100 to 100", value)
         }
         self.priority = Int8(priority)
-      case "limits": try takeLimits(value)
+      case "limits": try parseLimits(value)
       case "stop_after":
         guard let count = value.int, Self.stopAfterRange.contains(count) else {
           throw TaskFields.invalidValue("stop_after", "an integer from 0 to \(Self.stopAfterRange.upperBound)", value)
@@ -60,7 +60,7 @@ package struct BatchChange: Sendable, Equatable {
     queue = try QueueSettings(value)
   }
 
-  private mutating func takeLimits(_ value: JSONValue) throws(TaskSpecError) {
+  private mutating func parseLimits(_ value: JSONValue) throws(TaskSpecError) {
     guard value.kind == .object else {
       throw TaskFields.invalidValue("limits", "an object such as {\"shop.example\":{\"rate_per_s\":20}}", value)
     }

@@ -28,10 +28,10 @@ package struct BatchDoubt: Sendable, Equatable {
   package let bound: Int
   package var decision = Decision.pending
 
-  /// - Parameter growsByItself: whether the batch gains tasks without a client, from a pool (a stored collection of
-  ///   task inputs) or from its own results. If so, the other coordinator may have run later tasks too.
-  package init(_ cause: Cause, tasks: Int, growsByItself: Bool) {
-    (self.cause, bound) = (cause, growsByItself ? Int(UInt32.max) : tasks)
+  /// - Parameter growsAutomatically: whether the batch gains tasks without a client, from a pool (a stored collection
+  ///   of task inputs) or from its own results. If so, the other coordinator may have run later tasks too.
+  package init(_ cause: Cause, tasks: Int, growsAutomatically: Bool) {
+    (self.cause, bound) = (cause, growsAutomatically ? Int(UInt32.max) : tasks)
   }
 
   init?(_ value: JSONValue) {

@@ -17,14 +17,14 @@ package struct ErrorSource: Hashable, Sendable {
   package init(_ error: JSONValue) {
     let message = error["message"]?.string ?? ""
     code = error["code"]?.string ?? ""
-    let url = error["http"]?["url"]?.string ?? Self.peer(in: message) ?? ErrorGroups.url(in: message)
+    let url = error["http"]?["url"]?.string ?? Self.failedEndpoint(in: message) ?? ErrorGroups.url(in: message)
     host = url.flatMap { URLDestination($0)?.name }
     httpStatus = error["http"]?["status"]?.int
   }
 
   /// Extracts the endpoint that failed from an error message, as a URL. The HTTP client begins its messages with that
   /// `host:port`, which after a redirect differs from the task's URL. If a proxy was unreachable, returns the proxy.
-  private static func peer(in message: String) -> String? {
+  private static func failedEndpoint(in message: String) -> String? {
     let words = message.split(separator: " ", maxSplits: 6)
     let isProxy =
       words.count > 5 && words[1...3] == ["through", "the", "proxy"] && ["connect:", "resolve"].contains(words[5])
@@ -61,10 +61,10 @@ package struct ErrorGroups: Sendable, Equatable {
     fileprivate mutating func absorb(_ other: Group) {
       count += other.count
       (firstAt, lastAt) = (min(firstAt, other.firstAt), max(lastAt, other.lastAt))
-      for index in other.examples where examples.count < mostExamples && !examples.contains(index) {
+      for index in other.examples where examples.count < maxExamples && !examples.contains(index) {
         examples.append(index)
       }
-      for node in other.nodes where nodes.count < mostNodes && !nodes.contains(node) { nodes.append(node) }
+      for node in other.nodes where nodes.count < maxNodes && !nodes.contains(node) { nodes.append(node) }
       if let host = other.host { spread?.add(host, times: other.count) }
     }
 
@@ -91,16 +91,16 @@ package struct ErrorGroups: Sendable, Equatable {
     }
   }
 
-  private static let mostGroups = 200
-  private static let mostSeparateHosts = 3
-  private static let mostExamples = 3
-  private static let mostNodes = 10
+  private static let maxGroups = 200
+  private static let maxSeparateHosts = 3
+  private static let maxExamples = 3
+  private static let maxNodes = 10
   /// Messages are truncated to this many bytes before they are stored and compared.
-  private static let messageBytes = 300
+  private static let maxMessageBytes = 300
 
   package private(set) var groups: [Group] = []
   /// The number of failures that are not in any group.
-  package private(set) var others = 0
+  package private(set) var ungroupedCount = 0
   package private(set) var count = 0
   /// Parallel to `groups` until `seal()` is called. When the list is full, a new group replaces the one with the lowest
   /// weight and inherits that weight (the Space-Saving algorithm). A frequent failure thus gets a group even if it
@@ -115,7 +115,7 @@ package struct ErrorGroups: Sendable, Equatable {
   /// - Parameter error: the error object of a result or an attempt.
   @discardableResult
   package mutating func add(_ error: JSONValue, of index: Int, on node: String?, at time: Timestamp) -> ErrorSource {
-    let message = Self.cut(error["message"]?.string ?? "")
+    let message = Self.truncated(error["message"]?.string ?? "")
     let source = ErrorSource(error)
     let kind = Kind(source: source, pattern: Self.pattern(message, host: source.host))
     let single = Group(
@@ -150,25 +150,25 @@ package struct ErrorGroups: Sendable, Equatable {
   }
 
   /// Counts a failure without examining or grouping it.
-  package mutating func addOther() {
-    others += 1
+  package mutating func addUngrouped() {
+    ungroupedCount += 1
     count += 1
   }
 
   private mutating func insert(_ group: Group, as kind: Kind) {
     func weight(_ index: Int) -> Int { groups[index].count + slots[index].inherited }
-    if groups.count < Self.mostGroups, slots.count == groups.count {
+    if groups.count < Self.maxGroups, slots.count == groups.count {
       indexes[kind] = groups.count
       groups.append(group)
       slots.append((kind, 0))
     } else if let lightest = slots.indices.min(by: { weight($0) < weight($1) }) {
-      others += groups[lightest].count
+      ungroupedCount += groups[lightest].count
       indexes[slots[lightest].kind] = nil
       indexes[kind] = lightest
       slots[lightest] = (kind, weight(lightest))
       groups[lightest] = group
     } else {
-      others += 1
+      ungroupedCount += 1
     }
   }
 
@@ -178,7 +178,7 @@ package struct ErrorGroups: Sendable, Equatable {
     guard let host = kind.source.host else { return nil }
     let cause = kind.acrossHosts
     let members = slots.indices.filter { slots[$0].kind.acrossHosts == cause }
-    guard Set(members.compactMap { groups[$0].host } + [host]).count > Self.mostSeparateHosts else { return nil }
+    guard Set(members.compactMap { groups[$0].host } + [host]).count > Self.maxSeparateHosts else { return nil }
     let first = members[0]
     var merged = groups[first]
     (merged.host, merged.spread, merged.count) = (nil, HostSpread(), 0)
@@ -192,9 +192,9 @@ package struct ErrorGroups: Sendable, Equatable {
     return first
   }
 
-  private static func cut(_ message: String) -> String {
-    guard message.utf8.count > messageBytes else { return message }
-    return String(decoding: message.utf8.prefix(messageBytes), as: UTF8.self) + "…"
+  private static func truncated(_ message: String) -> String {
+    guard message.utf8.count > maxMessageBytes else { return message }
+    return String(decoding: message.utf8.prefix(maxMessageBytes), as: UTF8.self) + "…"
   }
 
   fileprivate static func url(in message: String) -> String? {
@@ -239,8 +239,8 @@ package struct ErrorGroups: Sendable, Equatable {
 
 extension ErrorGroups {
   package init(_ json: JSONValue, others: Int) {
-    self.others = max(0, others)
-    for group in (json.elements ?? []).prefix(Self.mostGroups) {
+    self.ungroupedCount = max(0, others)
+    for group in (json.elements ?? []).prefix(Self.maxGroups) {
       let message = group["message"]?.string ?? ""
       groups.append(
         Group(
@@ -252,7 +252,7 @@ extension ErrorGroups {
           nodes: group["nodes"]?.elements?.compactMap(\.string) ?? [],
           examples: group["examples"]?.elements?.compactMap(\.int) ?? []))
     }
-    count = groups.reduce(self.others) { $0 + $1.count }
+    count = groups.reduce(self.ungroupedCount) { $0 + $1.count }
   }
 
   package func write(into array: inout JSONWriter) {
@@ -269,6 +269,6 @@ extension ErrorGroups {
   }
 
   package static func == (left: ErrorGroups, right: ErrorGroups) -> Bool {
-    left.groups == right.groups && left.others == right.others
+    left.groups == right.groups && left.ungroupedCount == right.ungroupedCount
   }
 }

@@ -11,7 +11,7 @@ package struct FailingAttempts: Sendable {
   private var older = ErrorGroups()
   private var newer = ErrorGroups()
   private var newerSince = Instant.zero
-  private var lastAt: Instant?
+  private var lastFailureAt: Instant?
 
   package init() {}
 
@@ -21,7 +21,7 @@ package struct FailingAttempts: Sendable {
     if now - newerSince >= Self.window / 2 {
       (older, newer, newerSince) = (now - newerSince < Self.window ? newer : ErrorGroups(), ErrorGroups(), now)
     }
-    lastAt = now
+    lastFailureAt = now
     newer.add(error, of: index, on: node, at: time)
     return older.add(error, of: index, on: node, at: time)
   }
@@ -31,6 +31,6 @@ package struct FailingAttempts: Sendable {
   /// - Parameter isBackingOff: whether tasks are still in backoff after these failures. If so, the errors are returned
   ///   regardless of their age.
   package func groups(at now: Instant, isBackingOff: Bool) -> ErrorGroups? {
-    lastAt.flatMap { isBackingOff || now - $0 < Self.window ? older : nil }
+    lastFailureAt.flatMap { isBackingOff || now - $0 < Self.window ? older : nil }
   }
 }

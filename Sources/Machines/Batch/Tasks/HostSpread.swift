@@ -4,9 +4,9 @@ package import JSON
 /// frequent.
 package struct HostSpread: Sendable, Equatable {
   /// Counting of distinct hosts stops at this number.
-  package static let mostCounted = 1_000
-  private static let mostTracked = 16
-  private static let mostNamed = 3
+  package static let maxCountedHosts = 1_000
+  private static let maxTrackedHosts = 16
+  private static let maxTopHosts = 3
 
   package private(set) var count = 0
   private var seen: Set<Int> = []
@@ -20,16 +20,16 @@ package struct HostSpread: Sendable, Equatable {
   init?(ofGroup json: JSONValue) {
     guard let hosts = json["hosts"]?.int else { return nil }
     count = hosts
-    tracked = (json["top_hosts"]?.elements ?? []).prefix(Self.mostNamed).compactMap(\.string).map { ($0, 0) }
+    tracked = (json["top_hosts"]?.elements ?? []).prefix(Self.maxTopHosts).compactMap(\.string).map { ($0, 0) }
   }
 
-  package var top: [String] { tracked.sorted { $0.weight > $1.weight }.prefix(Self.mostNamed).map(\.host) }
+  package var top: [String] { tracked.sorted { $0.weight > $1.weight }.prefix(Self.maxTopHosts).map(\.host) }
 
   mutating func add(_ host: String, times: Int) {
-    if count < Self.mostCounted, seen.insert(host.hashValue).inserted { count += 1 }
+    if count < Self.maxCountedHosts, seen.insert(host.hashValue).inserted { count += 1 }
     if let index = tracked.firstIndex(where: { $0.host == host }) {
       tracked[index].weight += times
-    } else if tracked.count < Self.mostTracked {
+    } else if tracked.count < Self.maxTrackedHosts {
       tracked.append((host, times))
     } else if let lightest = tracked.indices.min(by: { tracked[$0].weight < tracked[$1].weight }) {
       tracked[lightest] = (host, tracked[lightest].weight + times)

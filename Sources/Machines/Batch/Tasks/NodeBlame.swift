@@ -3,9 +3,9 @@
 ///
 /// This needs only counts that the journal stores, so it also works for batches from earlier releases.
 package struct NodeBlame: Sendable {
-  private let ok: Int
+  private let successCount: Int
   /// An upper bound on each node's successes: its results, minus those known to be failures.
-  private var mostSuccesses: [String: Int]
+  private var maxSuccesses: [String: Int]
   private let ejected: [String]
   private let suspended: [String: [String]]
 
@@ -17,18 +17,18 @@ package struct NodeBlame: Sendable {
   package init(
     _ errors: ErrorGroups, ok: Int, resultsByNode: [String: Int], ejected: [String], suspended: [String: [String]]
   ) {
-    self.ok = ok
+    self.successCount = ok
     self.ejected = ejected
     self.suspended = suspended
-    mostSuccesses = resultsByNode
-    for group in errors.groups where group.nodes.count == 1 { mostSuccesses[group.nodes[0], default: 0] -= group.count }
+    maxSuccesses = resultsByNode
+    for group in errors.groups where group.nodes.count == 1 { maxSuccesses[group.nodes[0], default: 0] -= group.count }
   }
 
   /// Returns the node that probably caused the group's errors, if any. All the errors must come from that node, and
   /// other nodes must have had successes. A host's tasks normally run on one node anyway, so the group must also span
   /// several hosts, unless the node is already ejected or suspended for such errors.
   package func suspect(of group: ErrorGroups.Group) -> String? {
-    guard group.nodes.count == 1, let node = group.nodes.first, ok > max(0, mostSuccesses[node] ?? 0) else {
+    guard group.nodes.count == 1, let node = group.nodes.first, successCount > max(0, maxSuccesses[node] ?? 0) else {
       return nil
     }
     let isBroken = ejected.contains(node) || suspended[node]?.contains(group.code) == true

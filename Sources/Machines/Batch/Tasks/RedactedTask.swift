@@ -7,7 +7,7 @@ package import Messages
 package struct RedactedTask: Sendable {
   /// The value of an unknown header is always masked in the task. It is masked in results only if it has at least this
   /// many bytes, because a shorter value is more likely a setting than a secret.
-  private static let shortestUnnamedKey = 12
+  private static let minUnknownSecretLength = 12
 
   package private(set) var document = JSONValue.null
   package private(set) var redactor = Redactor()
@@ -31,25 +31,25 @@ package struct RedactedTask: Sendable {
     let type = task["task"]?.string
     return task.mapChildren { name, value in
       switch (name, type) {
-      case ("args", _) where FetchKind(type: type) != nil: request(value)
-      case ("args", ShippedCode.taskType): call(value)
+      case ("args", _) where FetchKind(type: type) != nil: redactRequest(value)
+      case ("args", ShippedCode.taskType): redactCall(value)
       // An `echo` task only returns its arguments as its result, and sends them nowhere.
       case ("args", "echo"): value
-      case ("args", _), ("id", _), ("once", _): data(value)
+      case ("args", _), ("id", _), ("once", _): redactData(value)
       default: value
       }
     }
   }
 
   /// Redacts a Python call. Its `parameters` member lists the names of the positional arguments.
-  private mutating func call(_ call: JSONValue) -> JSONValue {
+  private mutating func redactCall(_ call: JSONValue) -> JSONValue {
     var names = (call["parameters"]?.elements?.compactMap(\.string) ?? [])[...]
     return Self.withoutPickles(call).mapChildren { name, value in
       switch name {
       case "code", "attachment", "function", "parameters": value
       case "pickle": .string(Redactor.mask)
-      case "args": value.mapChildren { member(names.popFirst() ?? "", $1) }
-      default: data(value)
+      case "args": value.mapChildren { redactMember(names.popFirst() ?? "", $1) }
+      default: redactData(value)
       }
     }
   }
@@ -59,8 +59,8 @@ package struct RedactedTask: Sendable {
     value["$python"]?.string == "pickle" ? .string(Redactor.mask) : value.mapChildren { withoutPickles($1) }
   }
 
-  private mutating func request(_ arguments: JSONValue) -> JSONValue {
-    if let string = arguments.string { return .string(text(string)) }
+  private mutating func redactRequest(_ arguments: JSONValue) -> JSONValue {
+    if let string = arguments.string { return .string(redactText(string)) }
     if let (name, list) = FlowMember.loopVariable(of: arguments) { definitions[name, default: []].append(list) }
     return arguments.mapChildren { name, value in
       switch name {
@@ -69,37 +69,37 @@ package struct RedactedTask: Sendable {
         // The first element of `[user, password]` is not a secret.
         _ = mask(value.mapChildren { $1.elements?.last ?? $1 })
         return .null
-      // Accept the misspelling `header` too, because such a task fails but is still stored and shown.
-      case "headers", "header": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
-      case "proxy": return value.string.map { .string(proxy($0)) } ?? data(value)
-      case "files" where value.kind == .array: return value.mapChildren { part($1) }
-      case "json", "form", "query": return data(value)
-      default: return flowMember(FlowMember(name), value)
+      // Accept the misspelling `redactHeader` too, because such a task fails but is still stored and shown.
+      case "headers", "header": return value.kind == .object ? value.mapChildren { redactHeader($0, $1) } : mask(value)
+      case "proxy": return value.string.map { .string(redactProxy($0)) } ?? redactData(value)
+      case "files" where value.kind == .array: return value.mapChildren { redactPart($1) }
+      case "json", "form", "query": return redactData(value)
+      default: return redactFlowMember(FlowMember(name), value)
       }
     }
   }
 
   /// Redacts a multipart field. Its `name` member decides whether its content is a credential.
-  private mutating func part(_ part: JSONValue) -> JSONValue {
-    guard let field = part["name"]?.string else { return data(part) }
-    return part.mapChildren { member($0 == "text" || $0 == "base64" ? field : $0, $1) }
+  private mutating func redactPart(_ part: JSONValue) -> JSONValue {
+    guard let field = part["name"]?.string else { return redactData(part) }
+    return part.mapChildren { redactMember($0 == "text" || $0 == "base64" ? field : $0, $1) }
   }
 
-  private mutating func flowMember(_ kind: FlowMember?, _ value: JSONValue) -> JSONValue {
+  private mutating func redactFlowMember(_ kind: FlowMember?, _ value: JSONValue) -> JSONValue {
     switch kind {
     case .assignments:
       value.forEachMember { definitions[$0.string, default: []].append($1) }
-      return value.mapChildren { secretVariables.contains($0) ? mask($1) : member($0, $1) }
+      return value.mapChildren { secretVariables.contains($0) ? mask($1) : redactMember($0, $1) }
     case .task where value.kind == .object: return redact(value)
-    case .data, .task: return data(value)
+    case .data, .task: return redactData(value)
     case .pattern: return value
-    case nil: return request(value)
+    case nil: return redactRequest(value)
     }
   }
 
   /// Masks the credentials in a proxy address. Proxy lists use either an unescaped `user:password@host:port` or
   /// `host:port:user:password`.
-  private mutating func proxy(_ written: String) -> String {
+  private mutating func redactProxy(_ written: String) -> String {
     let bytes = Array(written.utf8)
     let start = bytes.firstRange(of: Array("://".utf8))?.upperBound ?? 0
     let afterAddress = bytes[start...].lastIndex(of: UInt8(ascii: "]")) ?? start
@@ -107,36 +107,38 @@ package struct RedactedTask: Sendable {
     let credentials =
       bytes[start...].lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
       ?? (colons.count > 1 ? colons[1] + 1..<bytes.count : nil)
-    guard let credentials, !credentials.isEmpty else { return text(written) }
-    learn(String(decoding: bytes[credentials], as: UTF8.self))
+    guard let credentials, !credentials.isEmpty else { return redactText(written) }
+    registerCredential(String(decoding: bytes[credentials], as: UTF8.self))
     return Redactor.masking([credentials], in: bytes)
   }
 
-  private mutating func header(_ name: String, _ value: JSONValue) -> JSONValue {
+  private mutating func redactHeader(_ name: String, _ value: JSONValue) -> JSONValue {
     if CredentialName(name.utf8) != .unrelated { return mask(value) }
-    if Sensitivity(header: name) == .public { return data(value) }
-    return Redactor.masked(value) { if $0.utf8.count >= Self.shortestUnnamedKey || $0.contains("{{") { learn($0) } }
+    if Sensitivity(header: name) == .public { return redactData(value) }
+    return Redactor.masked(value) {
+      if $0.utf8.count >= Self.minUnknownSecretLength || $0.contains("{{") { registerCredential($0) }
+    }
   }
 
-  private mutating func data(_ value: JSONValue) -> JSONValue {
-    value.string.map { .string(text($0)) } ?? value.mapChildren { member($0, $1) }
+  private mutating func redactData(_ value: JSONValue) -> JSONValue {
+    value.string.map { .string(redactText($0)) } ?? value.mapChildren { redactMember($0, $1) }
   }
 
-  private mutating func member(_ name: String, _ value: JSONValue) -> JSONValue {
-    CredentialName(name.utf8) == .unrelated ? data(value) : mask(value)
+  private mutating func redactMember(_ name: String, _ value: JSONValue) -> JSONValue {
+    CredentialName(name.utf8) == .unrelated ? redactData(value) : mask(value)
   }
 
-  private mutating func text(_ text: String) -> String {
+  private mutating func redactText(_ text: String) -> String {
     let bytes = Array(text.utf8)
     let ranges = CredentialScanner(text: bytes, isRequest: true).ranges
-    for range in ranges { learn(String(decoding: bytes[range], as: UTF8.self)) }
+    for range in ranges { registerCredential(String(decoding: bytes[range], as: UTF8.self)) }
     return Redactor.masking(ranges + redactor.rangesOfKnownValues(in: bytes), in: bytes)
   }
 
-  private mutating func mask(_ value: JSONValue) -> JSONValue { Redactor.masked(value) { learn($0) } }
+  private mutating func mask(_ value: JSONValue) -> JSONValue { Redactor.masked(value) { registerCredential($0) } }
 
   /// Registers a credential with the redactor, and marks the flow variables in it as secret.
-  private mutating func learn(_ credential: String) {
+  private mutating func registerCredential(_ credential: String) {
     redactor.addKnownValue(credential)
     for variable in FlowMember.variables(in: credential) where secretVariables.insert(variable).inserted {
       unresolved.append(variable)

@@ -7,8 +7,8 @@ package import JSON
 package struct ResponseCounts: Equatable, Sendable {
   private static let statusKey = Array(#"{"status":"#.utf8)
   private static let urlKey = Array(#","url":"#.utf8)
-  /// The prefixes of the result values that `setup` counts.
-  private static let setupStarts = ["robots", "sitemap", "moved", "skipped", "probe"].map {
+  /// The prefixes of the result values that `setupCount` counts.
+  private static let setupPrefixes = ["robots", "sitemap", "moved", "skipped", "probe"].map {
     Array(#"{"crawl":"\#($0)""#.utf8)
   }
   private static let valueKey = Array(#","status":"ok","value":"#.utf8)
@@ -17,7 +17,7 @@ package struct ResponseCounts: Equatable, Sendable {
 
   private var byStatus: [Int: Int] = [:]
   /// The number of a crawl's successful tasks that fetched robots.txt or a sitemap, or made no request.
-  private var setup = 0
+  private var setupCount = 0
 
   package init() {}
 
@@ -26,7 +26,7 @@ package struct ResponseCounts: Equatable, Sendable {
     document["http_statuses"]?.forEachMember { status, count in
       if let status = Int(status.string), Self.validStatuses ~= status { byStatus[status] = count.int }
     }
-    setup = document["setup_results"]?.int ?? 0
+    setupCount = document["setup_results"]?.int ?? 0
   }
 
   package mutating func add(_ end: TaskEnd) {
@@ -49,12 +49,12 @@ package struct ResponseCounts: Equatable, Sendable {
   private mutating func add(value: ArraySlice<UInt8>) {
     guard value.first == UInt8(ascii: "{") else { return }
     guard value.hasPrefix(Self.statusKey) else {
-      if Self.setupStarts.contains(where: value.hasPrefix) { setup += 1 }
+      if Self.setupPrefixes.contains(where: value.hasPrefix) { setupCount += 1 }
       return
     }
-    let rest = value.dropFirst(Self.statusKey.count)
-    guard rest.dropFirst(3).hasPrefix(Self.urlKey) else { return }
-    add(status: Int(String(decoding: rest.prefix(3), as: UTF8.self)))
+    let remainder = value.dropFirst(Self.statusKey.count)
+    guard remainder.dropFirst(3).hasPrefix(Self.urlKey) else { return }
+    add(status: Int(String(decoding: remainder.prefix(3), as: UTF8.self)))
   }
 
   private mutating func add(error: JSONValue) { add(status: error["http"]?["status"]?.int) }
@@ -65,7 +65,7 @@ package struct ResponseCounts: Equatable, Sendable {
 
   /// Writes the members `http_statuses` and `setup_results`, omitting each if it is empty or zero.
   package func write(into document: inout JSONWriter) {
-    if setup > 0 { document.member("setup_results", setup) }
+    if setupCount > 0 { document.member("setup_results", setupCount) }
     guard !byStatus.isEmpty else { return }
     document.object("http_statuses") { object in
       for (status, count) in byStatus.sorted(by: { $0.key < $1.key }) { object.member(String(status), count) }

@@ -5,7 +5,7 @@ import Messages
 /// Changes to apply to tasks when they are retried. An amendment affects how the tasks run (timeouts, proxy,
 /// credentials), but not what they do. A JSON null removes a setting.
 package struct TaskAmendment: Sendable {
-  private static let mostMembers = 64
+  private static let maxMembers = 64
   /// The arguments of `http` that `args` may set.
   package static let argumentNames = FetchArgument.allCases.filter { $0.role == .remedy }.map(\.text) + [totalName]
   /// The argument name that refers to the nested member `total` of the `next` argument.
@@ -36,7 +36,7 @@ package struct TaskAmendment: Sendable {
     }
     guard json.bytes.count <= TaskLimits.maxBytes, let members = json.members else { return nil }
     for (key, value) in members {
-      let isSmallObject = value.members.map { $0.count <= Self.mostMembers } == true
+      let isSmallObject = value.members.map { $0.count <= Self.maxMembers } == true
       switch key {
       case "timeout_s": timeout = value
       case "attempts": attempts = value

@@ -9,7 +9,7 @@ struct TaskSlot: Sendable {
   /// task, it holds `stage` and `shardSlot`. In backoff, it holds `waitsUntil`.
   var link = TaskSlot.none
   /// From the lowest bit: `attempts` (10 bits), `attemptsAllowed` (10 bits), `state` (3 bits), and one bit each for
-  /// `isRepeatable`, `isHedged`, `hasLosses`, `mayHaveActed`, `wasCopied`, `followsType`, `hasFailed`, `isOverdue` and
+  /// `isRepeatable`, `isHedged`, `hasLosses`, `mayHaveActed`, `wasHedged`, `followsType`, `hasFailed`, `isOverdue` and
   /// `forbidsHedging`.
   private var packed: UInt32
 
@@ -96,7 +96,9 @@ struct TaskSlot: Sendable {
   var followsType: Bool { self[Self.typeBit] }
 
   /// Sets `isRepeatable` from the task's type. Has no effect unless `followsType` is true.
-  mutating func follow(typeIsRepeatable: Bool) { if followsType { self[Self.repeatableBit] = typeIsRepeatable } }
+  mutating func inheritRepeatability(typeIsRepeatable: Bool) {
+    if followsType { self[Self.repeatableBit] = typeIsRepeatable }
+  }
 
   /// Whether the task has backed off after a failure, even one that did not count as an attempt.
   var hasFailed: Bool {
@@ -111,7 +113,7 @@ struct TaskSlot: Sendable {
   }
 
   /// Whether a second copy has been started during the current attempt.
-  var wasCopied: Bool {
+  var wasHedged: Bool {
     get { self[Self.copiedBit] }
     set { self[Self.copiedBit] = newValue }
   }

@@ -14,11 +14,11 @@ package struct TaskSpec: Sendable {
   /// The ID that the submitter gave the task, as a JSON string.
   package private(set) var id: JSONValue?
   /// Whether the task has an `id` or `meta` field, which its result must echo.
-  package let hasEcho: Bool
+  package let hasEchoedFields: Bool
   /// Whether two copies of the task must never run at the same time, even if the task is repeatable.
   package let forbidsHedging: Bool
   /// The `key` field as submitted, with `@host` unresolved. Tasks with the same key share a rate limit.
-  private let writtenKey: String?
+  private let declaredKey: String?
   package let limit: TaskLimit?
   /// A deduplication key. A batch accepts only the first task that has this key.
   package let once: OnceKey?
@@ -31,7 +31,7 @@ package struct TaskSpec: Sendable {
   package let priority: Int
   package private(set) var traits: TaskTraits
   /// Whether `bytes` contains coordinator-only members, which `forNodes` removes.
-  package let concernsCoordinator: Bool
+  package let hasCoordinatorFields: Bool
 
   /// Parses and validates one task. Fields that the task omits are taken from `defaults`.
   package init(parsing bytes: ArraySlice<UInt8>, defaults: TaskFields? = nil) throws(TaskSpecError) {
@@ -51,7 +51,7 @@ package struct TaskSpec: Sendable {
   ) {
     (self.traits, self.attempts, self.isRepeatable, self.followsType) = (traits, attempts, isRepeatable, followsType)
     (type, limit, priority) = (traits.constraint.type, traits.limit, Int(traits.priority))
-    (writtenKey, hasEcho, forbidsHedging, concernsCoordinator) = (nil, false, false, false)
+    (declaredKey, hasEchoedFields, forbidsHedging, hasCoordinatorFields) = (nil, false, false, false)
     (self.id, self.once) = (id, once)
     bytes = JSONValue.object { $0.member("task", traits.constraint.type) }.bytes
   }
@@ -73,7 +73,7 @@ package struct TaskSpec: Sendable {
         at: JSONPointer(tokens: ["task"]), "task is missing: the name of a task type, such as \"http\"")
     }
     once = fields.once
-    writtenKey = fields.key
+    declaredKey = fields.key
     self.type = type
     id = fields.id
     limit = fields.limit
@@ -84,20 +84,20 @@ package struct TaskSpec: Sendable {
       fields.isRepeatable ?? outline?.isRepeatable
       ?? Self.isRepeatable(type: type, args: args)
     (isRepeatable, followsType) = (repeatable ?? false, repeatable == nil)
-    if limit != nil, writtenKey == nil {
+    if limit != nil, declaredKey == nil {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["limit"]),
         "a limit needs a key, which groups the tasks that share it; \"@host\" uses the URL's host")
     }
     let host = outline?.url.flatMap(HostAddress.init)
     let key =
-      writtenKey == Self.hostKey
+      declaredKey == Self.hostKey
       ? host?.key ?? FetchKind.host(type: type, args: args).map { TaskKey($0.utf8) }
-      : writtenKey.map { TaskKey($0.utf8) }
-    if writtenKey != nil, key == nil {
+      : declaredKey.map { TaskKey($0.utf8) }
+    if declaredKey != nil, key == nil {
       throw TaskSpecError(at: JSONPointer(tokens: ["key"]), "\"@host\" needs a task with a URL, such as args.url")
     }
-    hasEcho = id != nil || fields.meta != nil
+    hasEchoedFields = id != nil || fields.meta != nil
     let startAt = fields.startAt
     let usesJobFeatures = startAt != nil || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
     let tags = NodeTag.adding(
@@ -114,7 +114,7 @@ package struct TaskSpec: Sendable {
         at: JSONPointer(tokens: ["deadline_s"]),
         "the task would expire before it starts: deadline_s must be greater than delay_s")
     }
-    concernsCoordinator = fields.hasCoordinatorFields
+    hasCoordinatorFields = fields.hasCoordinatorFields
     guard bytes.count <= TaskLimits.maxBytes else { throw Self.tooLarge(bytes.count) }
   }
 
@@ -123,22 +123,22 @@ package struct TaskSpec: Sendable {
   ///
   /// - Returns: false if the variant's URL has no host, in which case the caller must parse the line.
   @inline(__always)
-  mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) -> Bool {
+  mutating func applyVariant(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) -> Bool {
     (bytes, id) = (line, variant.id)
     if variant.pathStart != nil { return true }
     guard let host = HostAddress(url: variant.url) else { return false }
     traits.host = host
-    if writtenKey == Self.hostKey { traits.key = host.key }
+    if declaredKey == Self.hostKey { traits.key = host.key }
     return true
   }
 
   /// A display name for the task's destination: its host, or else its key.
   package var destinationName: String? {
-    FetchKind.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? writtenKey
+    FetchKind.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? declaredKey
   }
 
   /// The task's key, with `@host` replaced by the host name.
-  package var key: String? { writtenKey == Self.hostKey ? destinationName : writtenKey }
+  package var key: String? { declaredKey == Self.hostKey ? destinationName : declaredKey }
 
   /// Returns the JSON to send to nodes. Coordinator-only members are removed, because nodes of the first release would
   /// reject them.

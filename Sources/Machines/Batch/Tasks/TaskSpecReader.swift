@@ -8,14 +8,14 @@ package struct TaskSpecReader: Sendable {
   private let defaults: TaskFields?
   private var variants = URLVariants()
   /// The parsed task that `variants` matches lines against.
-  private var model: TaskSpec?
+  private var template: TaskSpec?
 
   package init(defaults: TaskFields?) { self.defaults = defaults }
 
   package mutating func read(_ line: ArraySlice<UInt8>) throws(TaskSpecError) -> TaskSpec {
-    if let variant = variants.match(line), var task = model, task.become(variant, of: line) { return task }
+    if let variant = variants.match(line), var task = template, task.applyVariant(variant, of: line) { return task }
     let task = try TaskSpec(parsing: line, defaults: defaults)
-    if defaults == nil, variants.adopt(JSONValue(trusted: task.bytes)) { model = task }
+    if defaults == nil, variants.adopt(JSONValue(trusted: task.bytes)) { template = task }
     return task
   }
 }

@@ -58,7 +58,7 @@ package struct TaskCounts: Equatable, Sendable {
   }
 
   /// Counts the finished tasks in `ends` as still running, because their results are not visible to clients yet.
-  package mutating func hide(_ ends: TaskCounts) {
+  package mutating func showAsRunning(_ ends: TaskCounts) {
     subtract(ends)
     running += ends.total
   }

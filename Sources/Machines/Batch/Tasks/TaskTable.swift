@@ -7,7 +7,7 @@ package import Messages
 /// plus up to 11 bytes in `laneIndex`. A key (a host or a custom string) groups the tasks that share a rate limit.
 /// Unless noted otherwise, times are in milliseconds after the batch was accepted.
 package struct TaskTable: Sendable {
-  private(set) var slots = Pieces<TaskSlot>()
+  private(set) var slots = ChunkedArray<TaskSlot>()
   private(set) var lanes: [Lane] = []
   /// The distinct combinations of constraint, priority and limit that the lanes use.
   private(set) var kinds: [LaneKind] = []
@@ -18,7 +18,7 @@ package struct TaskTable: Sendable {
   private(set) var deadlines = DueRanges()
   /// When each task was added to the batch.
   private(set) var arrivals = Arrivals()
-  /// The tasks' `start_at` times, in milliseconds since 1970. `anchor` converts them to delays.
+  /// The tasks' `start_at` times, in milliseconds since 1970. `resolveStartTimes` converts them to delays.
   private var startTimes = DueRanges()
   /// When the `Retry-After` of each key ends.
   private(set) var pauses: [TaskKey: Int64] = [:]
@@ -64,7 +64,7 @@ package struct TaskTable: Sendable {
 
   package var count: Int { slots.count }
   /// The maximum number of tasks in a batch.
-  package static let countLimit = SchedulerLimits.tasksInBatch
+  package static let maxCount = SchedulerLimits.maxTasksPerBatch
 
   /// Appends a task. `attempts` is clamped to the allowed range.
   ///
@@ -79,7 +79,7 @@ package struct TaskTable: Sendable {
     slots.append(
       TaskSlot(
         lane: LaneID(lane(Lane.Identity(target: traits.target, port: traits.host?.port ?? 0, kind: kind))),
-        attemptsAllowed: UInt16(min(SchedulerLimits.attempts, max(1, attempts))), isRepeatable: repeatable,
+        attemptsAllowed: UInt16(min(SchedulerLimits.maxAttempts, max(1, attempts))), isRepeatable: repeatable,
         followsType: followsType))
     if traits.delay > 0 { delay(index, until: Int64(traits.delay)) }
     if traits.deadline > 0 { deadlines.append(index, due: Int64(traits.deadline)) }
@@ -89,7 +89,7 @@ package struct TaskTable: Sendable {
   /// Delays tasks until shortly before their `start_at`. The node waits for the remaining time by its own clock.
   ///
   /// - Parameter origin: the time that the table's delays are relative to.
-  package mutating func anchor(at origin: Timestamp) {
+  package mutating func resolveStartTimes(at origin: Timestamp) {
     for part in exchange(&startTimes, with: DueRanges()).parts {
       let due = Int64((origin.duration(to: Timestamp(milliseconds: part.due)) - StartTime.leadTime).inMilliseconds)
       for index in Int(part.first)..<Int(part.end) where due > 0 {
@@ -115,7 +115,7 @@ package struct TaskTable: Sendable {
 
   /// Records that the tasks from `index` on arrived `milliseconds` after the batch, and shifts their delays and
   /// deadlines.
-  package mutating func acceptLater(from index: Int, by milliseconds: Int64) {
+  package mutating func recordLateArrival(from index: Int, by milliseconds: Int64) {
     arrivals.add(from: index, at: milliseconds)
     delays.delay(from: index, by: milliseconds)
     deadlines.delay(from: index, by: milliseconds)
@@ -152,11 +152,11 @@ package struct TaskTable: Sendable {
   func mayRepeat(_ index: Int) -> Bool { slots[index].isRepeatable || slots[index].followsType }
 
   /// Keeps only the first `count` tasks.
-  package mutating func shorten(to count: Int) {
-    slots.shorten(to: count)
-    delays.shorten(to: count)
-    deadlines.shorten(to: count)
-    startTimes.shorten(to: count)
+  package mutating func truncate(to count: Int) {
+    slots.truncate(to: count)
+    delays.truncate(to: count)
+    deadlines.truncate(to: count)
+    startTimes.truncate(to: count)
   }
 
   private mutating func number(of constraint: NodeConstraint) -> UInt32 {

@@ -48,7 +48,7 @@ extension BatchWorld {
     switch effect {
     case .ended(let ends): if let first = ends.first { store(ends, of: first.batch) }
     case .attemptFailed(let attempt, let shard):
-      let note = AttemptNote(attempt, toldBy: fault == .hearsTwice ? nil : shard) { _ in wallClock }
+      let note = AttemptNote(attempt, reportedBy: fault == .hearsTwice ? nil : shard) { _ in wallClock }
       record(.record(attempt.batch, JournalRecord(attempt, note), commits: false))
     case .stopped(let id, _): if let number = numbers[id] { stopped(number, id) }
     case .nodeLost(let loss): record(.record(loss.batch, JournalRecord(loss, at: wallClock), commits: true))
@@ -63,14 +63,14 @@ extension BatchWorld {
       checkers.retryAfters.asked(key, until: end, during: seats[present].life)
     case .batchEnded(let id, let progress): end(id, progress)
     case .wake(let time): wake(at: time)
-    case .tell(let story): tell(story)
+    case .log(let story): tell(story)
     case .read(let shard): read(shard)
-    case .intend(let shard, let wireID, let indexes):
-      record(.intend(shard, wireID: wireID, indexes))
-      if fault == .sendsAtOnce { feed(.intended(shard.id)) }
-    case .takeBack(let batch, let indexes): record(.record(batch, .returned(indexes: indexes), commits: true))
+    case .recordIntent(let shard, let wireID, let indexes):
+      record(.recordIntent(shard, wireID: wireID, indexes))
+      if fault == .sendsAtOnce { feed(.intentRecorded(shard.id)) }
+    case .retractIntent(let batch, let indexes): record(.record(batch, .returned(indexes: indexes), commits: true))
     // Nothing to do, because the simulated request is built from the shard's entries when it is sent.
-    case .leaveOut: break
+    case .omitTasks: break
     case .post(let shard, let wireID, let time):
       request(.post(shard), for: shard, wireID)
       guard let time, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
@@ -84,10 +84,10 @@ extension BatchWorld {
         }
       }
       request(.attach(after: count), for: shard, wireID)
-    case .breakOff(let id):
+    case .abortRequest(let id):
       if let number = coordinator?.requests[id] { close(number) }
-      if coordinator?.machine.knows(id) == false { excuse(id) }
-    case .cancel, .acknowledge, .forget, .ask, .nodeForgotten: tellNode(effect)
+      if coordinator?.machine.isInFlight(id) == false { excuse(id) }
+    case .cancel, .acknowledge, .forget, .listShards, .nodeForgotten: tellNode(effect)
     }
   }
 
@@ -108,14 +108,14 @@ extension BatchWorld {
     heap.plan(.wake(life: coordinator.life, at: due), at: due)
   }
 
-  private mutating func tell(_ story: DispatchMachine.Story) {
+  private mutating func tell(_ story: DispatchMachine.LogEvent) {
     if case .ejected(let node) = story { trace.line(now, "\(node.name) is ejected") }
     if case .impaired(let node) = story {
       trace.line(now, "\(node.name) is impaired")
       checkers.suspension.named(node.name, at: now)
     }
     if case .restored(let node) = story { trace.line(now, "\(node) is restored") }
-    guard case .over(let shard, let end, _) = story else { return }
+    guard case .ended(let shard, let end, _) = story else { return }
     checkers.idleness.shardEnded(at: now)
     guard end != .finished else {
       coordinator?.shards[shard.id] = nil
@@ -126,7 +126,7 @@ extension BatchWorld {
       checkers.attempts.garbled(shard, of: batch)
       checkers.grace.forget(shard, of: batch)
     }
-    if end.tookNothing { coordinator?.shards[shard.id] = nil } else { excuse(shard.id) }
+    if end.startedNoTasks { coordinator?.shards[shard.id] = nil } else { excuse(shard.id) }
   }
 
   /// Notifies the loss checker that it can no longer be known whether the shard's tasks had started, so they may end as
@@ -156,7 +156,7 @@ extension BatchWorld {
     }
     coordinator?.shards[shard.id] = shard
     let count = happens(.partial) ? Int.random(in: 0..<shard.entries.count, using: &generator) : shard.entries.count
-    feed(.read(shard.id, ShardReading(wireID: wireID, count: count)))
+    feed(.read(shard.id, ShardReadResult(wireID: wireID, count: count)))
   }
 
   // MARK: Control requests to nodes
@@ -168,7 +168,8 @@ extension BatchWorld {
     guard let life = coordinator?.life else { return }
     func number(_ name: String) -> Int { workers.firstIndex { $0.name == name } ?? 0 }
     switch effect {
-    case .ask(let name, let inquiry): heap.plan(.asked(number(name), life: life, inquiry: inquiry), at: now + delay())
+    case .listShards(let name, let inquiry):
+      heap.plan(.asked(number(name), life: life, inquiry: inquiry), at: now + delay())
     case .cancel(let cancellation, let shard, let wireID, let wish):
       heap.plan(.cancels(number(shard.node), life: life, number: cancellation, wireID, wish), at: now + delay())
     case .acknowledge(let shard, let wireID):
@@ -190,7 +191,8 @@ extension BatchWorld {
     guard isLife(life) else { return }
     let name = workers[node].name
     guard workers[node].isReachable else {
-      return heap.plan(.told(life: life, .notAsked(name, inquiry: inquiry, why: "silence")), at: now + Self.nodeAnswer)
+      return heap.plan(
+        .told(life: life, .listingFailed(name, inquiry: inquiry, reason: "silence")), at: now + Self.nodeAnswer)
     }
     let owner = identity(ofLife: life)
     let kept = workers[node].shelf.filter { $0.value.owner == owner }.sorted { $0.key < $1.key }.map { id, shard in
@@ -198,7 +200,7 @@ extension BatchWorld {
         id: id, batch: shard.batch, epoch: shard.life, indexes: shard.indexes,
         finishedCount: shard.indexes.count - shard.open.count, isAttached: shard.reader != nil)
     }
-    heap.plan(.told(life: life, .kept(by: name, inquiry: inquiry, kept)), at: now + delay())
+    heap.plan(.told(life: life, .shardsListed(by: name, inquiry: inquiry, kept)), at: now + delay())
   }
 
   /// Handles a cancellation on the node. A node that does not know the shard rejects the cancellation, because the
@@ -207,7 +209,7 @@ extension BatchWorld {
     let isReachable = workers[node].isReachable
     let isTaken = isReachable && workers[node].shelf[shard] != nil
     heap.plan(
-      .told(life: life, .cancelAnswered(number, isTaken: isTaken)),
+      .told(life: life, .cancelCompleted(number, isAccepted: isTaken)),
       at: now + (isReachable ? delay() : Self.nodeAnswer))
     guard isTaken else { return }
     func isMeant(_ run: VirtualRun) -> Bool {

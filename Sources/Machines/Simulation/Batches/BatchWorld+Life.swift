@@ -48,8 +48,8 @@ extension BatchWorld {
   /// Restores the per-key waits (`Retry-After` pauses and rate limit intervals). The machine gets those that recovery
   /// found for the batch. The checker independently gets every pause in the result log.
   private mutating func restorePauses(of batch: VirtualCoordinator.Batch, _ coordinator: VirtualCoordinator) {
-    for (key, left) in batch.pauses.left(at: wallClock) { feed(.keyPaused(key, left: left)) }
-    for (key, left, interval) in batch.pauses.pacesLeft(at: wallClock) {
+    for (key, left) in batch.pauses.remainingPauses(at: wallClock) { feed(.keyPaused(key, left: left)) }
+    for (key, left, interval) in batch.pauses.remainingPaces(at: wallClock) {
       feed(.keyPaced(key, left: left, interval: interval))
     }
     let log = disk.bytes(of: LogID(batch.manifest.id, .results)) ?? []
@@ -92,8 +92,8 @@ extension BatchWorld {
     for piece in halves(of: results) { scan.takeResults(piece) }
     take(log(.results), scan.endResults())
     let recovery = scan.recovery
-    if !recovery.damage.isEmpty {
-      trace.line(now, "batch \(number(of: manifest)): \(recovery.damage.joined(separator: "; "))")
+    if !recovery.corruptionReports.isEmpty {
+      trace.line(now, "batch \(number(of: manifest)): \(recovery.corruptionReports.joined(separator: "; "))")
     }
     var batch = VirtualCoordinator.Batch(
       manifest: manifest, number: number(of: manifest), total: recovery.table.count, isClosed: !recovery.isOpen)
@@ -106,7 +106,7 @@ extension BatchWorld {
     checkers.losses.inherited(batch.number)
     // The checker exempts a corrupt batch from the guarantee that undelivered tasks never end as `unknown`. This must
     // precede the loop, which requires that guarantee again for each send record that recovery still trusts.
-    if !recovery.damage.isEmpty { checkers.grace.corrupted(batch.number) }
+    if !recovery.corruptionReports.isEmpty { checkers.grace.corrupted(batch.number) }
     for (index, sent) in recovery.sent {
       let node = workers.first { $0.name == sent.node && $0.history.id == sent.history }
       guard let node, !node.taken.contains(sent.shard) else { continue }
@@ -114,7 +114,7 @@ extension BatchWorld {
     }
     // If the batch creates its tasks from pool items, drop those that were not durable. They will be created again.
     let made = batches[batch.number].tasks.count
-    if manifest.joining != nil { batches[batch.number].tasks.removeLast(made - batch.total) }
+    if manifest.poolJoin != nil { batches[batch.number].tasks.removeLast(made - batch.total) }
     checkers.pauses.set(batch.number, recovery.isPaused)
     batches[batch.number].pausePromised = recovery.isPaused
     if batches[batch.number].pauseWanted != recovery.isPaused { heap.plan(.pause(batch.number), at: now) }
@@ -128,7 +128,7 @@ extension BatchWorld {
     let losses = recovery.losses.map {
       NodeLossReport(
         batch: id, node: $0.node, life: $0.life, at: time, trialSize: Int($0.trialSize), indexes: $0.indexes,
-        survived: $0.survived)
+        survived: $0.survivedSeconds)
     }
     return RestoredBatch(
       id: id, recovery: recovery, acceptedAt: Instant(nanoseconds: time.nanoseconds - age.inNanoseconds),
@@ -143,7 +143,7 @@ extension BatchWorld {
   ) -> Int {
     var scanner = RecordScanner()
     for piece in halves(of: bytes) {
-      _ = scanner.take(piece) {
+      _ = scanner.feed(piece) {
         record($0, $1)
         return true
       }
@@ -178,7 +178,7 @@ extension BatchWorld {
       if case .ended(let bytes)? = JournalRecord(payload) { found = EndedBatch.parse(bytes) ?? found }
       return found == nil
     }
-    if scanner.take(disk.bytes(of: log) ?? [], take) { _ = scanner.finish(take) }
+    if scanner.feed(disk.bytes(of: log) ?? [], take) { _ = scanner.finish(take) }
     guard let (manifest, outcome) = found, disk.bytes(of: LogID(id, .tasks)) != nil else {
       return false
     }

@@ -84,7 +84,7 @@ extension BatchWorld {
 
   private mutating func perform(_ effect: PoolMachine.Effect) {
     switch effect {
-    case .make(let id, let tasks):
+    case .createTasks(let id, let tasks):
       coordinator?.batches[id]?.takes += tasks
       makeTasks(of: id)
     case .settled(let pool, let settlements): record(.itemsSettled(pool, settlements))
@@ -99,10 +99,10 @@ extension BatchWorld {
   mutating func refill() {
     guard let order = coordinator?.order, coordinator?.store.isInTrouble == false else { return }
     for id in order {
-      guard let coordinator, let batch = coordinator.batches[id], batch.manifest.joining != nil, batch.outcome == nil
+      guard let coordinator, let batch = coordinator.batches[id], batch.manifest.poolJoin != nil, batch.outcome == nil
       else { continue }
       if coordinator.joiner.isTaking(id), let waiting = coordinator.machine.scheduler.waitingTasks(of: id) {
-        feedPools(.room(id, max(0, Self.tasksWaiting - waiting - batch.takes.count - batch.underWay)))
+        feedPools(.credit(id, max(0, Self.tasksWaiting - waiting - batch.takes.count - batch.underWay)))
       }
       makeTasks(of: id)
     }
@@ -145,20 +145,20 @@ extension BatchWorld {
     for (index, uses) in zip(tasks.indexes, tasks.taken) {
       checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)
     }
-    feedPools(.made(id, first: tasks.indexes.lowerBound, tasks.taken))
+    feedPools(.tasksCommitted(id, first: tasks.indexes.lowerBound, tasks.taken))
   }
 
   /// Stops creating tasks for the batch, and returns its unused items to their pools.
   mutating func stopTaking(for id: UUIDv7) {
-    guard let batch = coordinator?.batches[id], batch.manifest.joining != nil else { return }
+    guard let batch = coordinator?.batches[id], batch.manifest.poolJoin != nil else { return }
     coordinator?.batches[id]?.takes = []
     feedPools(.stopped(id))
-    if !batch.takes.isEmpty { feedPools(.unmade(id, batch.takes)) }
+    if !batch.takes.isEmpty { feedPools(.tasksRolledBack(id, batch.takes)) }
   }
 
   /// Starts taking items for a newly accepted or restored batch, if it has pools.
   mutating func beginTaking(for id: UUIDv7) {
-    guard let joining = coordinator?.batches[id]?.manifest.joining else { return }
+    guard let joining = coordinator?.batches[id]?.manifest.poolJoin else { return }
     feedPools(.batchAdded(id, pools: joining.sources.map(\.pool)))
   }
 
@@ -168,11 +168,11 @@ extension BatchWorld {
   ///
   /// - Parameter running: the recovered state of the batches that have not ended.
   mutating func restorePools(_ running: [(id: UUIDv7, recovery: BatchRecovery)]) {
-    let joined = running.filter { $0.recovery.manifest?.joining != nil }
+    let joined = running.filter { $0.recovery.manifest?.poolJoin != nil }
     let ids = disk.pools
     let found = ids.compactMap { recoverPool($0) }
     let restored = RestoredPools(
-      found, takenBy: fault == .forgetsTakes ? [] : joined.map(\.recovery), isWhole: true)
+      found, takenBy: fault == .forgetsTakes ? [] : joined.map(\.recovery), allBatchesAreReadable: true)
     for recovery in restored.all {
       guard let manifest = recovery.manifest, let number = pools.firstIndex(where: { $0.name == manifest.name }) else {
         continue
@@ -187,21 +187,21 @@ extension BatchWorld {
   private mutating func recoverPool(_ id: UUIDv7) -> PoolRecovery? {
     let (items, uses) = (LogID(id, .items), LogID(id, .uses))
     var recovery = PoolRecovery()
-    _ = scan(disk.bytes(of: items) ?? [], { recovery.takeItem($1, at: $0) }, { recovery.endItems($0) })
+    _ = scan(disk.bytes(of: items) ?? [], { recovery.applyItemRecord($1, at: $0) }, { recovery.endItems($0) })
     guard recovery.manifest != nil else {
       disk.remove(id)
       return nil
     }
-    take(items, recovery.promisedEnd)
-    take(uses, scan(disk.bytes(of: uses) ?? [], { recovery.takeUse($1) }, { recovery.endUses($0) }))
+    take(items, recovery.committedEnd)
+    take(uses, scan(disk.bytes(of: uses) ?? [], { recovery.applyUseRecord($1) }, { recovery.endUses($0) }))
     return recovery
   }
 
   private mutating func restoreTaking(for id: UUIDv7, _ recovery: BatchRecovery, _ restored: RestoredPools) {
-    guard let number = coordinator?.batches[id]?.number, let joining = recovery.manifest?.joining else { return }
+    guard let number = coordinator?.batches[id]?.number, let joining = recovery.manifest?.poolJoin else { return }
     let (width, sources) = (joining.sources.count, batches[number].sources.map { pools[$0] })
     for index in recovery.seqs.indices {
-      let uses = Array(recovery.taken[index * width..<(index + 1) * width])
+      let uses = Array(recovery.takenItems[index * width..<(index + 1) * width])
       checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)
     }
     beginTaking(for: id)

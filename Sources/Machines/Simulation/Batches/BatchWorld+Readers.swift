@@ -77,14 +77,14 @@ extension BatchWorld {
     guard let batch = coordinator?.batches[id] else { return }
     let outcome = BatchOutcome(
       progress: progress, finishedAt: wallClock, resultCount: batch.published, nodeCounts: [:], durations: Histogram(),
-      pauses: fault == .forgetsRetryAfter ? KeptPauses() : batch.pauses)
+      pauses: fault == .forgetsRetryAfter ? StoredPauses() : batch.pauses)
     record(.concluded(id, outcome))
   }
 
   private mutating func finished(_ id: UUIDv7, _ progress: BatchProgress) {
     guard let batch = coordinator?.batches[id] else { return }
     coordinator?.batches[id]?.outcome = progress
-    if batch.manifest.joining != nil { feedPools(.batchEnded(id)) }
+    if batch.manifest.poolJoin != nil { feedPools(.batchEnded(id)) }
     checkers.readers.ended(id)
     let counts = progress.counts
     trace.line(

@@ -26,7 +26,7 @@ extension BatchWorld {
     requests[number]?.hasArrived = true
     let isRefused = !isSilent && isDown && fault != .forgivesDeaths
     heap.plan(
-      .fails(number, .unsent(why: "no connection", isRefused: isRefused)),
+      .fails(number, .unsent(reason: "no connection", isRefused: isRefused)),
       at: now + (isSilent ? Self.connectTimeout : delay()))
   }
 
@@ -43,7 +43,7 @@ extension BatchWorld {
     defer { if !request.isOpen { requests[number] = nil } }
     guard workers[node].isUp, workers[node].life == request.nodeLife else {
       // The connection was established and then reset, so the coordinator cannot know whether the request was read.
-      return heap.plan(.fails(number, .broken(why: "reset", isRefused: false)), at: now + delay())
+      return heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: now + delay())
     }
     // Reject the request if the node has already seen a later process of the same coordinator.
     let owner = identity(ofLife: request.life)
@@ -60,9 +60,10 @@ extension BatchWorld {
   private mutating func refuse(
     _ number: Int, _ status: Int, retryAfter: Duration? = nil, knowledge: Duration? = nil, proof: UInt64? = nil
   ) {
-    let answer = ShardAnswer.refused(
-      status: status, why: "it answered \(status)", retryAfter: retryAfter, knowledge: knowledge, neverTakenBy: proof)
-    say(.over(answer), on: number)
+    let answer = ShardRequestOutcome.refused(
+      status: status, reason: "it answered \(status)", retryAfter: retryAfter, historySpan: knowledge,
+      neverAcceptedBy: proof)
+    say(.ended(answer), on: number)
   }
 
   private mutating func take(_ shard: Shard, _ number: Int, _ request: VirtualRequest) {
@@ -86,12 +87,12 @@ extension BatchWorld {
     workers[node].shelf[request.wireID] = kept
     workers[node].history.record(request.wireID)
     workers[node].taken.insert(request.wireID)
-    say(.taken(after: nil), on: number)
+    say(.accepted(after: nil), on: number)
     take(shard, request.wireID, on: node)
     withStartReporter(of: request.wireID, on: node) { $0.begin(at: $1) }
     if !request.isOpen { planLettingGo(of: request.wireID, on: node) }
     let moment = now + generator.jitter(upTo: .milliseconds(500))
-    if happens(.breaks) { heap.plan(.fails(number, .broken(why: "reset", isRefused: false)), at: moment) }
+    if happens(.breaks) { heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: moment) }
     if happens(.garbles) { heap.plan(.garbles(number), at: moment) }
   }
 
@@ -106,13 +107,13 @@ extension BatchWorld {
       return refuse(number, 404, knowledge: now - workers[node].knowsSince, proof: proof)
     }
     guard count <= kept.told.count else { return refuse(number, 400) }
-    if let former = kept.reader { fail(former, .broken(why: "another request took its place", isRefused: false)) }
+    if let former = kept.reader { fail(former, .broken(reason: "another request took its place", isRefused: false)) }
     workers[node].shelf[id]?.take(up: request)
     workers[node].shelf[id]?.setReader(request.isOpen ? number : nil)
-    say(.taken(after: count), on: number)
+    say(.accepted(after: count), on: number)
     say(.alive, on: number)
     for end in kept.told[count...] { say(.results([end]), on: number) }
-    if kept.open.isEmpty { say(.over(.whole), on: number) }
+    if kept.open.isEmpty { say(.ended(.complete), on: number) }
     withStartReporter(of: id, on: node) { $0.begin(at: $1) }
     if !request.isOpen { planLettingGo(of: id, on: node) }
   }
@@ -130,18 +131,18 @@ extension BatchWorld {
       say(.held(workers[node].held(of: shard, at: now)), on: reader)
     }
     for _ in 0..<times { say(.results([end]), on: reader) }
-    if kept.open.isEmpty { say(.over(.whole), on: reader) }
+    if kept.open.isEmpty { say(.ended(.complete), on: reader) }
   }
 
   /// Sometimes delivers a result for a shard that has already ended. In production such a result is never received, but
   /// the machine must tolerate it.
   private mutating func tellLate(_ end: AttemptResult, _ kept: VirtualShard) {
-    guard happens(.late), seats[kept.seat].coordinator?.machine.knows(kept.name) == false else { return }
-    heap.plan(.told(life: kept.life, .heard(kept.name, .results([end]))), at: now + delay())
+    guard happens(.late), seats[kept.seat].coordinator?.machine.isInFlight(kept.name) == false else { return }
+    heap.plan(.told(life: kept.life, .shardEvent(kept.name, .results([end]))), at: now + delay())
   }
 
   /// Sends a message on a request's response stream. Messages arrive in order, after a network delay.
-  mutating func say(_ news: ShardNews, on number: Int) {
+  mutating func say(_ news: ShardEvent, on number: Int) {
     guard let request = requests[number] else { return }
     let time = max(request.latestArrival, now + delay())
     requests[number]?.latestArrival = time
@@ -161,22 +162,22 @@ extension BatchWorld {
     hear(request.words[word], on: number)
   }
 
-  mutating func hear(_ news: ShardNews, on number: Int) {
+  mutating func hear(_ news: ShardEvent, on number: Int) {
     guard let request = requests[number], request.isOpen, isLife(request.life) else { return }
     if case .results(let ends) = news {
       for end in ends { trace.fold(UInt64(number) << 32 | UInt64(end.index)) }
     }
-    if case .over(let answer) = news {
+    if case .ended(let answer) = news {
       close(number)
       if fault == .deaf {
-        guard case .whole = answer else { return }
+        guard case .complete = answer else { return }
       }
     }
-    feed(.heard(request.shard, news))
+    feed(.shardEvent(request.shard, news))
   }
 
   /// Ends a request because its connection has failed.
-  mutating func fail(_ number: Int, _ answer: ShardAnswer) {
+  mutating func fail(_ number: Int, _ answer: ShardRequestOutcome) {
     guard let request = requests[number], request.isOpen else { return }
     if case .broken = answer, workers[request.node].isCut {
       // The coordinator cannot notice the reset until the node is reachable again.
@@ -184,7 +185,7 @@ extension BatchWorld {
     }
     let seat = present
     sit(self.seat(ofLife: request.life))
-    hear(.over(answer), on: number)
+    hear(.ended(answer), on: number)
     sit(seat)
   }
 
@@ -196,7 +197,7 @@ extension BatchWorld {
   /// Times a request out if the partition that `round` identifies still lasts.
   mutating func silence(_ number: Int, _ round: Int) {
     guard let request = requests[number], workers[request.node].cutRound == round else { return }
-    hear(.over(.broken(why: "silence", isRefused: false)), on: number)
+    hear(.ended(.broken(reason: "silence", isRefused: false)), on: number)
   }
 
   /// Closes a request because the coordinator has finished with it or has stopped. The node notices that the shard has
@@ -243,7 +244,7 @@ extension BatchWorld {
   /// network delay if that is nil.
   mutating func breakAll(requestsTo node: Int, after notice: Duration? = nil) {
     for number in requests.keys.sorted() where requests[number]?.node == node && requests[number]?.isOpen == true {
-      heap.plan(.fails(number, .broken(why: "reset", isRefused: false)), at: now + (notice ?? delay()))
+      heap.plan(.fails(number, .broken(reason: "reset", isRefused: false)), at: now + (notice ?? delay()))
     }
   }
 }

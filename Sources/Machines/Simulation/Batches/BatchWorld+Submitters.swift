@@ -20,7 +20,7 @@ extension BatchWorld {
     manifest.isOpen = batches[number].isOpen
     if case let sources = batches[number].sources, !sources.isEmpty {
       let named = sources.map { BatchManifest.NamedPool(name: pools[$0].name, pool: open($0)) }
-      manifest.joining = BatchManifest.Joining(template: Array("{}".utf8), sources: named)
+      manifest.poolJoin = BatchManifest.PoolJoin(template: Array("{}".utf8), sources: named)
     }
     numbers[manifest.id] = number
     for kind in [LogID.Kind.tasks, .results] { coordinator.store.open(LogID(manifest.id, kind)) }
@@ -62,7 +62,7 @@ extension BatchWorld {
   mutating func offer(_ part: Range<Int>, to id: UUIDv7, taken: [[ItemUse]] = []) {
     guard let coordinator, let number = coordinator.batches[id]?.number else { return }
     var offer = TaskOffer(batches[number].tasks[part].map { $0.spec($0.traits) })
-    offer.taken = taken
+    offer.takenItems = taken
     record(.addTasks(id, offer, at: wallClock, coordinator.request(of: taken.isEmpty ? .source : .feeder(id, taken))))
   }
 

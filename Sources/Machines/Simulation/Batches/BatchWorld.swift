@@ -39,7 +39,7 @@ struct BatchWorld {
     case arrives(Int)
     /// The response stream's message with the index `word` reaches the coordinator.
     case heard(Int, word: Int)
-    case fails(Int, ShardAnswer)
+    case fails(Int, ShardRequestOutcome)
     /// The response is corrupted.
     case garbles(Int)
     /// The idle timeout expires, if the partition that `cutRound` identifies still lasts.
@@ -224,7 +224,7 @@ struct BatchWorld {
     case .arrives(let number): arrive(number)
     case .heard(let number, let word): hear(word, on: number)
     case .fails(let number, let answer): fail(number, answer)
-    case .garbles(let number): hear(.senseless(why: "noise"), on: number)
+    case .garbles(let number): hear(.malformed(reason: "noise"), on: number)
     case .silence(let number, let round): silence(number, round)
     default: preconditionFailure("\(event) is not on the way")
     }

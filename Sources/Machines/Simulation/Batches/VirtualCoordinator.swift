@@ -20,7 +20,7 @@ final class VirtualCoordinator {
     var published = 0
     /// Retries that earlier coordinator processes made.
     var retriedBefore = 0
-    var pauses = KeptPauses()
+    var pauses = StoredPauses()
     /// The scheduler's final progress report.
     var ended: BatchProgress?
     /// The durable final progress. Nil while the batch runs.

@@ -25,7 +25,7 @@ struct VirtualRequest {
   /// Whether the request is no longer in transit, because it has reached its node or failed to connect.
   var hasArrived = false
   /// The messages that the node has sent on the response stream, in order.
-  var words: [ShardNews] = []
+  var words: [ShardEvent] = []
   /// How many of those messages the coordinator has received.
   var heard = 0
   /// When the latest message arrives. Later messages must not arrive earlier, because a stream preserves order.

@@ -13,7 +13,7 @@ final class FailoverProcess {
     case dispatch(DispatchMachine.Input)
     case journal(JournalMachine.Input)
     /// An event on the HTTP request that streams a shard's results. `exchange` is that request's number.
-    case heard(ShardID, exchange: Int, ShardNews)
+    case heard(ShardID, exchange: Int, ShardEvent)
     case synced(JournalMachine.Commit, bytes: Int)
     case termStored(JournalTerm)
     /// The periodic timer on which the process polls the nodes.

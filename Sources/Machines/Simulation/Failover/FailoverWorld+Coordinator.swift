@@ -80,7 +80,7 @@ extension FailoverWorld {
       process.journal.handle(input, at: wallClock, into: &effects)
       for effect in effects { perform(effect, process) }
     case .heard(let shard, let exchange, let news):
-      if process.exchanges[shard] == exchange { handle(.dispatch(.heard(shard, news)), process) }
+      if process.exchanges[shard] == exchange { handle(.dispatch(.shardEvent(shard, news)), process) }
     case .synced(let commit, let bytes):
       guard !process.hasLostStore else { return }
       let durable = max(bytes, process.data.logs[commit.log]?.durable ?? 0)
@@ -101,7 +101,7 @@ extension FailoverWorld {
       if process.admitted.contains(node) {
         send(.poll(process.sender), to: node, process)
       } else {
-        plan(.fence(.nodeSeen(nodes[node].name, keepsClaims: true)), process, at: now + process.latencies[node] * 2)
+        plan(.fence(.nodeSeen(nodes[node].name, supportsClaims: true)), process, at: now + process.latencies[node] * 2)
       }
     }
   }
@@ -135,12 +135,12 @@ extension FailoverWorld {
     if process.hasIntactData { fail("intact", "\(process.name) doubts its intact data: \(cause)") }
     for (id, batch) in process.batches.sorted(by: { $0.key < $1.key }) where batch.isInherited {
       var change = BatchChange()
-      change.doubt = BatchDoubt(cause, tasks: batch.total, growsByItself: false)
+      change.doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: false)
       process.batches[id]?.doubt = change.doubt
       process.pausing += 1
       deliver(.journal(.change(id, change, isPaused: true, Self.pause)), to: process)
     }
-    if process.pausing == 0 { deliver(.fence(.doubted), to: process) }
+    if process.pausing == 0 { deliver(.fence(.doubtRecorded), to: process) }
   }
 
   // MARK: The dispatch machine
@@ -151,10 +151,11 @@ extension FailoverWorld {
       if let batch = ends.first?.batch { deliver(.journal(.results(batch, ResultGroup(ends))), to: process) }
     case .batchEnded(let id, let progress): deliver(.journal(.batchEnded(id, progress)), to: process)
     case .read(let shard):
-      let reading = ShardReading(wireID: UUIDv7(at: wallClock, using: &generator), count: shard.entries.count)
+      let reading = ShardReadResult(wireID: UUIDv7(at: wallClock, using: &generator), count: shard.entries.count)
       deliver(.dispatch(.read(shard.id, reading)), to: process)
-    case .intend(let shard, let id, let indexes): deliver(.journal(.intend(shard, wireID: id, indexes)), to: process)
-    case .takeBack(let batch, let indexes):
+    case .recordIntent(let shard, let id, let indexes):
+      deliver(.journal(.recordIntent(shard, wireID: id, indexes)), to: process)
+    case .retractIntent(let batch, let indexes):
       deliver(.journal(.record(batch, .returned(indexes: indexes), commits: true)), to: process)
     case .post(let shard, let id, _):
       trace.line(now, "\(process.name) sends \(shard.entries.map(\.index)) to \(shard.node)")
@@ -163,11 +164,11 @@ extension FailoverWorld {
       send(.post(shard, id, open(shard, process), durableBytes: durable), to: number(shard.node), process)
     case .attach(let shard, let id, let count):
       send(.attach(id, open(shard, process), after: count), to: number(shard.node), process)
-    case .breakOff(let shard): process.exchanges[shard] = nil
-    case .cancel(let number, _, _, _): deliver(.dispatch(.cancelAnswered(number, isTaken: true)), to: process)
+    case .abortRequest(let shard): process.exchanges[shard] = nil
+    case .cancel(let number, _, _, _): deliver(.dispatch(.cancelCompleted(number, isAccepted: true)), to: process)
     case .acknowledge(let shard, let id): acknowledge(id, of: shard, process)
     case .forget(let id, let node): send(.forget(id, process.sender), to: number(node), process)
-    case .ask(let node, let inquiry): send(.list(inquiry), to: number(node), process)
+    case .listShards(let node, let inquiry): send(.list(inquiry), to: number(node), process)
     case .wake(let due): plan(.dispatch(.wake), process, at: due)
     default: break
     }
@@ -209,7 +210,7 @@ extension FailoverWorld {
     case .publish(let id, .end): process.batches[id] = nil
     case .acknowledge(Self.pause, _):
       process.pausing -= 1
-      if process.pausing == 0 { deliver(.fence(.doubted), to: process) }
+      if process.pausing == 0 { deliver(.fence(.doubtRecorded), to: process) }
     default: break
     }
   }

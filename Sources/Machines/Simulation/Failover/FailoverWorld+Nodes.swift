@@ -62,7 +62,7 @@ extension FailoverWorld {
     plan(event, process, at: now + process.latencies[node])
   }
 
-  private mutating func say(_ news: ShardNews, on exchange: FailoverNode.Exchange, from node: Int) {
+  private mutating func say(_ news: ShardEvent, on exchange: FailoverNode.Exchange, from node: Int) {
     respond(.heard(exchange.shard, exchange: exchange.number, news), to: processes[exchange.process], from: node)
   }
 
@@ -84,7 +84,7 @@ extension FailoverWorld {
         RetainedShard(
           id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, finishedCount: $1.ends.count, isAttached: true)
       }
-      respond(.dispatch(.kept(by: name, inquiry: inquiry, kept)), to: process, from: node)
+      respond(.dispatch(.shardsListed(by: name, inquiry: inquiry, kept)), to: process, from: node)
     case .post(let shard, let id, let exchange, let durableBytes):
       guard admits(exchange, node, life) else { return }
       if fault != .forgetsProgress {
@@ -131,11 +131,11 @@ extension FailoverWorld {
 
   private mutating func admits(_ exchange: FailoverNode.Exchange, _ node: Int, _ life: Int) -> Bool {
     guard nodes[node].life == life else {
-      say(.over(.broken(why: "reset", isRefused: false)), on: exchange, from: node)
+      say(.ended(.broken(reason: "reset", isRefused: false)), on: exchange, from: node)
       return false
     }
     if obeys(exchange.sender, processes[exchange.process], node) { return true }
-    say(.over(.refused(status: 409, why: "replaced", retryAfter: nil, knowledge: nil)), on: exchange, from: node)
+    say(.ended(.refused(status: 409, reason: "replaced", retryAfter: nil, historySpan: nil)), on: exchange, from: node)
     return false
   }
 
@@ -143,13 +143,14 @@ extension FailoverWorld {
 
   private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
     if let history = shard.history, history != nodes[node].history.id {
-      let refusal = ShardAnswer.refused(status: 409, why: "another process", retryAfter: nil, knowledge: nil)
-      return say(.over(refusal), on: exchange, from: node)
+      let refusal = ShardRequestOutcome.refused(
+        status: 409, reason: "another process", retryAfter: nil, historySpan: nil)
+      return say(.ended(refusal), on: exchange, from: node)
     }
     let indexes = shard.entries.map { Int($0.index) }
     nodes[node].shards[id] = .init(batch: shard.batch, epoch: exchange.sender.epoch, indexes: indexes, reader: exchange)
     nodes[node].history.record(id)
-    say(.taken(after: nil), on: exchange, from: node)
+    say(.accepted(after: nil), on: exchange, from: node)
     for index in indexes {
       heap.plan(.arrives(TaskID(batch: shard.batch, index: index)), at: time(upTo: 50))
       let end = time(upTo: 900) + .milliseconds(50)
@@ -160,14 +161,15 @@ extension FailoverWorld {
   private mutating func attach(_ id: UUIDv7, _ exchange: FailoverNode.Exchange, after count: Int, on node: Int) {
     guard let kept = nodes[node].shards[id] else {
       let proof = nodes[node].history.proof(ofMissing: id)
-      let answer = ShardAnswer.refused(status: 404, why: "gone", retryAfter: nil, knowledge: nil, neverTakenBy: proof)
-      return say(.over(answer), on: exchange, from: node)
+      let answer = ShardRequestOutcome.refused(
+        status: 404, reason: "gone", retryAfter: nil, historySpan: nil, neverAcceptedBy: proof)
+      return say(.ended(answer), on: exchange, from: node)
     }
-    say(.over(.broken(why: "another request took its place", isRefused: false)), on: kept.reader, from: node)
+    say(.ended(.broken(reason: "another request took its place", isRefused: false)), on: kept.reader, from: node)
     nodes[node].shards[id]?.reader = exchange
-    say(.taken(after: nil), on: exchange, from: node)
+    say(.accepted(after: nil), on: exchange, from: node)
     if count < kept.ends.count { say(.results(Array(kept.ends[count...])), on: exchange, from: node) }
-    if kept.ends.count == kept.indexes.count { say(.over(.whole), on: exchange, from: node) }
+    if kept.ends.count == kept.indexes.count { say(.ended(.complete), on: exchange, from: node) }
   }
 
   mutating func endTask(_ index: Int, of id: UUIDv7, on node: Int) {
@@ -175,14 +177,14 @@ extension FailoverWorld {
     nodes[node].shards[id]?.ends.append(end)
     guard let kept = nodes[node].shards[id] else { return }
     say(.results([end]), on: kept.reader, from: node)
-    if kept.ends.count == kept.indexes.count { say(.over(.whole), on: kept.reader, from: node) }
+    if kept.ends.count == kept.indexes.count { say(.ended(.complete), on: kept.reader, from: node) }
   }
 
   /// Restarts a node at the same address. The new process has no record of any coordinator.
   mutating func restart(node: Int) {
     trace.line(now, "-- \(nodes[node].name) restarts")
     for (_, kept) in nodes[node].shards.sorted(by: { $0.key < $1.key }) {
-      say(.over(.broken(why: "reset", isRefused: false)), on: kept.reader, from: node)
+      say(.ended(.broken(reason: "reset", isRefused: false)), on: kept.reader, from: node)
     }
     nodes[node] = FailoverNode(name: nodes[node].name, capacity: nodes[node].capacity, life: nodes[node].life + 1)
     nodes[node].history = ShardHistory(id: UInt64(nodes[node].life), maxShardCount: 8)

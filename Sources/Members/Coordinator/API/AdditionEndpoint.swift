@@ -27,7 +27,7 @@ final class AdditionEndpoint {
 
   func take(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let options = try SubmissionOptions(ofAddition: exchange)
-    guard batch.manifest.joining == nil else { throw Self.fedByPools(batch) }
+    guard batch.manifest.poolJoin == nil else { throw Self.fedByPools(batch) }
     guard let intake = batch.intake else { return try answerAgain(exchange, options, of: batch) }
     if let key = options.scopedKey(of: exchange) {
       switch intake.keys[key] {
@@ -81,7 +81,7 @@ final class AdditionEndpoint {
   }
 
   private static func fedByPools(_ batch: BatchRecord) -> Problem {
-    let names = batch.manifest.joining?.sources.map(\.name).joined(separator: ", ") ?? ""
+    let names = batch.manifest.poolJoin?.sources.map(\.name).joined(separator: ", ") ?? ""
     return Problem(
       status: 409, code: "batch_closed", title: "The batch accepts no more tasks",
       detail: "Its tasks are created from pool items: add items to \(names) with POST /pools/{name}/items.")

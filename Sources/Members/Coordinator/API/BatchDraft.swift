@@ -54,7 +54,7 @@ final class BatchDraft {
     guard let batch, batch.hasHistory else { return done(nil) }
     var history = GrowthHistory()
     LogWalk(batch.journal.engine, batch.journal.tasks) { [journal] record, _ in
-      if let inherited = history.take(record) { journal.inherit(inherited) }
+      if let inherited = history.consume(record) { journal.inherit(inherited) }
     }.start { [journal] isWhole in
       guard isWhole else { return done(.unreadable) }
       for record in history.finish(amendment: amendment) { journal.inherit(record) }

@@ -79,7 +79,7 @@ final class BatchRenderer {
         $0.member("damaged", true)
         $0.member("damage", damage)
       }
-      if let joining = batch.manifest.joining { $0.member("take", joining.sources.map(\.name)) }
+      if let joining = batch.manifest.poolJoin { $0.member("take", joining.sources.map(\.name)) }
       $0.member("results_to", ifPresent: batch.manifest.resultsTo?.name)
       if let missing = batch.feeder?.missing, !missing.isEmpty { $0.member("missing_items", missing) }
       writeWaiting(progress, batch, into: &$0)

@@ -34,7 +34,7 @@ struct ErrorsDocument {
       ResultEndpoints.write(batch, into: &$0)
       $0.member("failed", errors.count)
       $0.array("groups") { array in for group in groups.prefix(errors.groups.count) { array.value(group) } }
-      $0.member("others", errors.others)
+      $0.member("others", errors.ungroupedCount)
       batch.warnings.write(into: &$0)
       $0.array("failing") { array in for group in groups.dropFirst(errors.groups.count) { array.value(group) } }
     }

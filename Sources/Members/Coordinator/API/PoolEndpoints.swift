@@ -161,7 +161,7 @@ private final class ItemCall: TaskTaker {
     let pool: PoolRecord
     do throws(Problem) { pool = try endpoint.book.open(name) } catch { return refuse(error) }
     let origin = options.scopedKey(of: exchange).map {
-      ItemOrigin.call(BatchManifest.Addition($0, digest: digest.kept))
+      ItemOrigin.call(BatchManifest.Addition($0, digest: digest.value))
     }
     let items = draft.takeItems()
     // The first request that contains items decides whether the pool's items are single-use or reusable.

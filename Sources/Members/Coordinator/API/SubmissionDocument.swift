@@ -186,8 +186,8 @@ struct SubmissionDocument: Sendable {
   }
 
   private static func names(_ value: JSONValue) throws(Problem) -> [String] {
-    guard let elements = value.elements, 1...PoolLimits.sources ~= elements.count else {
-      throw .badRequest("take must be an array of 1 to \(PoolLimits.sources) pool names.", pointer: "/take")
+    guard let elements = value.elements, 1...PoolLimits.maxSources ~= elements.count else {
+      throw .badRequest("take must be an array of 1 to \(PoolLimits.maxSources) pool names.", pointer: "/take")
     }
     var names: [String] = []
     for (place, element) in elements.enumerated() {

@@ -242,7 +242,7 @@ final class SubmissionEndpoint {
   {
     var manifest = BatchManifest(
       id: draft.id, name: draft.name, createdAt: WallClock.now, hasIDs: draft.tasks.hasIDs,
-      idempotencyKey: options.idempotencyKey, digest: options.idempotencyKey.map { _ in digest.kept },
+      idempotencyKey: options.idempotencyKey, digest: options.idempotencyKey.map { _ in digest.value },
       callbackURL: draft.callbackURL)
     (manifest.retry, manifest.secretNames) = (draft.retry, draft.secrets.names)
     (manifest.owner, manifest.retryLinks) = (exchange.caller?.name, draft.retryLinks)
@@ -262,7 +262,7 @@ final class SubmissionEndpoint {
       }
       if let joining = draft.joining {
         claimed = try pools.claim(joining.take)
-        manifest.joining = BatchManifest.Joining(
+        manifest.poolJoin = BatchManifest.PoolJoin(
           template: Array(joining.template.bytes), sources: claimed.map { .init(name: $0.name, pool: $0.id) })
       }
       if let name = draft.resultsTo {

@@ -98,7 +98,7 @@ struct SubmissionOptions {
     }
     coding = try Self.coding(headers)
     form = try Self.form(headers, of: "an item")
-    reuse = query["reuse"] == nil ? nil : try query.whole("reuse", in: PoolLimits.reuse, otherwise: 1)
+    reuse = query["reuse"] == nil ? nil : try query.whole("reuse", in: PoolLimits.reuseRange, otherwise: 1)
     (follows, name, callbackURL, resultsTo, isOpen, defaults) = (false, nil, nil, nil, false, nil)
     idempotencyKey = try Self.key(headers)
     signature = Self.signature(form, query)
@@ -252,7 +252,7 @@ extension SubmissionOptions {
       switch event {
       case .chunk(let bytes): own.update(bytes[...])
       case .failed(let error): exchange.respond(error)
-      case .end: then(own.kept == digest)
+      case .end: then(own.value == digest)
       }
     }
   }

@@ -122,7 +122,7 @@ final class TaskAddition: TaskTaker {
 
   func accept(_ digest: BodyDigest) {
     if let problem = obstacle { return refuse(problem) }
-    gathering.offer.addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.kept) }
+    gathering.offer.addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.value) }
     admission.quota.reserve(gathering.footprint)
     target.add(Swift.exchange(&gathering.offer, with: TaskOffer())) { [self] result in
       admission.quota.release(gathering.footprint)

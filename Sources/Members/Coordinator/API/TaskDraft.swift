@@ -57,12 +57,12 @@ final class TaskDraft: LineDraft {
   }
 
   private func add(_ spec: TaskSpec) throws(TaskSpecError) {
-    guard count < TaskTable.countLimit else {
-      throw TaskSpecError(at: JSONPointer(), "a batch has at most \(TaskTable.countLimit) tasks")
+    guard count < TaskTable.maxCount else {
+      throw TaskSpecError(at: JSONPointer(), "a batch has at most \(TaskTable.maxCount) tasks")
     }
     // A submission with an error stores nothing.
     guard faults.isEmpty else { return }
-    hasIDs = hasIDs || spec.hasEcho
+    hasIDs = hasIDs || spec.hasEchoedFields
     count += 1
     try keep(spec)
   }

@@ -82,5 +82,5 @@ extension Problem {
 
   static let batchFull = Problem(
     status: 409, code: "batch_full", title: "The batch is full",
-    detail: "A batch has at most \(TaskTable.countLimit) tasks; submit these as a new batch.")
+    detail: "A batch has at most \(TaskTable.maxCount) tasks; submit these as a new batch.")
 }

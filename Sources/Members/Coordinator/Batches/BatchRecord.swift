@@ -40,7 +40,7 @@ final class BatchRecord {
   private(set) var attempts = AttemptNotes()
   private var failing = FailingAttempts()
   /// The times until which the batch's hosts or rate limit keys must wait, for example after a `Retry-After` header.
-  private var pauses = KeptPauses()
+  private var pauses = StoredPauses()
   private(set) var figures = BatchFigures()
   /// The batch's failures, grouped by cause. If the batch ended under a coordinator that did not store the groups, this
   /// is nil until its results have been read.
@@ -106,7 +106,7 @@ final class BatchRecord {
     (retriedBefore, warnings, responses) = (recovered.retried, recovered.warnings, recovered.responses)
     (errors, change, pauses) = (recovered.errors, recovered.change, recovered.keyPauses)
     rate = RateMeter(since: now)
-    damage = recovered.damage.isEmpty ? nil : recovered.damage.joined(separator: "; ")
+    damage = recovered.corruptionReports.isEmpty ? nil : recovered.corruptionReports.joined(separator: "; ")
     for note in recovered.notes {
       if let attempt = AttemptNote(note.detail) { attempts.add(attempt, of: note.index) }
     }
@@ -117,7 +117,7 @@ final class BatchRecord {
     let kept = batch.outcome
     self.init(batch.manifest, journal: journal, instant: now)
     figures = BatchFigures(durations: kept.durations, nodeCounts: kept.nodeCounts)
-    damage = kept.damage
+    damage = kept.corruptionReport
     (errors, warnings, responses, change) = (kept.errors, kept.warnings, kept.responses, kept.change)
     outcome = Outcome(
       progress: kept.progress, finishedAt: kept.finishedAt, workedAt: kept.workedAt, growth: kept.growth)
@@ -177,7 +177,7 @@ final class BatchRecord {
   ///
   /// - Returns: the code and host of the error.
   func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?) -> ErrorSource {
-    let note = AttemptNote(failed, toldBy: shard, timestamp(of:))
+    let note = AttemptNote(failed, reportedBy: shard, timestamp(of:))
     let source = failing.add(note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
     figures.note(failed, source)
     attempts.add(note, of: failed.index)
@@ -209,14 +209,14 @@ final class BatchRecord {
     let sinceBirth = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
     return NodeLossReport(
       batch: id, node: loss.node, life: loss.life, at: createdInstant + sinceBirth, trialSize: Int(loss.trialSize),
-      indexes: loss.indexes, survived: loss.survived)
+      indexes: loss.indexes, survived: loss.survivedSeconds)
   }
 
   /// The batch's final state in the form that the journal stores.
   func kept(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
     var outcome = BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: figures.nodeCounts,
-      durations: durations, workedAt: worked, damage: damage, errors: errors, change: change, pauses: pauses)
+      durations: durations, workedAt: worked, corruptionReport: damage, errors: errors, change: change, pauses: pauses)
     (outcome.warnings, outcome.responses) = (warnings, responses)
     return outcome
   }
@@ -267,7 +267,7 @@ final class BatchRecord {
 
   func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64, growth: BatchGrowth? = nil) {
     feeder?.end()
-    (intake, feeder, pauses) = (nil, nil, KeptPauses())
+    (intake, feeder, pauses) = (nil, nil, StoredPauses())
     // A retry inherits `change`, but must not inherit the doubt.
     change.doubt = nil
     figures.end()

@@ -184,7 +184,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     // The scheduler receives a restored batch only after a node has responded.
     if progress.isPaused, progress.waitingFor == .capacity { progress.waitingFor = .paused }
     // Tasks whose results are not durable yet still count as running.
-    progress.counts.hide(batch.unseen)
+    progress.counts.showAsRunning(batch.unseen)
     return progress
   }
 
@@ -193,7 +193,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     let known = machine.scheduler.loads
     return registry.running.map { batch in
       var load = known[batch.id] ?? BatchLoad(counts: batch.last.counts, isCancelled: batch.last.isCancelled)
-      load.counts.hide(batch.unseen)
+      load.counts.showAsRunning(batch.unseen)
       return (batch, load)
     }
   }
@@ -215,7 +215,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     let expected = nodes.expectedNodes()
     // A node that has joined but not yet reported its task types may support the type that a batch is waiting for.
     let knowsAll = expected?.allSatisfy { nodes.authorities[$0] != nil } ?? true
-    return runningBatches - machine.scheduler.idleBatches(knowsAll: knowsAll)
+    return runningBatches - machine.scheduler.idleBatches(allNodesReported: knowsAll)
       - (expected == nil ? machine.takeover.count : 0)
   }
 
@@ -317,18 +317,18 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       batch.last = progress
       keeper.end(batch, progress.adding(retried: batch.retriedBefore))
     case .read(let shard): transport.read(shard)
-    case .intend(let shard, let wireID, let indexes): transport.intend(shard, wireID, indexes)
-    case .takeBack(let batch, let indexes): transport.takeBack(indexes, of: batch)
-    case .leaveOut(let id, let indexes): transport.leaveOut(indexes, of: id)
+    case .recordIntent(let shard, let wireID, let indexes): transport.intend(shard, wireID, indexes)
+    case .retractIntent(let batch, let indexes): transport.takeBack(indexes, of: batch)
+    case .omitTasks(let id, let indexes): transport.leaveOut(indexes, of: id)
     case .post(let shard, let wireID, let time): transport.post(shard, wireID, beginWithin: time)
     case .attach(let shard, let wireID, let count): transport.attach(shard, wireID, after: count)
-    case .breakOff(let id): transport.abort(id)
+    case .abortRequest(let id): transport.abort(id)
     case .cancel(let number, let shard, let wireID, let wish): transport.cancel(number, shard, wireID, wish)
     case .acknowledge(let shard, let wireID): transport.acknowledge(shard, wireID)
     case .forget(let wireID, let node): transport.tellToForget(wireID, node)
-    case .ask(let node, let inquiry): transport.ask(node, inquiry)
+    case .listShards(let node, let inquiry): transport.ask(node, inquiry)
     case .nodeForgotten(let name): forget(name)
-    case .tell(let story): tell(story)
+    case .log(let story): tell(story)
     case .wake(let moment):
       timer?.cancel()
       timer = loop.schedule(at: moment) { [weak self] in self?.feed(.wake) }
@@ -337,15 +337,15 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   // MARK: Logging
 
-  private func tell(_ story: DispatchMachine.Story) {
+  private func tell(_ story: DispatchMachine.LogEvent) {
     switch story {
     case .detached(let shard, let why):
       log.info("shard_detached", ["node": shard.node, "batch": shard.batch.text, "why": why])
     case .attached(let shard): log.info("shard_attached", ["node": shard.node, "batch": shard.batch.text])
-    case .over(let shard, let end, let why): tell(end, why, of: shard)
+    case .ended(let shard, let end, let why): tell(end, why, of: shard)
     case .withheld(let shard):
       registry[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal and is retrying"
-    case .notAsked(let node, let why):
+    case .listingFailed(let node, let why):
       log.warning("node_not_asked", ["node": node, "cause": why, "effect": "it is asked again"])
     case .ejected(let node):
       log.warning("node_ejected", ["node": node.name, "cause": node.cause, "effect": "its tasks run on other nodes"])

@@ -14,7 +14,7 @@ struct NodeFindings {
 
   /// Adds a warning to results that carry `late_ms` (how late the task started) if the node's clock is skewed. A node
   /// measures `late_ms` with its own clock, so skew can make late results look punctual.
-  func addingClockWarnings(to news: ShardNews, from node: String) -> ShardNews {
+  func addingClockWarnings(to news: ShardEvent, from node: String) -> ShardEvent {
     guard case .results(var ends) = news, ends.contains(where: { $0.lateMilliseconds != nil }),
       let discrepancy = board?.clockOffset(of: node)?.discrepancy
     else { return news }

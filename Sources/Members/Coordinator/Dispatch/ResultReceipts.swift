@@ -41,8 +41,8 @@ final class ResultReceipts: @unchecked Sendable {
     (self.loop, self.whenDurable, self.send) = (loop, whenDurable, send)
   }
 
-  func note(_ news: ShardNews, at cursor: inout Cursor) {
-    if case .taken(let start?) = news { cursor.lines = Int(UInt32(clamping: start)) }
+  func note(_ news: ShardEvent, at cursor: inout Cursor) {
+    if case .accepted(let start?) = news { cursor.lines = Int(UInt32(clamping: start)) }
     guard case .results(let ends) = news else { return }
     cursor.lines += ends.count
     let bytes = ends.reduce(0) { $0 + $1.largeValueBytes }

@@ -6,13 +6,13 @@ import Loop
 import Messages
 import Net
 
-/// One HTTP request that sends or resumes a shard. It translates the node's streamed response into `ShardNews` events,
+/// One HTTP request that sends or resumes a shard. It translates the node's streamed response into `ShardEvent` events,
 /// and leaves all decisions to the dispatcher.
 ///
 /// Guarded by: the loop's thread.
 final class ShardExchange: @unchecked Sendable {
-  /// Receives the events in order. The last event is a single `over`, unless `drop` is called first.
-  private let onNews: (ShardNews) -> Void
+  /// Receives the events in order. The last event is a single `ended`, unless `drop` is called first.
+  private let onNews: (ShardEvent) -> Void
   private let loop: EventLoop
   private var transfer: HTTPTransfer?
   private var isOver = false
@@ -37,7 +37,8 @@ final class ShardExchange: @unchecked Sendable {
   /// - Parameters:
   ///   - budget: limits the bytes that are parsed inline in one event loop iteration.
   ///   - reader: the thread that parses bytes beyond the budget. If nil, only very long lines are parsed off the loop.
-  init(on loop: EventLoop, _ budget: TurnBudget, _ reader: BackgroundThread?, _ onNews: @escaping (ShardNews) -> Void) {
+  init(on loop: EventLoop, _ budget: TurnBudget, _ reader: BackgroundThread?, _ onNews: @escaping (ShardEvent) -> Void)
+  {
     (self.loop, self.budget, self.reader, self.onNews) = (loop, budget, reader, onNews)
   }
 
@@ -65,11 +66,11 @@ final class ShardExchange: @unchecked Sendable {
       .milliseconds(min($0, 1 << 50))
     }
     guard status == 200 else { return }
-    guard let start = head.headers[ShardResponseHeader.after] else { return onNews(.taken(after: nil)) }
+    guard let start = head.headers[ShardResponseHeader.after] else { return onNews(.accepted(after: nil)) }
     guard let number = Int(start) else {
-      return onNews(.senseless(why: "it resumes after result '\(start.prefix(20))', which is not a number"))
+      return onNews(.malformed(reason: "it resumes after result '\(start.prefix(20))', which is not a number"))
     }
-    onNews(.taken(after: number))
+    onNews(.accepted(after: number))
   }
 
   private func take(_ bytes: [UInt8]) {
@@ -120,7 +121,7 @@ final class ShardExchange: @unchecked Sendable {
       case .line(.end): sawEnd = true
       case .senseless(let index, let why, let isCut):
         tell()
-        onNews(.unreadable(index: index, why: why, isCut: isCut))
+        onNews(.unreadable(index: index, reason: why, isTruncated: isCut))
       }
     }
     tell()
@@ -140,22 +141,22 @@ final class ShardExchange: @unchecked Sendable {
       return
     }
     isOver = true
-    onNews(.over(answer(result)))
+    onNews(.ended(answer(result)))
   }
 
-  private func answer(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardAnswer {
+  private func answer(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardRequestOutcome {
     if status != 0, status != 200 {
       // An error status counts as a refusal even if the response body is incomplete.
       return .refused(
-        status: status, why: refusalText, retryAfter: retryAfter, knowledge: knowledge,
-        neverTakenBy: headers[ShardResponseHeader.neverAccepted].flatMap { UInt64($0, radix: 16) })
+        status: status, reason: refusalText, retryAfter: retryAfter, historySpan: knowledge,
+        neverAcceptedBy: headers[ShardResponseHeader.neverAccepted].flatMap { UInt64($0, radix: 16) })
     }
     switch result {
-    case .success where sawEnd: return .whole
-    case .success: return .broken(why: "its response ended before its last line", isRefused: false)
+    case .success where sawEnd: return .complete
+    case .success: return .broken(reason: "its response ended before its last line", isRefused: false)
     case .failure(let error) where error.isKnownUnprocessed && status == 0:
-      return .unsent(why: error.message, isRefused: error.isRefused)
-    case .failure(let error): return .broken(why: error.message, isRefused: error.isRefused)
+      return .unsent(reason: error.message, isRefused: error.isRefused)
+    case .failure(let error): return .broken(reason: error.message, isRefused: error.isRefused)
     }
   }
 

@@ -123,14 +123,14 @@ final class ShardTransport: @unchecked Sendable {
     }
     if let body, body.count > 0 { bodies[shard.id] = body }
     let wireID = UUIDv7(at: WallClock.now, using: &random)
-    var reading = ShardReading(wireID: wireID, lost: body?.lost ?? [], count: body?.count ?? 0)
+    var reading = ShardReadResult(wireID: wireID, lost: body?.lost ?? [], count: body?.count ?? 0)
     reading.withoutCode = body?.withoutCode ?? []
     feed(.read(shard.id, reading))
   }
 
   /// Records in the journal that these non-repeatable tasks are about to be sent, so that they never run twice.
   func intend(_ shard: Shard, _ wireID: UUIDv7, _ indexes: [UInt32]) {
-    writer.feed(.intend(shard, wireID: wireID, indexes))
+    writer.feed(.recordIntent(shard, wireID: wireID, indexes))
   }
 
   /// Records in the journal that these tasks did not start after all, so that they may be sent again.
@@ -155,7 +155,7 @@ final class ShardTransport: @unchecked Sendable {
   func post(_ shard: Shard, _ wireID: UUIDv7, beginWithin: Duration?) {
     guard let dispatcher else { return }
     guard let authority = nodes.authorities[shard.node], let body = bodies.removeValue(forKey: shard.id) else {
-      return feed(.heard(shard.id, .over(.unsent(why: "its node is gone", isRefused: false))))
+      return feed(.shardEvent(shard.id, .ended(.unsent(reason: "its node is gone", isRefused: false))))
     }
     let done = acknowledgements.take(for: shard.node)
     // An override is a change that an operator has made to the running batch's limits.
@@ -176,14 +176,14 @@ final class ShardTransport: @unchecked Sendable {
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
       switch answer {
       case .refused, .unsent: self?.acknowledgements.add(done, of: shard.node, at: authority)
-      case .whole, .broken: break
+      case .complete, .broken: break
       }
     }
   }
 
   func attach(_ shard: Shard, _ wireID: UUIDv7, after count: Int) {
     guard let authority = nodes.authorities[shard.node] else {
-      return feed(.heard(shard.id, .over(.broken(why: "its node is gone", isRefused: false))))
+      return feed(.shardEvent(shard.id, .ended(.broken(reason: "its node is gone", isRefused: false))))
     }
     let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
     // The previous coordinator process may have exited before it sent the batch's changed limits to the node.
@@ -193,20 +193,20 @@ final class ShardTransport: @unchecked Sendable {
 
   private func begin(
     _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosen: Instant? = nil,
-    _ onAnswer: @escaping (ShardAnswer) -> Void
+    _ onAnswer: @escaping (ShardRequestOutcome) -> Void
   ) {
     let (id, node) = (cursor.shard.id, cursor.shard.node)
     var cursor = cursor
     let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] news in
       guard let self else { return }
-      if case .taken = news, let chosen { dispatchTimes.record(loop.now - chosen) }
-      if case .taken = news { fencing.feed(.obeyed(by: node)) }
-      if case .over(let answer) = news {
+      if case .accepted = news, let chosen { dispatchTimes.record(loop.now - chosen) }
+      if case .accepted = news { fencing.feed(.obeyed(by: node)) }
+      if case .ended(let answer) = news {
         if let holder = exchanges.removeValue(forKey: id)?.holder { fencing.feed(.refused(by: node, holder)) }
         onAnswer(answer)
       }
       receipts.note(news, at: &cursor)
-      feed(.heard(id, nodes.findings.addingClockWarnings(to: news, from: node)))
+      feed(.shardEvent(id, nodes.findings.addingClockWarnings(to: news, from: node)))
     }
     exchanges[id] = exchange
     exchange.start(request, on: client)
@@ -221,12 +221,14 @@ final class ShardTransport: @unchecked Sendable {
   // MARK: Control requests
 
   func cancel(_ number: Int, _ shard: Shard, _ wireID: UUIDv7, _ wish: ShardCancellation) {
-    guard let authority = nodes.authorities[shard.node] else { return feed(.cancelAnswered(number, isTaken: false)) }
+    guard let authority = nodes.authorities[shard.node] else {
+      return feed(.cancelCompleted(number, isAccepted: false))
+    }
     var status = 0
     _ = control.start(
       ask(shard.node, at: authority).cancel(wireID, wish, from: sender), onHead: { status = $0.status },
       onBody: { _ in },
-      onEnd: { [weak self] _ in self?.feed(.cancelAnswered(number, isTaken: (200...299).contains(status))) })
+      onEnd: { [weak self] _ in self?.feed(.cancelCompleted(number, isAccepted: (200...299).contains(status))) })
   }
 
   /// Acknowledges the shard to its node once all of the shard's results are durable.
@@ -273,7 +275,7 @@ final class ShardTransport: @unchecked Sendable {
     keptShards(of: node, at: authority) { [weak self] answer in
       switch answer {
       case .success(let shards): self?.take(shards, keptBy: node, inquiry)
-      case .failure(let error): self?.feed(.notAsked(node, inquiry: inquiry, why: error.message))
+      case .failure(let error): self?.feed(.listingFailed(node, inquiry: inquiry, reason: error.message))
       }
     }
   }
@@ -282,10 +284,10 @@ final class ShardTransport: @unchecked Sendable {
   /// the inquiry fails, and is repeated after fencing has resolved the conflict.
   private func take(_ shards: [RetainedShard], keptBy node: String, _ inquiry: Int) {
     guard let epoch = shards.map(\.epoch).max(), epoch > sender.epoch else {
-      return feed(.kept(by: node, inquiry: inquiry, shards))
+      return feed(.shardsListed(by: node, inquiry: inquiry, shards))
     }
     fencing.feed(.refused(by: node, ClaimHolder(epoch: epoch, token: nil)))
-    feed(.notAsked(node, inquiry: inquiry, why: "it holds shards of the higher epoch \(epoch)"))
+    feed(.listingFailed(node, inquiry: inquiry, reason: "it holds shards of the higher epoch \(epoch)"))
   }
 
   /// Asks a node which of this coordinator's shards it holds. Calls `then` once, within a few seconds.

@@ -128,7 +128,7 @@ final class Fencing: @unchecked Sendable {
   }
 
   private static func seen(_ report: NodeReport) -> Fence.Input {
-    .nodeSeen(report.name, keepsClaims: report.version >= MessageVersion.claims, process: report.process)
+    .nodeSeen(report.name, supportsClaims: report.version >= MessageVersion.claims, process: report.process)
   }
 
   // MARK: The machine
@@ -202,24 +202,24 @@ final class Fencing: @unchecked Sendable {
   private func pauseInherited(_ cause: BatchDoubt.Cause) {
     // Even a batch submitted after this process started may have taken pool items that the other coordinator has used.
     let batches = registry.all.filter { batch in
-      let pools = batch.manifest.joining?.sources ?? []
+      let pools = batch.manifest.poolJoin?.sources ?? []
       let isInherited = batch.manifest.queue.map { inheritedQueues.contains($0.queue) } ?? (inherited[batch.id] != nil)
       return batch.outcome == nil && (isInherited || pools.contains { dataDoubt.covers(pool: $0.pool) })
     }.sorted { $0.id < $1.id }
-    guard !batches.isEmpty else { return feed(.doubted) }
+    guard !batches.isEmpty else { return feed(.doubtRecorded) }
     log.warning(
       "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
     var left = batches.count
     for batch in batches {
       var change = BatchChange()
       // A closed batch (one that accepts no more tasks from clients) can gain tasks only from its own results.
-      let growsByItself = batch.manifest.joining != nil || !batch.isOpen || batch.growth.added > 0
-      let doubt = BatchDoubt(cause, tasks: batch.total, growsByItself: growsByItself)
+      let growsByItself = batch.manifest.poolJoin != nil || !batch.isOpen || batch.growth.added > 0
+      let doubt = BatchDoubt(cause, tasks: batch.total, growsAutomatically: growsByItself)
       // Extend an earlier doubt to the tasks that were added since.
       if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
       delegate?.pause(batch, change) { [weak self] in
         left -= 1
-        if left == 0 { self?.feed(.doubted) }
+        if left == 0 { self?.feed(.doubtRecorded) }
       }
     }
   }

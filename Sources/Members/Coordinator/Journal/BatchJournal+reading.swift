@@ -3,7 +3,7 @@ import Clockwork
 import JSON
 import Loop
 
-/// Reads a batch's tasks and results from its two logs. A sparse index (`SparsePlaces`) gives the offset of a nearby
+/// Reads a batch's tasks and results from its two logs. A sparse index (`SparseIndex`) gives the offset of a nearby
 /// record, and the read scans forward from there. Tasks are numbered from 0 by index, and results from 1 by `seq`, in
 /// order of completion. A record is "lost" if it is corrupt.
 extension BatchJournal {
@@ -188,7 +188,7 @@ extension BatchJournal {
   }
 
   /// Calls `then` with the index, after rebuilding it if necessary. Fails if the logs are temporarily unreadable.
-  private func withIndex(_ then: @escaping (Readout<(seqs: [UInt32], places: SparsePlaces)>) -> Void) {
+  private func withIndex(_ then: @escaping (Readout<(seqs: [UInt32], places: SparseIndex)>) -> Void) {
     switch index {
     case .known(let seqs, let places): then(.success((seqs, places)))
     case .unknown(let waiting):
@@ -235,7 +235,7 @@ extension BatchJournal {
   func forgetIndex() {
     guard case .known = index else { return }
     index = .unknown(waiting: [])
-    taskPlaces = SparsePlaces()
+    taskPlaces = SparseIndex()
     (nextTask, nextResult) = (nil, nil)
   }
 }
@@ -244,8 +244,8 @@ extension BatchJournal {
 ///
 /// Guarded by: the loop's thread.
 private final class IndexBuilding {
-  var taskPlaces = SparsePlaces()
-  var resultPlaces = SparsePlaces()
+  var taskPlaces = SparseIndex()
+  var resultPlaces = SparseIndex()
   /// The `seq` of each task's result, by task index; 0 if none was found.
   var seqs: [UInt32]
   private(set) var foundTasks = 0
@@ -261,7 +261,7 @@ private final class IndexBuilding {
     if task.index > nextTask { gap = gap ?? nextTask }
     nextTask = Int(task.index) + 1
     foundTasks += 1
-    taskPlaces.note(Int(task.index), at: offset)
+    taskPlaces.add(Int(task.index), at: offset)
   }
 
   /// The index of the first task whose record is missing; nil if all are present.
@@ -283,6 +283,6 @@ private final class IndexBuilding {
       return
     }
     seqs[Int(result.index)] = result.seq
-    resultPlaces.note(Int(result.seq), at: offset)
+    resultPlaces.add(Int(result.seq), at: offset)
   }
 }

@@ -6,7 +6,7 @@ import JSON
 /// from 1 by their `seq` (their sequence number in order of completion).
 ///
 /// The index takes five bytes per task (the `seq` and the expected size of its result), plus a sparse table of record
-/// offsets (`SparsePlaces`) for each log. An ended batch's index may be freed, and is then rebuilt on the next read.
+/// offsets (`SparseIndex`) for each log. An ended batch's index may be freed, and is then rebuilt on the next read.
 /// Guarded by: the loop's thread.
 final class BatchJournal: LogIndex {
   let id: UUIDv7
@@ -34,10 +34,10 @@ final class BatchJournal: LogIndex {
   private(set) var taskCount = 0
   /// The last result's `seq`.
   private(set) var resultCount = 0
-  @exclusivity(unchecked) var taskPlaces = SparsePlaces()
+  @exclusivity(unchecked) var taskPlaces = SparseIndex()
   /// The positions of the task and the result that follow the last ones read. Reads are usually sequential.
-  var nextTask: SparsePlaces.Place?
-  var nextResult: SparsePlaces.Place?
+  var nextTask: SparseIndex.Entry?
+  var nextResult: SparseIndex.Entry?
   var index: ResultIndex
   /// Buffers tasks during the initial submission, when this class appends them to the engine directly. After that,
   /// `writer` performs all writes.
@@ -50,7 +50,7 @@ final class BatchJournal: LogIndex {
   /// What a reader needs to find results.
   enum ResultIndex {
     /// `seqs` holds the `seq` of each task's result by task index, or 0 if the task has no result.
-    case known(seqs: [UInt32], places: SparsePlaces)
+    case known(seqs: [UInt32], places: SparseIndex)
     /// The index must be rebuilt from the logs on the next read. `waiting` holds the callbacks of pending reads.
     case unknown(waiting: [() -> Void])
   }
@@ -59,7 +59,7 @@ final class BatchJournal: LogIndex {
     (self.id, self.engine, draft) = (id, engine, TaskLog(id))
     tasks = LogID(id, .tasks)
     results = LogID(id, .results)
-    index = .known(seqs: [], places: SparsePlaces())
+    index = .known(seqs: [], places: SparseIndex())
     engine.create(tasks)
     engine.create(results)
     updateAccount(storing: CoordinatorLimits.batchBytes)
@@ -72,9 +72,9 @@ final class BatchJournal: LogIndex {
     results = LogID(id, .results)
     taskCount = recovery.table.count
     resultCount = recovery.resultCount
-    taskPlaces = recovery.taskPlaces
+    taskPlaces = recovery.taskOffsets
     expectedResults = recovery.expectedResults
-    index = .known(seqs: recovery.seqs, places: recovery.resultPlaces)
+    index = .known(seqs: recovery.seqs, places: recovery.resultOffsets)
     updateAccount(storing: CoordinatorLimits.batchBytes + engine.end(of: tasks) + engine.end(of: results))
   }
 
@@ -144,7 +144,7 @@ final class BatchJournal: LogIndex {
 
   func truncated(by bytes: Int, at offset: Int, total: Int) {
     (taskCount, nextTask) = (total, nil)
-    taskPlaces.cut(at: offset)
+    taskPlaces.truncate(at: offset)
     expectedResults.truncate(to: total)
     updateAccount(storing: -bytes)
   }

@@ -42,7 +42,7 @@ final class Journal {
   /// Restores a pool whose logs the engine already has.
   func restorePool(_ id: UUIDv7, _ recovery: PoolRecovery) -> PoolJournal {
     defer { writer.feed(.poolRestored(recovery)) }
-    return hold(PoolJournal(id, engine, places: recovery.places), recovery.manifest)
+    return hold(PoolJournal(id, engine, places: recovery.itemIndex), recovery.manifest)
   }
 
   private func hold(_ pool: PoolJournal, _ manifest: PoolManifest?) -> PoolJournal {

@@ -19,7 +19,7 @@ final class LogWalk {
     engine.read(log, from: offset, count: JournalLimits.scanBytes) { [self] bytes in
       guard let bytes else { return then(false) }
       offset += bytes.count
-      _ = scanner.take(bytes) { offset, payload in
+      _ = scanner.feed(bytes) { offset, payload in
         if let record = JournalRecord(payload) { visit(record, offset) }
         return true
       }

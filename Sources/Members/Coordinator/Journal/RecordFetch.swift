@@ -6,7 +6,7 @@ import Batch
 /// Guarded by: its current owner. The event loop hands this object to the engine's thread for one step, and continues
 /// after that step has ended. The pending read retains this object.
 final class RecordFetch<Value: Sendable>: @unchecked Sendable {
-  /// The records found. `isCutShort` is true if the search stopped early because they exceeded the byte limit.
+  /// The records found. `isTruncated` is true if the search stopped early because they exceeded the byte limit.
   typealias Records = (records: [JournalRecord], isCutShort: Bool)
 
   private enum Step: Sendable {
@@ -26,7 +26,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
   ///   - make: turns the records into the result. It runs off the event loop if the read is large.
   init(
     _ engine: any JournalEngine, _ log: LogID, _ kind: RecordSearch.Kind, _ wanted: [Int], byteLimit: Int = .max,
-    in places: SparsePlaces, from known: SparsePlaces.Place? = nil, make: @escaping @Sendable (Records) -> Value
+    in places: SparseIndex, from known: SparseIndex.Entry? = nil, make: @escaping @Sendable (Records) -> Value
   ) {
     (self.engine, self.log, self.make) = (engine, log, make)
     let spans = places.spans(of: wanted, from: known, to: engine.end(of: log))
@@ -34,7 +34,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
   }
 
   /// Where the next fetch of consecutive records should begin.
-  var end: SparsePlaces.Place? { search.end }
+  var end: SparseIndex.Entry? { search.end }
 
   func start(_ then: @escaping (Result<Value, UnreadableLog>) -> Void) {
     engine.fetches.add(to: log, bytes: search.byteCount) { [self] ended in
@@ -47,7 +47,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
 
   private func nextStep() -> Step {
     let ranges = search.nextRanges
-    return ranges.isEmpty ? .end(.success(make((search.found, search.isCutShort)))) : .read(ranges)
+    return ranges.isEmpty ? .end(.success(make((search.found, search.isTruncated)))) : .read(ranges)
   }
 
   private func perform(_ step: Step, _ then: @escaping (Result<Value, UnreadableLog>) -> Void) {

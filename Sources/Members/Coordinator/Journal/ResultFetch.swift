@@ -20,7 +20,7 @@ final class ResultFetch: @unchecked Sendable {
   private var found: [ResultLine] = []
   private var foundBytes = 0
   /// The position of the record after the last result found.
-  private(set) var end: SparsePlaces.Place?
+  private(set) var end: SparseIndex.Entry?
 
   /// - Parameters:
   ///   - start: a log offset at or before the first wanted result.
@@ -52,7 +52,7 @@ final class ResultFetch: @unchecked Sendable {
   private func look(_ bytes: [UInt8]?) -> Step {
     guard let bytes else { return .fail }
     offset += bytes.count
-    let wantsMore = scanner.take(bytes) { take($1, at: $0) }
+    let wantsMore = scanner.feed(bytes) { take($1, at: $0) }
     if wantsMore, !bytes.isEmpty { return .readOn }
     // A corrupt length field may hide valid records after it, so search the remaining bytes.
     if wantsMore { _ = scanner.finish { take($1, at: $0) } }
@@ -66,7 +66,7 @@ final class ResultFetch: @unchecked Sendable {
     newest = Int(result.seq)
     found.append(ResultLine(seq: newest, status: result.status, bytes: result.line))
     foundBytes += result.line.count
-    end = SparsePlaces.Place(number: newest + 1, offset: offset + RecordFrame.headBytes + payload.count)
+    end = SparseIndex.Entry(number: newest + 1, offset: offset + RecordFrame.headerBytes + payload.count)
     return foundBytes < wantedBytes && newest < last
   }
 }

@@ -11,7 +11,7 @@ extension PoolBook {
   ///   - batches: the running batches, whose logs record the items that they took.
   ///   - isWhole: whether every batch was readable.
   func restore(_ pools: [JournalOpening.FoundPool], taken: Set<UUIDv7>, _ batches: [BatchRecovery], isWhole: Bool) {
-    let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, isWhole: isWhole)
+    let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, allBatchesAreReadable: isWhole)
     for id in restored.withheld {
       log.error("pool_withheld", ["pool": id.text, "why": "a batch that may take from it is unreadable"])
       registry.withheldPools.append(id)
@@ -22,7 +22,7 @@ extension PoolBook {
 
   private func restore(_ recovery: PoolRecovery, _ taken: Set<UUIDv7>) {
     guard let manifest = recovery.manifest else { return }
-    let damage = recovery.damage.isEmpty ? nil : recovery.damage.joined(separator: "; ")
+    let damage = recovery.corruptionReports.isEmpty ? nil : recovery.corruptionReports.joined(separator: "; ")
     if let damage { log.error("pool_damaged", ["pool": manifest.name, "what": damage]) }
     let pool = PoolRecord(manifest, journal.restorePool(manifest.id, recovery), damage: damage, journal.writer)
     (pool.wasFed, pool.wasTaken) = (!recovery.resultsThrough.isEmpty, taken.contains(manifest.id))
@@ -35,7 +35,7 @@ extension PoolBook {
   func restore(_ batch: BatchRecord, _ recovery: borrowing BatchRecovery) {
     guard let found else { return }
     begin(batch)
-    guard batch.manifest.joining != nil else { return }
+    guard batch.manifest.poolJoin != nil else { return }
     feed(.restored(batch.id, found.uses(of: recovery)))
   }
 

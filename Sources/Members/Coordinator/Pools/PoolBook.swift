@@ -174,7 +174,7 @@ final class PoolBook: @unchecked Sendable {
   /// if it has a template.
   func begin(_ batch: BatchRecord) {
     deliverResults(of: batch)
-    guard let joining = batch.manifest.joining else { return }
+    guard let joining = batch.manifest.poolJoin else { return }
     let template = template(of: batch)
     for source in joining.sources { byID[source.pool]?.wasTaken = true }
     let feeder = PoolFeeder(batch, template, joining.sources.map { byID[$0.pool] }, self)
@@ -192,7 +192,7 @@ final class PoolBook: @unchecked Sendable {
   /// Parses the batch's task template. Returns nil if it has none, or if it is invalid, which a template that a
   /// coordinator has accepted should never be.
   private func template(of batch: BatchRecord) -> TaskTemplate? {
-    guard let joining = batch.manifest.joining else { return nil }
+    guard let joining = batch.manifest.poolJoin else { return nil }
     let defaults = batch.manifest.defaults.flatMap { try? TaskFields(JSONValue(trusted: $0[...])) }
     return try? TaskTemplate(
       JSONValue(trusted: joining.template[...]), taking: joining.sources.map(\.name), defaults: defaults)
@@ -202,7 +202,7 @@ final class PoolBook: @unchecked Sendable {
   func waitingTasks(of batch: UUIDv7) -> Int? { dispatcher.waitingTasks(of: batch) }
 
   /// The names of the batch's pools that currently have no item for it.
-  func missing(of batch: UUIDv7) -> [String] { machine.missing(of: batch).map { byID[$0]?.name ?? "?" } }
+  func missing(of batch: UUIDv7) -> [String] { machine.emptyPools(of: batch).map { byID[$0]?.name ?? "?" } }
 
   func ended(_ feeder: PoolFeeder) {
     feeders[feeder.id] = nil
@@ -233,7 +233,7 @@ final class PoolBook: @unchecked Sendable {
 
   private func perform(_ effect: PoolMachine.Effect) {
     switch effect {
-    case .make(let batch, let tasks): feeders[batch]?.add(tasks)
+    case .createTasks(let batch, let tasks): feeders[batch]?.add(tasks)
     case .settled(let pool, let settlements): journal.writer.feed(.itemsSettled(pool, settlements))
     case .exhausted(let batch, _): feeders[batch]?.close()
     case .ignored: break
@@ -249,7 +249,7 @@ final class PoolBook: @unchecked Sendable {
     isRefillPlanned = true
     loop.execute { [self] in
       isRefillPlanned = false
-      for (id, feeder) in feeders where machine.isTaking(id) { feed(.room(id, isDraining ? 0 : feeder.room)) }
+      for (id, feeder) in feeders where machine.isTaking(id) { feed(.credit(id, isDraining ? 0 : feeder.room)) }
     }
   }
 
@@ -297,7 +297,7 @@ final class PoolBook: @unchecked Sendable {
   func drain() {
     isDraining = true
     for (id, feeder) in feeders {
-      feed(.room(id, 0))
+      feed(.credit(id, 0))
       feeder.giveBack()
     }
   }

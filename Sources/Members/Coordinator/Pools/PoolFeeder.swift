@@ -33,7 +33,7 @@ final class PoolFeeder: @unchecked Sendable {
   private var wantsClosing = false
   /// The outcomes of tasks that failed without side effects, and when their items return to the pools. The return is
   /// delayed, because the outage that failed one task would probably fail the next one too.
-  private var resting: [(due: Instant, ends: [(index: Int, end: ItemsEnd)])] = []
+  private var resting: [(due: Instant, ends: [(index: Int, end: ItemOutcome)])] = []
   private var restTimer: LoopTimer?
 
   init(_ batch: BatchRecord, _ template: TaskTemplate?, _ sources: [PoolRecord?], _ book: PoolBook) {
@@ -69,7 +69,7 @@ final class PoolFeeder: @unchecked Sendable {
 
   /// Called when the results of these tasks are durable. Items of tasks that failed without side effects return to
   /// their pools after a backoff.
-  func ended(_ ends: [(index: Int, end: ItemsEnd)]) {
+  func ended(_ ends: [(index: Int, end: ItemOutcome)]) {
     let failed = ends.filter { $0.end == .failed }
     guard !failed.isEmpty, batch.intake?.state == .open else { return book.feed(.ended(batch.id, ends)) }
     if failed.count < ends.count { book.feed(.ended(batch.id, ends.filter { $0.end != .failed })) }
@@ -101,7 +101,7 @@ final class PoolFeeder: @unchecked Sendable {
   }
 
   /// Called when tasks are durable. They have consecutive indexes starting at `first`, and hold the given items.
-  func made(_ tasks: [[ItemUse]], first: Int) { book.feed(.made(batch.id, first: first, tasks)) }
+  func made(_ tasks: [[ItemUse]], first: Int) { book.feed(.tasksCommitted(batch.id, first: first, tasks)) }
 
   func end() { book.ended(self) }
 
@@ -118,7 +118,7 @@ final class PoolFeeder: @unchecked Sendable {
     returns += 1
     let tasks = takes
     takes = []
-    book.feed(.unmade(batch.id, tasks))
+    book.feed(.tasksRolledBack(batch.id, tasks))
   }
 
   // MARK: One round
@@ -195,7 +195,7 @@ final class PoolFeeder: @unchecked Sendable {
     let made = Array(part.prefix(making.offer.count))
     takes.removeFirst(made.count)
     underWay = made.count
-    making.offer.taken = made
+    making.offer.takenItems = made
     batch.intake?.add(making.offer) { [self] problem in
       underWay = 0
       if problem != nil { wasRefused(made) }
@@ -206,7 +206,7 @@ final class PoolFeeder: @unchecked Sendable {
   private func wasRefused(_ tasks: [[ItemUse]]) {
     takes = tasks + takes
     guard batch.intake?.state == .open else { return giveBack() }
-    if batch.journal.taskCount + tasks.count > TaskTable.countLimit { close() }
+    if batch.journal.taskCount + tasks.count > TaskTable.maxCount { close() }
   }
 }
 
@@ -241,5 +241,5 @@ private struct Making {
     bytes += spec.bytes.count + CoordinatorLimits.gatheredTaskBytes
   }
 
-  private mutating func refuse(_ why: TaskEnd.Detail) { append(template.refused, refusal: why) }
+  private mutating func refuse(_ why: TaskEnd.Detail) { append(template.refusedTaskStub, refusal: why) }
 }

@@ -43,5 +43,5 @@ extension Problem {
 
   static let poolFull = Problem(
     status: 409, code: "pool_full", title: "The pool is full",
-    detail: "A pool holds at most \(PoolLimits.items) items; add these to another pool.")
+    detail: "A pool holds at most \(PoolLimits.maxItems) items; add these to another pool.")
 }

@@ -13,12 +13,12 @@ final class PoolJournal: LogIndex {
   private let engine: any JournalEngine
   private let items: LogID
   /// A sparse index from item numbers to offsets, with one entry for every 2 to 8 KiB of the item log.
-  private var places: SparsePlaces
+  private var places: SparseIndex
   /// The pool's storage usage. It is zero once the pool is closed and used up, because retention may then delete the
   /// pool.
   let account = StorageAccount()
 
-  init(_ id: UUIDv7, _ engine: any JournalEngine, places: SparsePlaces = SparsePlaces()) {
+  init(_ id: UUIDv7, _ engine: any JournalEngine, places: SparseIndex = SparseIndex()) {
     (self.id, self.engine, items, self.places) = (id, engine, LogID(id, .items), places)
     account.footprint.stored = byteCount
   }
@@ -31,7 +31,7 @@ final class PoolJournal: LogIndex {
   }
 
   func truncated(by bytes: Int, at offset: Int, total: Int) {
-    places.cut(at: offset)
+    places.truncate(at: offset)
     account.footprint.stored -= bytes
   }
 
@@ -39,7 +39,7 @@ final class PoolJournal: LogIndex {
   /// in order, so the estimate assumes that those items are the last ones in the log.
   func updateAccount(for pool: Pool) {
     guard !pool.isExhausted else { return account.footprint = .zero }
-    let end = SparsePlaces.Place(number: pool.count, offset: engine.end(of: items))
+    let end = SparseIndex.Entry(number: pool.count, offset: engine.end(of: items))
     let bytes = end.offset - places.estimatedOffset(of: pool.count - pool.pending, end: end)
     account.footprint = Footprint(
       stored: byteCount, reserved: Footprint.reserved(forItems: pool.pending, recordBytes: bytes))

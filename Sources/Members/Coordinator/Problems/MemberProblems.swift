@@ -40,7 +40,7 @@ struct MemberProblems {
 
   /// - Parameter unreachable: the nodes that gossip, but do not respond over HTTP.
   func all(with scheduler: borrowing Scheduler, unreachable: [(name: String, cause: String)]) -> [ClusterProblem] {
-    let inDoubt = scheduler.nodesInDoubt
+    let inDoubt = scheduler.unresponsiveNodes
     let tasks = Dictionary(inDoubt.map { ($0.name, $0.tasks) }, uniquingKeysWith: +)
     var named: Set<String> = []
     var found = certificates + [missingStandby].compactMap(\.self)

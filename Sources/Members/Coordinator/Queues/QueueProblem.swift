@@ -59,7 +59,7 @@ enum QueueProblem {
   }
 
   static func overQuota(_ queue: QueueRecord) -> Problem {
-    let acknowledge = queue.chain.holds ? "acknowledge this queue's results, and " : ""
+    let acknowledge = queue.chain.holdsResults ? "acknowledge this queue's results, and " : ""
     return AdditionQuota.refusal(
       instance: "/queues/\(queue.name)",
       fix: "\(acknowledge)wait up to ten minutes for its last closed segment to expire")
@@ -93,7 +93,7 @@ enum QueueProblem {
     problem.extensions = [("cursor", oldest)]
     guard case .expired(let resume) = error else { return problem }
     problem.title = "A segment after the cursor was deleted"
-    let fix = queue.chain.holds ? "let only one consumer acknowledge" : "a queue with hold keeps them"
+    let fix = queue.chain.holdsResults ? "let only one consumer acknowledge" : "a queue with hold keeps them"
     problem.detail =
       "Its unread results are lost; \(fix). "
       + "The cursor \(resume.text) continues after the gap, and \(oldest) starts at the oldest result that is kept."

@@ -66,7 +66,8 @@ final class QueueRecord: BatchFollower {
     deadLetters = DeadLetters(of: membership.queue, keys, store, copier, registry, on: loop)
     let limits = QueueChain.Limits(keepBytes: registry.keep.bytes)
     chain = QueueChain(
-      id: membership.queue, holds: membership.holds, limits: limits, generation: .random(in: 0...UInt32.max))
+      id: membership.queue, holdsResults: membership.holdsResults, limits: limits,
+      generation: .random(in: 0...UInt32.max))
     registry.journal.ledger.add(account)
     deadLetters.onRetrySettled = { [weak self] in self?.resumeAdditions() }
   }
@@ -95,7 +96,7 @@ final class QueueRecord: BatchFollower {
   }
   var deadLetterCount: Int { deadLetters.count(in: chain) }
   /// Whether the queue retains results until a consumer acknowledges them, and has exceeded its size limit for them.
-  var exceedsShare: Bool { chain.holds && chain.exceedsShare(unfinishedBytes: unfinishedBytes) }
+  var exceedsShare: Bool { chain.holdsResults && chain.exceedsUnacknowledgedLimit(unfinishedBytes: unfinishedBytes) }
 
   /// Whether new tasks need a new segment, but none can be created because too many are unfinished.
   var lacksSegment: Bool {
@@ -105,7 +106,7 @@ final class QueueRecord: BatchFollower {
   /// The bytes of this queue that retention may not delete.
   var heldBytes: Int { unfinishedBytes + chain.finished.pinnedBytes }
   /// The size of the segments that no consumer has acknowledged. Always 0 for a queue without the `hold` option.
-  var unacknowledgedBytes: Int { chain.holds ? chain.finished.unacknowledgedBytes + unfinishedBytes : 0 }
+  var unacknowledgedBytes: Int { chain.holdsResults ? chain.finished.unacknowledgedBytes + unfinishedBytes : 0 }
   /// How long the queue's oldest task has waited for its first attempt.
   var longestWait: Duration { unfinished.map(dispatcher.longestWait).max() ?? .zero }
 
@@ -212,7 +213,7 @@ final class QueueRecord: BatchFollower {
   }
 
   func rotateIfDue() {
-    let isPinned = chain.holds && chain.isPinned(unfinishedBytes: unfinishedBytes)
+    let isPinned = chain.holdsResults && chain.isPinned(unfinishedBytes: unfinishedBytes)
     if let kind = rotationState.due(isPinned: isPinned) { rotate(kind) }
   }
 
@@ -323,7 +324,7 @@ final class QueueRecord: BatchFollower {
     chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
     let released = chain.release(upTo: CoordinatorLimits.droppedAtOnce, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
-      if chain.holds { registry.remove(id) } else { registry.unpin(id) }
+      if chain.holdsResults { registry.remove(id) } else { registry.unpin(id) }
     }
     updateAccount()
     return released.count == CoordinatorLimits.droppedAtOnce

@@ -79,7 +79,8 @@ final class QueueRegistry {
     let creation = WaitList(on: loop)
     creations[name] = creation
     creation.wait { completion(true, $0) }
-    factory.create(terms, membership: { QueueMembership(queue: $0, name: name, holds: holds, options: options) }) {
+    factory.create(terms, membership: { QueueMembership(queue: $0, name: name, holdsResults: holds, options: options) })
+    {
       [self] created in
       creations[name] = nil
       switch created {

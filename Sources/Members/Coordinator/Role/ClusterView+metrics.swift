@@ -89,7 +89,7 @@ extension ClusterView {
       // Emit nothing while batches are being restored. Their tasks are not counted yet, and a zero would make an
       // autoscaler remove nodes.
       guard service.dispatcher.recoveringBatches == 0 else { return }
-      for (type, tasks) in service.dispatcher.scheduler.backlog(ofAtMost: Self.backlogTypes) {
+      for (type, tasks) in service.dispatcher.scheduler.backlog(maxTypes: Self.backlogTypes) {
         $0.sample(tasks.runnable, ["task_type": type, "state": "runnable"])
         $0.sample(tasks.blocked, ["task_type": type, "state": "blocked"])
         $0.sample(tasks.dispatched, ["task_type": type, "state": "dispatched"])

@@ -60,7 +60,7 @@ extension CoordinatorService {
       }
     }
     let running = contents.batches.compactMap { batch in
-      if case .running(let recovery) = batch.found, recovery.manifest?.joining != nil { recovery } else { nil }
+      if case .running(let recovery) = batch.found, recovery.manifest?.poolJoin != nil { recovery } else { nil }
     }
     queues.deadLetters.restore(contents.pools.map(\.recovery))
     pools.restore(

@@ -83,8 +83,8 @@ extension JournalOpening.Contents {
     !unreadable.isEmpty || cuts.contains { $0.copy != nil }
       || batches.contains {
         switch $0.found {
-        case .running(let recovery): !recovery.damage.isEmpty
-        case .ended(let kept): kept.outcome.damage != nil
+        case .running(let recovery): !recovery.corruptionReports.isEmpty
+        case .ended(let kept): kept.outcome.corruptionReport != nil
         case .shelved, .gone, .lost: false
         }
       }

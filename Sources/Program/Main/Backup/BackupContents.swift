@@ -37,7 +37,7 @@ struct BackupContents {
 
   private mutating func inspectPool(_ bytes: ArraySlice<UInt8>) {
     var holdsDeadLetters = false
-    let needsMore = poolScanner?.take(Array(bytes)) { _, payload in
+    let needsMore = poolScanner?.feed(Array(bytes)) { _, payload in
       if case .pool(let json)? = JournalRecord(payload) {
         holdsDeadLetters = PoolManifest(json)?.holdsDeadLetters == true
       }

@@ -72,7 +72,7 @@ import Testing
     #expect(bench.machine.code(of: batch)["h"]?.bytes == [1, 2, 3] && bench.machine.hasHistory(batch))
     #expect(restart().machine.code(of: batch)["h"]?.bytes == [1, 2, 3])
     var (history, retry) = (GrowthHistory(), TaskLog(JournalBench.id(2)))
-    if let code = offer.code, let record = history.take(.code(code)) { _ = retry.inherit(record) }
+    if let code = offer.code, let record = history.consume(.code(code)) { _ = retry.inherit(record) }
     #expect(retry.frontier.code.byteCount == 3)
   }
 
@@ -264,7 +264,7 @@ import Testing
       additions: JSONValue.writing { additions.write(into: &$0) }.bytes, line: [])
     func resolve(_ child: ChildTask) throws(TaskSpecError) -> TaskSpec { task }
     let group = (1...2).map { PendingAdditions(seq: $0, parent: 0, byteCount: 1, isBreadthFirst: false) }
-    let expansion = Expansion(batch: batch, group, offerBytes: 8 << 20)
+    let expansion = Expansion(batch: batch, group, maxOfferBytes: 8 << 20)
     let offer = expansion.offer(of: [.result(record)], resolver: { _ in resolve })
     let refused = offer.entries.count {
       if case .task(_, _, _, _, .failure(.tooLarge, _)?) = $0 { true } else { false }

@@ -168,7 +168,7 @@ final class JournalBench {
       take(offset, payload)
       return true
     }
-    _ = scanner.take(bytes, record)
+    _ = scanner.feed(bytes, record)
     _ = scanner.finish(record)
     return scanner
   }
@@ -196,7 +196,7 @@ final class JournalBench {
 
   static func recover(items: [UInt8]) -> PoolRecovery {
     var recovery = PoolRecovery()
-    let scanner = scan(items) { recovery.takeItem($1, at: $0) }
+    let scanner = scan(items) { recovery.applyItemRecord($1, at: $0) }
     recovery.endItems(scanner)
     return recovery
   }

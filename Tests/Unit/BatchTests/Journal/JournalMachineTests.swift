@@ -90,7 +90,7 @@ import Testing
     bench.commit(.tasks)
     #expect(bench.takeEvents() == ["publish tasks 1..<2", "schedule tasksAdded", "acknowledge"])
     let recovery = bench.recover(batch)
-    #expect(recovery.table.count == 2 && recovery.isOpen && recovery.damage.isEmpty)
+    #expect(recovery.table.count == 2 && recovery.isOpen && recovery.corruptionReports.isEmpty)
   }
 
   @Test("a pool's usage mode is reset only if the offer that set it is rejected", arguments: [false, true])
@@ -122,7 +122,7 @@ import Testing
     accept(9)
     bench.feed(JournalBench.results([0], of: batch))
     let shard = Shard(id: ShardID(slot: 0, generation: 1), node: "n1", batch: batch, entries: [])
-    bench.feed(.intend(shard, wireID: JournalBench.id(9), [1]))
+    bench.feed(.recordIntent(shard, wireID: JournalBench.id(9), [1]))
     #expect(bench.takeEvents().isEmpty)
     bench.commit(.results)
     #expect(bench.takeEvents() == ["schedule intended"] && bench.recover(batch).sent.keys.sorted() == [1])
@@ -189,7 +189,7 @@ import Testing
   func end() {
     createPool()
     let named = BatchManifest.NamedPool(name: "p", pool: pool)
-    accept(2) { ($0.resultsTo, $0.joining) = (named, BatchManifest.Joining(template: [0x30], sources: [named])) }
+    accept(2) { ($0.resultsTo, $0.poolJoin) = (named, BatchManifest.PoolJoin(template: [0x30], sources: [named])) }
     bench.feed(JournalBench.results([1, 0], of: batch))
     bench.feed(.batchEnded(batch, BatchProgress()))
     bench.respond()
@@ -214,7 +214,7 @@ import Testing
 
   @Test("a chunk records the offsets of its tasks")
   func offsets() throws {
-    var (log, index, bytes) = (TaskLog(batch), SparsePlaces(), [UInt8]())
+    var (log, index, bytes) = (TaskLog(batch), SparseIndex(), [UInt8]())
     for number in 0..<3_000 {
       guard let chunk = log.append(JournalBench.task("t\(number)")) else { continue }
       index.note(chunk, at: bytes.count)

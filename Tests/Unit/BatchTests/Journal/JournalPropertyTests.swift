@@ -139,7 +139,7 @@ private final class JournalRun {
     intents.append(unended.removeFirst())
     unended.append(index)
     let shard = Shard(id: ShardID(slot: UInt32(index), generation: 1), node: "n", batch: batch, entries: [])
-    bench.feed(.intend(shard, wireID: JournalBench.id(9), [UInt32(index)]))
+    bench.feed(.recordIntent(shard, wireID: JournalBench.id(9), [UInt32(index)]))
   }
 
   private func endTasks() {
@@ -171,14 +171,14 @@ private final class JournalRun {
     let (tasks, results, items) = (LogID(batch, .tasks), LogID(batch, .results), LogID(pool, .items))
     let ofPool = JournalBench.recover(items: found[items] ?? [])
     let recovery = JournalBench.recover(tasks: found[tasks] ?? [], results: found[results] ?? [])
-    expect(recovery.damage.isEmpty && ofPool.damage.isEmpty, "a crash corrupts nothing")
+    expect(recovery.corruptionReports.isEmpty && ofPool.corruptionReports.isEmpty, "a crash corrupts nothing")
     expect(recovery.manifest == nil || ofPool.manifest != nil, "a batch's pool exists")
     var logs: [LogID: [UInt8]] = [:]
-    if ofPool.manifest != nil { logs[items] = found[items].map { Array($0.prefix(ofPool.promisedEnd)) } }
+    if ofPool.manifest != nil { logs[items] = found[items].map { Array($0.prefix(ofPool.committedEnd)) } }
     if recovery.manifest != nil {
       var end = 0
-      _ = JournalBench.scan(found[results] ?? []) { end = $0 + RecordFrame.headBytes + $1.count }
-      logs[tasks] = found[tasks].map { Array($0.prefix(recovery.promisedEnd)) }
+      _ = JournalBench.scan(found[results] ?? []) { end = $0 + RecordFrame.headerBytes + $1.count }
+      logs[tasks] = found[tasks].map { Array($0.prefix(recovery.committedEnd)) }
       logs[results] = found[results].map { Array($0.prefix(end)) }
     }
     bench = JournalBench(limits, logs: logs)
@@ -246,7 +246,7 @@ private final class JournalRun {
       expect(bench.recover(batch).isClosed, "a scheduled closing is durable")
       takesMore = false
     case .cancel: takesMore = false
-    case .intended(let shard):
+    case .intentRecorded(let shard):
       expect(bench.recover(batch).sent[shard.slot] != nil, "an intent is durable before its shard is sent")
       intents = []
       seen.insert("intent")

@@ -7,8 +7,8 @@ import Testing
 /// whether the task may have had side effects.
 @Suite struct ItemsEndTests {
   /// Returns what happens to the items of the batch's first task, or nil if that task has no result.
-  private static func end(_ driver: Driver, _ id: UUIDv7) -> ItemsEnd? {
-    driver.ends[id]?[0]?.first.map { ItemsEnd($0) }
+  private static func end(_ driver: Driver, _ id: UUIDv7) -> ItemOutcome? {
+    driver.ends[id]?[0]?.first.map { ItemOutcome($0) }
   }
 
   private static func fail(_ driver: inout Driver, _ code: ErrorCode, acted: Bool, retryable: Bool = false) {

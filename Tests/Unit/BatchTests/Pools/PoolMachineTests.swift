@@ -19,7 +19,7 @@ import Testing
         machine.handle(input, into: &effects)
         for effect in effects {
           switch effect {
-          case .make(let batch, let tasks): made[batch, default: []] += tasks
+          case .createTasks(let batch, let tasks): made[batch, default: []] += tasks
           case .settled(_, let settlements): settled += settlements
           case .exhausted(let batch, _): exhausted.append(batch)
           case .ignored: break
@@ -37,9 +37,9 @@ import Testing
   func joins() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .poolAdded(Self.q, Pool(.once)))
-    bench.feed(.batchAdded(Self.a, pools: [Self.p, Self.q]), .room(Self.a, 10), .itemsAdded(Self.p, 3))
+    bench.feed(.batchAdded(Self.a, pools: [Self.p, Self.q]), .credit(Self.a, 10), .itemsAdded(Self.p, 3))
     #expect(bench.take(Self.a).isEmpty && bench.machine[Self.p]?.free == 3)
-    #expect(bench.machine.missing(of: Self.a) == [Self.q])
+    #expect(bench.machine.emptyPools(of: Self.a) == [Self.q])
     bench.feed(.itemsAdded(Self.q, 2))
     let tasks = bench.take(Self.a)
     #expect(tasks.map { $0.map(\.item) } == [[0, 0], [1, 1]])
@@ -51,7 +51,7 @@ import Testing
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 100), .batchAdded(Self.a, pools: [Self.p]))
     #expect(bench.take(Self.a).isEmpty)
-    bench.feed(.room(Self.a, 7))
+    bench.feed(.credit(Self.a, 7))
     #expect(bench.take(Self.a).count == 7)
     bench.feed(.itemsAdded(Self.p, 5))
     #expect(bench.take(Self.a).isEmpty)
@@ -61,7 +61,7 @@ import Testing
   func turns() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)))
-    for batch in [Self.a, Self.b, Self.c] { bench.feed(.batchAdded(batch, pools: [Self.p]), .room(batch, 100)) }
+    for batch in [Self.a, Self.b, Self.c] { bench.feed(.batchAdded(batch, pools: [Self.p]), .credit(batch, 100)) }
     for _ in 0..<7 { bench.feed(.itemsAdded(Self.p, 1)) }
     #expect([Self.a, Self.b, Self.c].map { bench.made[$0]?.count } == [3, 2, 2])
     bench.feed(.itemsAdded(Self.p, 30))
@@ -74,14 +74,14 @@ import Testing
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 2), .batchAdded(Self.a, pools: [Self.p]))
     for round in 1...3 {
-      bench.feed(.room(Self.a, 1))
+      bench.feed(.credit(Self.a, 1))
       let tasks = bench.take(Self.a)
       #expect(tasks == [[ItemUse(item: 0, use: UInt16(round), failures: UInt8(round - 1))]])
-      bench.feed(.made(Self.a, first: round, tasks), .ended(Self.a, [(round, .failed)]))
+      bench.feed(.tasksCommitted(Self.a, first: round, tasks), .ended(Self.a, [(round, .failed)]))
     }
     #expect(bench.machine[Self.p]?.failed == 1 && bench.machine[Self.p]?.returned == 2)
     #expect(bench.settled.map(\.use.use) == [1, 2, 3])
-    bench.feed(.room(Self.a, 5))
+    bench.feed(.credit(Self.a, 5))
     #expect(bench.take(Self.a) == [[ItemUse(item: 1, use: 1)]])
   }
 
@@ -90,10 +90,10 @@ import Testing
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 1), .batchAdded(Self.a, pools: [Self.p]))
     for round in 1...20 {
-      bench.feed(.room(Self.a, 1))
+      bench.feed(.credit(Self.a, 1))
       let tasks = bench.take(Self.a)
       #expect(tasks.first?.first?.use == UInt16(round))
-      bench.feed(.made(Self.a, first: round, tasks), .ended(Self.a, [(round, .unsent)]))
+      bench.feed(.tasksCommitted(Self.a, first: round, tasks), .ended(Self.a, [(round, .unsent)]))
     }
     #expect(bench.machine[Self.p]?.free == 1)
   }
@@ -102,9 +102,10 @@ import Testing
   func unmade() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 3))
-    bench.feed(.batchAdded(Self.a, pools: [Self.p]), .room(Self.a, 3))
+    bench.feed(.batchAdded(Self.a, pools: [Self.p]), .credit(Self.a, 3))
     let tasks = bench.take(Self.a)
-    bench.feed(.stopped(Self.a), .unmade(Self.a, tasks), .batchAdded(Self.b, pools: [Self.p]), .room(Self.b, 3))
+    bench.feed(
+      .stopped(Self.a), .tasksRolledBack(Self.a, tasks), .batchAdded(Self.b, pools: [Self.p]), .credit(Self.b, 3))
     #expect(bench.take(Self.b) == (0..<3).map { [ItemUse(item: UInt32($0), use: 2)] })
   }
 
@@ -113,15 +114,15 @@ import Testing
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.once)), .itemsAdded(Self.p, 2))
     for batch in [Self.a, Self.b] { bench.feed(.batchAdded(batch, pools: [Self.p])) }
-    bench.feed(.room(Self.a, 2), .poolClosed(Self.p))
+    bench.feed(.credit(Self.a, 2), .poolClosed(Self.p))
     let tasks = bench.take(Self.a)
-    bench.feed(.made(Self.a, first: 0, tasks), .ended(Self.a, [(0, .used)]))
+    bench.feed(.tasksCommitted(Self.a, first: 0, tasks), .ended(Self.a, [(0, .used)]))
     #expect(bench.exhausted.isEmpty, "the second may come back")
     bench.feed(.ended(Self.a, [(1, .failed)]))
     #expect(bench.exhausted.isEmpty && bench.machine[Self.p]?.free == 1)
-    bench.feed(.room(Self.b, 1))
+    bench.feed(.credit(Self.b, 1))
     let again = bench.take(Self.b)
-    bench.feed(.made(Self.b, first: 0, again), .ended(Self.b, [(0, .used)]))
+    bench.feed(.tasksCommitted(Self.b, first: 0, again), .ended(Self.b, [(0, .used)]))
     #expect(bench.exhausted == [Self.a, Self.b])
     var empty = Bench()
     empty.feed(.poolAdded(Self.p, Pool()), .batchAdded(Self.a, pools: [Self.p]), .poolClosed(Self.p))
@@ -132,11 +133,11 @@ import Testing
   func lent() {
     var bench = Bench()
     bench.feed(.poolAdded(Self.p, Pool(.lent(2))), .itemsAdded(Self.p, 2), .batchAdded(Self.a, pools: [Self.p]))
-    bench.feed(.room(Self.a, 10), .poolClosed(Self.p))
+    bench.feed(.credit(Self.a, 10), .poolClosed(Self.p))
     let tasks = bench.take(Self.a)
     #expect(tasks.map { $0[0].item } == [0, 1, 0, 1])
     #expect(bench.machine[Self.p]?.free == 0 && bench.machine[Self.p]?.leased == 4)
-    bench.feed(.made(Self.a, first: 0, tasks), .ended(Self.a, [(1, .used), (3, .failed)]))
+    bench.feed(.tasksCommitted(Self.a, first: 0, tasks), .ended(Self.a, [(1, .used), (3, .failed)]))
     #expect(bench.take(Self.a).map { $0[0].item } == [1, 1])
     #expect(bench.exhausted.isEmpty && bench.settled.isEmpty)
   }
@@ -170,7 +171,7 @@ import Testing
       let batch = [a, b, c].randomElement(using: &random)!
       switch Int.random(in: 0..<5, using: &random) {
       case 0: bench.feed(.itemsAdded(p, Int.random(in: 1...5, using: &random)))
-      case 1: bench.feed(.room(batch, Int.random(in: 0...4, using: &random)))
+      case 1: bench.feed(.credit(batch, Int.random(in: 0...4, using: &random)))
       case 2: if !(running[batch] ?? []).isEmpty { end(batch) }
       default: make(batch)
       }
@@ -180,17 +181,17 @@ import Testing
     mutating func make(_ batch: UUIDv7) {
       let tasks = bench.take(batch)
       guard !tasks.isEmpty else { return }
-      if Int.random(in: 0..<4, using: &random) == 0 { return bench.feed(.unmade(batch, tasks)) }
+      if Int.random(in: 0..<4, using: &random) == 0 { return bench.feed(.tasksRolledBack(batch, tasks)) }
       let first = next[batch, default: 0]
       next[batch] = first + tasks.count
       running[batch, default: []] += tasks.enumerated().map { (first + $0, $1) }
-      bench.feed(.made(batch, first: first, tasks))
+      bench.feed(.tasksCommitted(batch, first: first, tasks))
     }
 
     mutating func end(_ batch: UUIDv7) {
       let place = Int.random(in: 0..<running[batch]!.count, using: &random)
       let task = running[batch]!.remove(at: place)
-      let end = [ItemsEnd.used, .failed, .unsent].randomElement(using: &random)!
+      let end = [ItemOutcome.used, .failed, .unsent].randomElement(using: &random)!
       let item = task.items[batch == c ? 1 : 0].item
       if end == .used { #expect(used.insert(item).inserted, "item \(item) was used twice") }
       if end == .failed { failures[item, default: 0] += 1 }
@@ -211,7 +212,7 @@ import Testing
       bench.feed(.poolClosed(p))
       for _ in 0..<10_000 where bench.exhausted.count < 3 {
         for batch in [a, b, c] {
-          bench.feed(.room(batch, 10))
+          bench.feed(.credit(batch, 10))
           make(batch)
           while !(running[batch] ?? []).isEmpty { end(batch) }
         }

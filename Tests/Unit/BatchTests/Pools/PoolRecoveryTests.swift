@@ -15,18 +15,18 @@ import Testing
     var writer = RecordWriter()
     for record in items { record.write(into: &writer) }
     var scanner = RecordScanner()
-    _ = scanner.take(writer.bytes) {
-      recovery.takeItem($1, at: $0); return true
+    _ = scanner.feed(writer.bytes) {
+      recovery.applyItemRecord($1, at: $0); return true
     }
     _ = scanner.finish {
-      recovery.takeItem($1, at: $0); return true
+      recovery.applyItemRecord($1, at: $0); return true
     }
     recovery.endItems(scanner)
     writer = RecordWriter()
     JournalRecord.itemsSettled(uses).write(into: &writer)
     scanner = RecordScanner()
-    _ = scanner.take(writer.bytes) {
-      recovery.takeUse($1); return true
+    _ = scanner.feed(writer.bytes) {
+      recovery.applyUseRecord($1); return true
     }
     recovery.endUses(scanner)
     return recovery
@@ -59,11 +59,11 @@ import Testing
     ]
     for swaps in [false, true] {
       var recovery = Self.read(Self.pool(of: 6), uses: uses)
-      let tales: [(ItemUse, ItemsEnd?)] = [
+      let tales: [(ItemUse, ItemOutcome?)] = [
         (ItemUse(item: 0, use: 2), nil), (ItemUse(item: 0, use: 1), .unsent),
         (ItemUse(item: 2, use: 1), .failed), (ItemUse(item: 3, use: 1), .used), (ItemUse(item: 4, use: 1), nil),
       ]
-      for (use, end) in swaps ? tales.reversed() : tales { recovery.noteTaken(use, end) }
+      for (use, end) in swaps ? tales.reversed() : tales { recovery.applyBatchUse(use, end) }
       let pool = recovery.pool()
       #expect(pool.leased == 2 && pool.used == 2 && pool.free == 2 && pool.returned == 2, "\(pool)")
       #expect(recovery.unwritten == [ItemSettlement(ItemUse(item: 3, use: 1), .used)])
@@ -74,22 +74,22 @@ import Testing
   @Test("if the last takes may be lost, that many items after the last known take count as used")
   func lostTakes() {
     var recovery = Self.read(Self.pool(of: 8))
-    recovery.noteTaken(ItemUse(item: 2, use: 1), nil)
-    recovery.lostTakes = 3
+    recovery.applyBatchUse(ItemUse(item: 2, use: 1), nil)
+    recovery.maxLostUses = 3
     #expect(recovery.pool().free == 7, "nothing lacks")
-    recovery.mayLackTakes = true
+    recovery.mayHaveLostUses = true
     let pool = recovery.pool()
     #expect(pool.leased == 1 && pool.used == 5 && pool.free == 2, "\(pool)")
-    recovery.lostTakes = .max
+    recovery.maxLostUses = .max
     #expect(recovery.pool().free == 0)
   }
 
   @Test("an item without a record that precedes taken items is free, or counts as used if records may be lost")
   func gap() {
     var recovery = Self.read(Self.pool(of: 4))
-    recovery.noteTaken(ItemUse(item: 2, use: 1), nil)
+    recovery.applyBatchUse(ItemUse(item: 2, use: 1), nil)
     #expect(recovery.pool().free == 3)
-    recovery.mayLackTakes = true
+    recovery.mayHaveLostUses = true
     let pool = recovery.pool()
     #expect(pool.free == 1 && pool.used == 2 && pool.leased == 1)
   }
@@ -98,8 +98,8 @@ import Testing
   func bounds() {
     var recovery = Self.read(
       Self.pool(of: 1), uses: [ItemSettlement(ItemUse(item: 0, use: 3, failures: 2), .failed)])
-    recovery.noteTaken(ItemUse(item: .max, use: 1), .used)
-    recovery.noteTaken(.none, .used)
+    recovery.applyBatchUse(ItemUse(item: .max, use: 1), .used)
+    recovery.applyBatchUse(.none, .used)
     let pool = recovery.pool()
     #expect(pool.failed == 1 && pool.free == 0 && pool.used == 0)
   }

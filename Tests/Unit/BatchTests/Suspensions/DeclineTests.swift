@@ -16,7 +16,7 @@ import Testing
     farm.finish(batch)
     #expect(farm.counts(batch)?.ok == 200 && farm.driver.ends[batch]?.values.allSatisfy { $0[0].attempts == 1 } == true)
     #expect(farm.attempts(on: "c", of: batch).count <= 8 && farm.driver.impairments.isEmpty)
-    #expect(farm.driver.scheduler.declinedPrograms.isEmpty && farm.driver.scheduler.recountHolds())
+    #expect(farm.driver.scheduler.declinedPrograms.isEmpty && farm.driver.scheduler.countersAreConsistent())
   }
 
   @Test("other batches of the same type still use a node that declines one batch")

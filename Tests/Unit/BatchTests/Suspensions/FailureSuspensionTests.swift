@@ -23,7 +23,7 @@ import Testing
     let probes = farm.attempts(on: "c", of: batch).map { $0.at - .zero }.filter { $0 > .milliseconds(100) }
     #expect(probes.map { Int($0.inSeconds) } == [1, 3, 7, 15])
     #expect(try #require(farm.counts(batch)).error <= max(6, 3 * slots) + 2 + probes.count)
-    #expect(farm.driver.impairments == ["c"] && farm.driver.scheduler.recountHolds())
+    #expect(farm.driver.impairments == ["c"] && farm.driver.scheduler.countersAreConsistent())
     #expect(
       farm.problems["c"]?.hasPrefix("its 'w' tasks fail, but succeed on other nodes (internal: no database).") == true)
   }
@@ -103,7 +103,8 @@ import Testing
     #expect(try #require(farm.counts(batch)).error > 200 && farm.driver.impairments.isEmpty)
   }
 
-  @Test("an HTTP error ends a failure streak, but a task error does not", arguments: [ErrorCode.httpStatus, .assertion])
+  @Test(
+    "an HTTP error ends a failure streak, but a task error does not", arguments: [ErrorCode.httpStatus, .assertion])
   func interruptions(_ code: ErrorCode) {
     var farm = Farm(slots: 1)
     farm.run = { $0.node != "c" ? .good : .failing($0.index.isMultiple(of: 3) ? code : .internal) }

@@ -10,7 +10,7 @@ package struct DeadLetterIndex: Sendable {
   }
 
   /// The sequence number of the last result of the segment that was examined.
-  package private(set) var through = 0
+  package private(set) var lastExaminedSeq = 0
   /// When items were last copied, in milliseconds of the coordinators' cumulative running time.
   package private(set) var copiedAt: Int64 = 0
   package private(set) var pending = 0
@@ -30,7 +30,7 @@ package struct DeadLetterIndex: Sendable {
   ///
   /// - Parameter results: the segment's total number of results, including the failures.
   package func uncopied(of failures: Int, among results: Int) -> Int {
-    through >= results ? 0 : max(0, failures - states.count)
+    lastExaminedSeq >= results ? 0 : max(0, failures - states.count)
   }
 
   /// Up to `count` items that are in `state`, in ascending order.
@@ -47,7 +47,7 @@ package struct DeadLetterIndex: Sendable {
   }
 
   /// Records that the results up to `seq` contain no more failures to copy.
-  package mutating func skip(through seq: Int) { through = max(through, seq) }
+  package mutating func skip(through seq: Int) { lastExaminedSeq = max(lastExaminedSeq, seq) }
 
   /// Moves pending items to a final state. Other items are left unchanged, so the call is safe to repeat after a crash.
   ///

@@ -4,7 +4,7 @@ package import Clockwork
 /// key lists the dead letters, so a single commit both adds the tasks and records which ones were retried. The key
 /// contains line breaks, so it cannot collide with a client's key.
 package struct DeadLetterKey: Sendable, Equatable {
-  package static let mostItems = 1_000
+  package static let maxItems = 1_000
   private static let firstLine = "dead letters"
 
   /// The segment (one of the batches that make up the queue) whose dead letter log holds the items.
@@ -12,7 +12,7 @@ package struct DeadLetterKey: Sendable, Equatable {
   /// The indexes of the dead letters in that log.
   package let items: [Int]
 
-  /// - Parameter items: at most `mostItems` indexes, in ascending order.
+  /// - Parameter items: at most `maxItems` indexes, in ascending order.
   package init(segment: UUIDv7, items: [Int]) {
     self.segment = segment
     self.items = items
@@ -27,7 +27,7 @@ package struct DeadLetterKey: Sendable, Equatable {
     for run in lines[2].split(separator: ",") {
       let ends = run.split(separator: "-").map { UInt32($0).map(Int.init) }
       guard ends.count <= 2, let first = ends.first ?? nil, let last = ends.last ?? nil, first > items.last ?? -1,
-        (first..<first + Self.mostItems - items.count).contains(last)
+        (first..<first + Self.maxItems - items.count).contains(last)
       else { return nil }
       items += first...last
     }

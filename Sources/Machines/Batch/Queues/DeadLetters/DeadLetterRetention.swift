@@ -14,21 +14,21 @@ package struct DeadLetterRetention: Sendable {
   }
 
   /// The logs of one queue.
-  private struct Share: Sendable {
+  private struct QueueLogs: Sendable {
     /// Oldest first, and never empty.
     var logs: [Entry] = []
     var bytes = 0
   }
 
-  package static let mostLogs = 10_000
+  package static let maxLogs = 10_000
 
   /// Queues that are currently retrying or discarding dead letters. None of their logs is dropped, and no other queue's
   /// log is dropped instead.
-  package var spared: Set<UUIDv7> = []
+  package var exemptQueues: Set<UUIDv7> = []
   private let byteLimit: Int
   private let ageLimit: Int64
   /// By queue.
-  private var shares: [UUIDv7: Share] = [:]
+  private var logsByQueue: [UUIDv7: QueueLogs] = [:]
   private var count = 0
   private var bytes = 0
 
@@ -40,21 +40,21 @@ package struct DeadLetterRetention: Sendable {
 
   /// - Precondition: the log has not been inserted already.
   package mutating func insert(_ log: DeadLetterLogName, bytes: Int, copiedAt: Int64) {
-    var share = shares.removeValue(forKey: log.queue) ?? Share()
+    var share = logsByQueue.removeValue(forKey: log.queue) ?? QueueLogs()
     let previous = share.logs.lastIndex { ($0.copiedAt, $0.segment) < (copiedAt, log.segment) }
     share.logs.insert(Entry(segment: log.segment, bytes: bytes, copiedAt: copiedAt), at: previous.map { $0 + 1 } ?? 0)
     share.bytes += bytes
-    shares[log.queue] = share
+    logsByQueue[log.queue] = share
     self.bytes += bytes
     count += 1
   }
 
   package mutating func remove(_ log: DeadLetterLogName) {
-    guard let index = shares[log.queue]?.logs.firstIndex(where: { $0.segment == log.segment }),
-      let entry = shares[log.queue]?.logs.remove(at: index)
+    guard let index = logsByQueue[log.queue]?.logs.firstIndex(where: { $0.segment == log.segment }),
+      let entry = logsByQueue[log.queue]?.logs.remove(at: index)
     else { return }
-    shares[log.queue]?.bytes -= entry.bytes
-    if shares[log.queue]?.logs.isEmpty == true { shares[log.queue] = nil }
+    logsByQueue[log.queue]?.bytes -= entry.bytes
+    if logsByQueue[log.queue]?.logs.isEmpty == true { logsByQueue[log.queue] = nil }
     bytes -= entry.bytes
     count -= 1
   }
@@ -62,25 +62,25 @@ package struct DeadLetterRetention: Sendable {
   /// The used fraction of the size limit or the count limit, whichever is higher, and the queue that would lose a log
   /// at that limit. Nil if there are no logs.
   package var usage: (share: Double, queue: UUIDv7)? {
-    let share = max(Double(bytes) / Double(max(1, byteLimit)), Double(count) / Double(Self.mostLogs))
+    let share = max(Double(bytes) / Double(max(1, byteLimit)), Double(count) / Double(Self.maxLogs))
     return largest.map { (share, $0.key) }
   }
 
-  private var largest: (key: UUIDv7, value: Share)? {
-    shares.max { ($0.value.bytes, $0.key) < ($1.value.bytes, $1.key) }
+  private var largest: (key: UUIDv7, value: QueueLogs)? {
+    logsByQueue.max { ($0.value.bytes, $0.key) < ($1.value.bytes, $1.key) }
   }
 
   /// The next log to drop. The caller must then `remove` it. When a limit is exceeded, the queue with the most bytes
   /// loses its oldest log, so that a flood of failures in one queue does not evict the few failures of another.
   package func nextDrop(at now: Int64) -> (log: DeadLetterLogName, cause: Cause)? {
-    let oldest = shares.lazy.filter { !spared.contains($0.key) }.min {
+    let oldest = logsByQueue.lazy.filter { !exemptQueues.contains($0.key) }.min {
       ($0.value.logs[0].copiedAt, $0.key) < ($1.value.logs[0].copiedAt, $1.key)
     }
     if let (queue, share) = oldest, now - share.logs[0].copiedAt > ageLimit {
       return (DeadLetterLogName(queue: queue, segment: share.logs[0].segment), .age)
     }
-    guard count > Self.mostLogs || bytes > byteLimit else { return nil }
-    guard let (queue, share) = largest, !spared.contains(queue) else { return nil }
+    guard count > Self.maxLogs || bytes > byteLimit else { return nil }
+    guard let (queue, share) = largest, !exemptQueues.contains(queue) else { return nil }
     return (DeadLetterLogName(queue: queue, segment: share.logs[0].segment), .size)
   }
 }

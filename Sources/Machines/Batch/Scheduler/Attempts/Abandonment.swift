@@ -12,7 +12,7 @@ struct Abandonment: Sendable {
     "the coordinator's data is older than the batch's progress, so the task may have executed, and it is not "
     + "repeatable; submit it again if that is safe"
   /// How long to wait before checking again when a task's repeatability depends on its type, and no node has that type.
-  private static let typeWait = Duration.milliseconds(250)
+  private static let typeRecheckInterval = Duration.milliseconds(250)
 
   /// Only tasks with an index below this bound are affected. Later tasks were added afterward, so no other coordinator
   /// has them.
@@ -41,7 +41,7 @@ struct Abandonment: Sendable {
     state.isArmed = state.isUnderWay(tasks: count)
     ledger.batches[batch].abandonment = state
     if state.isArmed {
-      ledger.timers.add(ledger.now + (state.cursor < end ? typeWait : .nanoseconds(1)), .abandoning(batch))
+      ledger.timers.add(ledger.now + (state.cursor < end ? typeRecheckInterval : .nanoseconds(1)), .abandoning(batch))
     }
     return !state.isArmed
   }
@@ -49,7 +49,7 @@ struct Abandonment: Sendable {
   /// Abandons a non-repeatable task that is about to be queued again, if the scan has already passed it.
   ///
   /// - Returns: whether the task was abandoned.
-  static func intercepts(_ index: Int, in batch: BatchID, _ ledger: inout Ledger) -> Bool {
+  static func abandonIfNeeded(_ index: Int, in batch: BatchID, _ ledger: inout Ledger) -> Bool {
     guard let state = ledger.batches[batch].abandonment, index < state.cursor,
       isRepeatable(index, in: batch, ledger) == false
     else { return false }
@@ -93,7 +93,7 @@ struct Abandonment: Sendable {
     let end = TaskEnd(
       batch: ledger.batches[batch].id, index: index, status: .unknown, detail: .failure(.lost, message: message),
       attempts: attempts, mayHaveActed: true, arrivalMilliseconds: arrival,
-      queuedMilliseconds: (ledger.now - ledger.batches[batch].moment(arrival)).inMilliseconds)
+      queuedMilliseconds: (ledger.now - ledger.batches[batch].instant(arrival)).inMilliseconds)
     ledger.effects.append(.taskEnded(end))
   }
 }

@@ -10,7 +10,7 @@ extension AttemptError {
   }
 
   /// Whether the task never reached a worker process, because the node could not start one.
-  var isOfWorkerAlone: Bool { code == .workerCrashed && !mayHaveActed }
+  var isWorkerStartFailure: Bool { code == .workerCrashed && !mayHaveActed }
 
   /// Whether the node could not load the task's uploaded code. Another node may still be able to run the task.
   var isDecline: Bool { hasFailedToLoad && !mayHaveActed }
@@ -58,7 +58,7 @@ extension AttemptError {
   var cause: String {
     let message = message
     let end = ["; ", " (", "\n"].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
-    let text = message[..<(end ?? message.endIndex)].prefix(SchedulerLimits.causeCharacters)
+    let text = message[..<(end ?? message.endIndex)].prefix(SchedulerLimits.maxCauseCharacters)
     guard let name = code?.rawValue, !text.contains("\(name): ") else { return String(text) }
     return "\(name): \(text)"
   }
@@ -67,7 +67,7 @@ extension AttemptError {
   /// that a client knows whether resubmitting is safe), and why the remaining attempts were not used.
   ///
   /// - Parameter task: the task's state before this attempt was counted.
-  func explained(for task: TaskSlot) -> ArraySlice<UInt8> {
+  func resultJSON(for task: TaskSlot) -> ArraySlice<UInt8> {
     // A POST with an idempotency key is repeatable (safe to run twice), but a client may resubmit a corrected version
     // only if no attempt had side effects. So such a task also gets `may_have_executed`.
     let isUntouched = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed

@@ -11,7 +11,7 @@ enum Deadlines {
     guard ledger.batches.isActive(batch), case let age = ledger.batches[batch].age(at: ledger.now),
       let parts = ledger.batches[batch].schedule[kind].fire(age: age, at: ledger.now)
     else { return }
-    if kind == .delay { for part in parts { ledger.batches[batch].waitingMark.delayEnded(part) } }
+    if kind == .delay { for part in parts { ledger.batches[batch].oldestWaitingCursor.delayEnded(part) } }
     if kind == .deadline { expire(parts, of: batch, &ledger) } else { requeue(parts, of: batch, &ledger) }
     ledger.arm(kind, of: batch, notBefore: ledger.now + .nanoseconds(1))
     ledger.endIfDone(batch)
@@ -23,7 +23,7 @@ enum Deadlines {
       case let ranges = ledger.batches[batch].schedule.deadlinesByIndex,
       !ranges.isEmpty, let first = shard.entries.compactMap({ ranges.due(of: $0.index) }).min()
     else { return nil }
-    return ledger.batches[batch].moment(first)
+    return ledger.batches[batch].instant(first)
   }
 
   /// Ends a task that came back from its node after its deadline expired or after a client canceled it.
@@ -96,10 +96,10 @@ enum Deadlines {
   private static func interrupt(_ index: Int, of batch: BatchID, _ ledger: inout Ledger) {
     let task = ledger.batches[batch].tasks[index]
     let shard = ledger.shard(of: task)
-    let isUnheard =
-      ledger.shards[shard].adoptedFrom != nil
+    let mayHaveUnreadResult =
+      ledger.shards[shard].originallySentAt != nil
       && ledger.now - ledger.shards[shard].sentAt < SchedulerLimits.adoptionGrace
-    guard task.isRepeatable, !isUnheard || task.isHedged else {
+    guard task.isRepeatable, !mayHaveUnreadResult || task.isHedged else {
       ledger.batches[batch].markOverdue(index)
       return ledger.agenda.cancel(index, in: shard)
     }

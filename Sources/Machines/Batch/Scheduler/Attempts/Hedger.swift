@@ -30,14 +30,14 @@ struct Hedger: Sendable {
   /// Sets a timer for when the batch's oldest attempt becomes eligible for hedging.
   mutating func watch(_ batch: BatchID, _ ledger: inout Ledger) {
     guard ledger.batches.contains(batch), !ledger.batches[batch].stragglers.isArmed, ledger.batches[batch].mayHedge,
-      let patience = ledger.batches[batch].stragglers.patience
+      let hedgeDelay = ledger.batches[batch].stragglers.hedgeDelay
     else { return }
     guard ledger.nodes.ids.count > 1 else {
       blocked.insert(batch)
       return
     }
     guard let oldest = ledger.shards.running(of: batch).first else { return }
-    arm(batch, ledger.shards[oldest].sentAt + patience, &ledger)
+    arm(batch, ledger.shards[oldest].sentAt + hedgeDelay, &ledger)
   }
 
   mutating func timerFired(for batch: BatchID) { due.append(batch) }
@@ -71,13 +71,13 @@ struct Hedger: Sendable {
   }
 
   private mutating func scan(_ batch: BatchID, _ destinations: consuming [Destination], _ ledger: inout Ledger) {
-    guard let patience = ledger.batches[batch].stragglers.patience else { return }
+    guard let hedgeDelay = ledger.batches[batch].stragglers.hedgeDelay else { return }
     ledger.batches[batch].stragglers.scanned(at: ledger.now)
     var destinations = destinations
     var isBlocked = destinations.isEmpty
-    let limit = max(SchedulerLimits.hedgesAtLeast, ledger.batches[batch].tasks.count / SchedulerLimits.hedgeShare)
+    let limit = max(SchedulerLimits.minHedgeLimit, ledger.batches[batch].tasks.count / SchedulerLimits.tasksPerHedge)
     for shard in ledger.shards.running(of: batch) where !destinations.isEmpty {
-      let (node, due) = (ledger.shards[shard].node, ledger.shards[shard].sentAt + patience)
+      let (node, due) = (ledger.shards[shard].node, ledger.shards[shard].sentAt + hedgeDelay)
       guard due <= ledger.now else {
         arm(batch, due, &ledger)
         break
@@ -109,7 +109,7 @@ struct Hedger: Sendable {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]
     return task.state == .running && task.shardSlot == shard.slot && task.stage == .started && task.isRepeatable
-      && !task.isHedged && !task.wasCopied && !task.forbidsHedging && !task.hasLosses && !task.isOverdue
+      && !task.isHedged && !task.wasHedged && !task.forbidsHedging && !task.hasLosses && !task.isOverdue
       && (!task.followsType || ledger.nodes[ledger.batches[batch].type(of: task.lane)].isRepeatable)
   }
 
@@ -118,10 +118,10 @@ struct Hedger: Sendable {
     var found: [Destination] = []
     for node in ledger.nodes.ids where ledger.nodes[node].acceptsShards(at: ledger.now) {
       let credit = ledger.nodes[node].credit - ledger.nodes[node].reserve
-      if credit > 0 { found.append(Destination(node: node, credit: min(credit, SchedulerLimits.shardTasks))) }
+      if credit > 0 { found.append(Destination(node: node, credit: min(credit, SchedulerLimits.maxShardTasks))) }
     }
     found.sort { ($0.credit, $1.node.slot) > ($1.credit, $0.node.slot) }
-    return Array(found.prefix(SchedulerLimits.hedgeDestinations))
+    return Array(found.prefix(SchedulerLimits.maxHedgeDestinations))
   }
 
   private func choose(among destinations: [Destination], for index: Int, of shard: ShardID, _ ledger: borrowing Ledger)

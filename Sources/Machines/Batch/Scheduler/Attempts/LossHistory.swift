@@ -42,7 +42,7 @@ struct LossHistory: Sendable {
 
   private var losses: [NodeLoss] = []
   /// For each node process, the offsets in `losses` that have not been retracted.
-  private var standing: [Process: [UInt32]] = [:]
+  private var activeLossOffsets: [Process: [UInt32]] = [:]
   /// The losses of each task, by task index.
   private var records: [UInt32: TaskLosses] = [:]
   /// The indexes of the suspects that wait for a trial.
@@ -62,10 +62,10 @@ struct LossHistory: Sendable {
   ///   trial.
   mutating func record(_ index: Int, _ loss: NodeLoss, survived: UInt32, trialSize: Int?) {
     let process = Process(node: loss.node, tag: ProcessTag(life: loss.life))
-    let offset = standing[process]?.last { losses[Int($0)].life == loss.life } ?? UInt32(losses.count)
+    let offset = activeLossOffsets[process]?.last { losses[Int($0)].life == loss.life } ?? UInt32(losses.count)
     if offset == losses.count {
       losses.append(loss)
-      standing[process, default: []].append(offset)
+      activeLossOffsets[process, default: []].append(offset)
     }
     records[UInt32(index), default: TaskLosses()].add(.init(loss: offset, survived: survived), trialSize: trialSize)
   }
@@ -74,7 +74,7 @@ struct LossHistory: Sendable {
   ///
   /// - Returns: the tasks that have fewer losses now, in ascending order.
   mutating func retract(_ node: String, _ tag: ProcessTag) -> [Int] {
-    guard let offsets = standing.removeValue(forKey: Process(node: node, tag: tag)) else { return [] }
+    guard let offsets = activeLossOffsets.removeValue(forKey: Process(node: node, tag: tag)) else { return [] }
     var affected: [Int] = []
     for (index, var record) in records {
       guard record.remove(offsets) else { continue }
@@ -88,7 +88,7 @@ struct LossHistory: Sendable {
 
   mutating func enqueue(_ index: Int) {
     waiting.append(UInt32(index))
-    trialSize = max(trialSize, waiting.count / SchedulerLimits.suspectsTriedAlone)
+    trialSize = max(trialSize, waiting.count / SchedulerLimits.maxSuspectsTriedAlone)
   }
 
   @discardableResult
@@ -103,7 +103,9 @@ struct LossHistory: Sendable {
   /// Returns the maximum number of suspects in this task's trial.
   ///
   /// - Parameter share: the trial size at which all waiting suspects would get a trial immediately.
-  func company(of index: Int, share: Int) -> Int { self[index]?.company(strict: trialSize, share: share) ?? 1 }
+  func maxTrialSize(of index: Int, share: Int) -> Int {
+    self[index]?.maxTrialSize(strict: trialSize, share: share) ?? 1
+  }
 
   mutating func clearQueue() { waiting = FIFO() }
 

@@ -30,7 +30,7 @@ struct Quarantine: Sendable {
   mutating func watchLosses(of batch: BatchID) { if !affected.contains(batch) { affected.append(batch) } }
 
   /// Retracts the losses of a node process that has just sent a report, and so is alive.
-  mutating func clear(_ node: String, _ process: ProcessTag, _ ledger: inout Ledger) {
+  mutating func retractLosses(_ node: String, _ process: ProcessTag, _ ledger: inout Ledger) {
     affected.removeAll { !ledger.batches.isActive($0) || ledger.batches[$0].losses.isEmpty }
     for batch in affected {
       let tasks = ledger.batches[batch].retractLosses(of: node, process)
@@ -74,7 +74,9 @@ struct Quarantine: Sendable {
     guard !batches.isEmpty else { return }
     batches.removeAll { !ledger.batches.contains($0) || ledger.batches[$0].losses.waiting.isEmpty }
     for batch in batches where !ledger.batches[batch].isSuspended {
-      let free = ledger.nodes.ids.filter { !isTrying($0, ledger) && ledger.nodes[$0].acceptsShards(at: ledger.now) }
+      let free = ledger.nodes.ids.filter {
+        !isRunningTrial($0, ledger) && ledger.nodes[$0].acceptsShards(at: ledger.now)
+      }
       // A trial is conclusive only where no other task has losses.
       let sorted = free.sorted {
         (ledger.nodes[$0].crashes.marked, $0.slot) < (ledger.nodes[$1].crashes.marked, $1.slot)
@@ -86,7 +88,7 @@ struct Quarantine: Sendable {
     }
   }
 
-  private func isTrying(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+  private func isRunningTrial(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     let crashes = ledger.nodes[node].crashes
     guard let trial = crashes.trial, ledger.shards.contains(trial), ledger.shards[trial].remaining > 0 else {
       return false
@@ -97,16 +99,16 @@ struct Quarantine: Sendable {
 
   private func sendTrial(of batch: BatchID, to node: NodeID, share: Int, _ ledger: inout Ledger) {
     let shard = ledger.openShard(of: batch, on: node)
-    var (entries, size) = ([Shard.Entry](), min(ledger.nodes[node].credit, SchedulerLimits.shardTasks))
+    var (entries, size) = ([Shard.Entry](), min(ledger.nodes[node].credit, SchedulerLimits.maxShardTasks))
     var length = Duration.zero
-    for _ in 0..<min(ledger.batches[batch].losses.waiting.count, SchedulerLimits.suspectsExamined) {
+    for _ in 0..<min(ledger.batches[batch].losses.waiting.count, SchedulerLimits.maxSuspectsExamined) {
       guard entries.count < size, let index = ledger.batches[batch].losses.waiting.first.map(Int.init) else { break }
-      let company = ledger.batches[batch].losses.company(of: index, share: share)
-      guard company > entries.count, mayTry(index, of: batch, on: node, &ledger) else {
+      let maxTrialSize = ledger.batches[batch].losses.maxTrialSize(of: index, share: share)
+      guard maxTrialSize > entries.count, canRunTrial(index, of: batch, on: node, &ledger) else {
         ledger.batches[batch].losses.rotate()
         continue
       }
-      size = min(size, company)
+      size = min(size, maxTrialSize)
       length = max(length, ledger.batches[batch].losses[index]?.trialLength ?? .zero)
       ledger.batches[batch].losses.dequeueFirst()
       entries.append(ledger.assign(suspect: index, to: shard))
@@ -116,7 +118,7 @@ struct Quarantine: Sendable {
     ledger.effects.append(.send(sent))
   }
 
-  private func mayTry(_ index: Int, of batch: BatchID, on node: NodeID, _ ledger: inout Ledger) -> Bool {
+  private func canRunTrial(_ index: Int, of batch: BatchID, on node: NodeID, _ ledger: inout Ledger) -> Bool {
     let admission = Admission(index, in: batch, waiting: 1, ledger)
     if admission.admitsOne(on: node, sendsAhead: true, ledger) { return true }
     if case .wait(let obstacle) = admission.verdict(on: node, ledger), let until = obstacle.until {
@@ -145,15 +147,15 @@ struct Crash {
     let life = ledger.shards[shard].process?.life(counted: crashes.life) ?? crashes.life
     (self.shard, loss) = (shard, NodeLoss(node: ledger.nodes[node].name, life: life, at: ledger.now))
     trialSize = crashes.trial == shard ? ledger.shards[shard].remaining : nil
-    var isNodesFault = isConfirmed || !ledger.shards[shard].isStranded
-    for other in ledger.nodes.ids where ledger.nodes[other].report.availability == .open { isNodesFault = true }
-    isConclusive = crashes.markedAtCrash <= 1 && isNodesFault
+    var isNodeFailure = isConfirmed || !ledger.shards[shard].isStranded
+    for other in ledger.nodes.ids where ledger.nodes[other].report.availability == .open { isNodeFailure = true }
+    isConclusive = crashes.markedAtCrash <= 1 && isNodeFailure
   }
 
   /// Records the loss for a task that was removed from the shard, and rejects the task if the evidence is sufficient.
   ///
   /// - Returns: whether the task was rejected.
-  mutating func convicts(_ index: Int, _ ledger: inout Ledger) -> Bool {
+  mutating func recordLossAndRejectIfProven(_ index: Int, _ ledger: inout Ledger) -> Bool {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]
     guard task.isRepeatable, !ledger.batches[batch].isCancelled else { return false }
@@ -166,7 +168,7 @@ struct Crash {
       ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(1)
     }
     guard trialSize == 1, isConclusive || wasTriedAlone, let record = ledger.batches[batch].losses[index],
-      record.sufficesToConvict
+      record.isSufficientToReject
     else { return false }
     let evidence = ledger.batches[batch].losses.evidence(against: index, at: ledger.now)
     let message =

@@ -96,7 +96,7 @@ struct Recaller: Sendable {
   mutating func scheduleReview(_ ledger: inout Ledger) {
     guard !isReviewPending, !queued.isEmpty else { return }
     isReviewPending = true
-    ledger.timers.add(ledger.now + SchedulerLimits.heldTooLong, .review)
+    ledger.timers.add(ledger.now + SchedulerLimits.maxHoldTime, .review)
   }
 
   /// Recalls tasks from overlong queues on nodes. If `mayMove` is true, it also recalls tasks that another node could
@@ -113,7 +113,7 @@ struct Recaller: Sendable {
         let stage = ledger.batches[batch].tasks[$0].stage
         return (stage == .held(.capacity) || stage == .held(.connection)) && !ledger.shards[shard].isRecalled($0)
       }
-      if ledger.now - ledger.shards[shard].sentAt >= SchedulerLimits.heldTooLong {
+      if ledger.now - ledger.shards[shard].sentAt >= SchedulerLimits.maxHoldTime {
         recall(shed(waiting, of: shard, &surplus, &ledger), from: shard, &ledger)
       } else if !waiting.isEmpty {
         scheduleReview(&ledger)

@@ -11,10 +11,10 @@ import Messages
 /// it was on a node. A hedged task has a second copy on another node. A store is a destination for downloads.
 struct Settlement: Sendable {
   /// The outlier detector's decision on whether a failure counts as an attempt.
-  private typealias Ruling = OutlierDetector.Ruling
+  private typealias Ruling = OutlierDetector.AttemptOverride
 
   /// The reason why an attempt was lost. `inherited` means that an earlier coordinator sent the attempt.
-  private enum Loss {
+  private enum LossCause {
     case connection, inherited, cancelledByNode, nodeLeft
 
     func text(node: String) -> String {
@@ -66,7 +66,7 @@ struct Settlement: Sendable {
       }
       // `evidence` is what the result shows about the node's health. The `Suspender` uses it to suspend broken nodes.
       let (isComplete, evidence) = (end.isComplete, suspender.evidence(in: end, of: shard, ledger))
-      let isSample = isComplete && evidence.map { suspender.distrusts($0, ledger) } != true
+      let isSample = isComplete && evidence.map { suspender.shouldIgnoreDuration($0, ledger) } != true
       ledger.release(
         end.index, from: shard, milliseconds: isSample ? end.durationMilliseconds : nil, isFailure: end.isError)
       if let evidence { suspender.record(evidence, &ledger) }
@@ -83,11 +83,13 @@ struct Settlement: Sendable {
         storeDetours.recordFailure(of: store, error, on: node, &ledger)
       }
       if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
-      if let evidence, Declines.sendsElsewhere(evidence, ledger), requeueDeclined(end, of: shard, &ledger) { continue }
+      if let evidence, Declines.shouldRetryElsewhere(evidence, ledger), requeueDeclined(end, of: shard, &ledger) {
+        continue
+      }
       settle(end, ruling, of: shard, &ledger)
     }
     if attempts > 0 {
-      let age = ledger.shards[shard].adoptedFrom == nil ? ledger.now - ledger.shards[shard].sentAt : nil
+      let age = ledger.shards[shard].originallySentAt == nil ? ledger.now - ledger.shards[shard].sentAt : nil
       let roundTrip = age.flatMap { age in lastMilliseconds.map { age - Duration(secondsClamped: $0 / 1e3) } }
       ledger.nodes[node].attemptsEnded(attempts, roundTrip: roundTrip, at: ledger.now)
     }
@@ -103,10 +105,11 @@ struct Settlement: Sendable {
       ledger.batches[batch].countAttempt(of: end.index, 1 + end.stepRetries)
       if end.additions != nil { ledger.batches[batch].countParents(1) }
       ledger.finish(end.index, of: shard, .ok, .value(value), end)
-    case .error(let error) where !error.hasBegun: refuse(end, error, of: shard, &ledger)
-    case .error(let error) where error.isOfWorkerAlone && workerDetours.requeue(end, error, of: shard, &ledger): break
+    case .error(let error) where !error.hasBegun: handleRefusal(end, error, of: shard, &ledger)
+    case .error(let error) where error.isWorkerStartFailure && workerDetours.requeue(end, error, of: shard, &ledger):
+      break
     case .error(let error): fail(end, error, ruling, of: shard, &ledger)
-    case .notBegun: giveBack(end.index, of: shard, nil, &ledger)
+    case .notBegun: requeueUnstarted(end.index, of: shard, nil, &ledger)
     case .lostTask(let error): ledger.finish(end.index, of: shard, .error, .error(error), end)
     case .cancelled(let mayHaveActed):
       if ledger.batches[batch].isCancelled {
@@ -127,8 +130,8 @@ struct Settlement: Sendable {
     _ end: AttemptResult, _ error: AttemptError, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger
   ) {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
-    obey(error.retryAfter, of: index, in: shard, &ledger)
-    if spares(end, error, of: shard, &ledger) { return }
+    applyRetryAfter(error.retryAfter, of: index, in: shard, &ledger)
+    if keepWithoutCountingAttempt(end, error, of: shard, &ledger) { return }
     if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
     ledger.batches[batch].countAttempt(of: index, end.stepRetries)
     let task = ledger.batches[batch].tasks[index]
@@ -142,7 +145,7 @@ struct Settlement: Sendable {
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
       let status = error.isOutcomeUnknown && !task.isRepeatable ? TaskState.unknown : .error
-      return ledger.finish(index, of: shard, status, .error(error.explained(for: task)), end)
+      return ledger.finish(index, of: shard, status, .error(error.resultJSON(for: task)), end)
     }
     if Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) { return }
     ledger.reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json)
@@ -155,7 +158,9 @@ struct Settlement: Sendable {
   /// whole batch.
   ///
   /// - Returns: whether the task was kept.
-  private mutating func spares(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
+  private mutating func keepWithoutCountingAttempt(
+    _ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger
+  )
     -> Bool
   {
     guard let store = error.failedStore else { return stopRules.holdBack(end, error, of: shard, &ledger) }
@@ -180,21 +185,21 @@ struct Settlement: Sendable {
   }
 
   /// Applies a `Retry-After`, which pauses all tasks that declare the same rate limit key as this task.
-  private func obey(_ retryAfter: Duration?, of index: Int, in shard: ShardID, _ ledger: inout Ledger) {
+  private func applyRetryAfter(_ retryAfter: Duration?, of index: Int, in shard: ShardID, _ ledger: inout Ledger) {
     guard let retryAfter, retryAfter > .zero else { return }
     let (batch, until) = (ledger.shards[shard].batch, ledger.now + min(retryAfter, SchedulerLimits.pauseCap))
     let key = ledger.target(of: index, in: batch).key
     if let key, ledger.pause(key, until: until) { ledger.agenda.add(.keyPaused(key, by: ledger.shards[shard].node)) }
-    guard retryAfter >= SchedulerLimits.journaledPause else { return }
-    ledger.effects.append(.paused(KeyPause(batch: ledger.batches[batch].id, index: index, key: key, until: until)))
+    guard retryAfter >= SchedulerLimits.minJournaledPause else { return }
+    ledger.effects.append(.keyPaused(KeyPause(batch: ledger.batches[batch].id, index: index, key: key, until: until)))
   }
 
   // MARK: Tasks that did not start
 
   /// Handles a task that the node refused or returned without starting it.
-  private func refuse(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
+  private func handleRefusal(_ end: AttemptResult, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
-    guard !ledger.batches[batch].isCancelled else { return giveBack(end.index, of: shard, nil, &ledger) }
+    guard !ledger.batches[batch].isCancelled else { return requeueUnstarted(end.index, of: shard, nil, &ledger) }
     // Apart from returning tasks on request, a node returns them on its own at their deadline, and when they get their
     // first limit.
     let isExpected =
@@ -204,7 +209,7 @@ struct Settlement: Sendable {
     if !end.wasHandedBack, !ledger.batches[batch].tasks[end.index].isOverdue {
       ledger.reportRetry(end.index, of: shard, end, error.json)
     }
-    giveBack(end.index, of: shard, end, &ledger)
+    requeueUnstarted(end.index, of: shard, end, &ledger)
   }
 
   /// Queues a task again after its node failed to load the task's uploaded code.
@@ -214,10 +219,10 @@ struct Settlement: Sendable {
     let batch = ledger.shards[shard].batch
     guard case .error(let error) = end.outcome, !ledger.batches[batch].isCancelled,
       !ledger.batches[batch].tasks[end.index].isOverdue,
-      ledger.batches[batch].claimRefund(for: end.index, upTo: SuspensionLimits.declinesPerTask)
+      ledger.batches[batch].claimRefund(for: end.index, upTo: SuspensionLimits.maxDeclinesPerTask)
     else { return false }
     ledger.reportRetry(end.index, of: shard, end, error.json)
-    giveBack(end.index, of: shard, end, &ledger)
+    requeueUnstarted(end.index, of: shard, end, &ledger)
     return true
   }
 
@@ -233,7 +238,7 @@ struct Settlement: Sendable {
   }
 
   /// Queues a task that did not start again, unless it is canceled or overdue, and refunds its rate limit charge.
-  private func giveBack(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ ledger: inout Ledger) {
+  private func requeueUnstarted(_ index: Int, of shard: ShardID, _ end: AttemptResult?, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.refund(index, of: shard)
     if ledger.batches[batch].isCancelled || ledger.batches[batch].cancellation(of: index) != nil {
@@ -255,7 +260,7 @@ struct Settlement: Sendable {
     case .error(let error) where !error.hasBegun || error.isRetryable || error.isDecline:
       if !error.hasBegun { blameNode(for: error, end.index, of: shard, &ledger) }
       if error.code == .timeout { ledger.batches[batch].forbidHedging(end.index) }
-      obey(error.retryAfter, of: end.index, in: shard, &ledger)
+      applyRetryAfter(error.retryAfter, of: end.index, in: shard, &ledger)
       if !end.wasHandedBack { ledger.reportFailure(end.index, of: shard, end, error.json) }
       return false
     case .ok, .error:
@@ -268,9 +273,9 @@ struct Settlement: Sendable {
   private func loseCopy(_ index: Int, of shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.batches[batch].dropCopy(of: index, in: shard)
-    guard !end.tookNothing else { return }
+    guard !end.startedNoTasks else { return }
     ledger.batches[batch].markActed(index)
-    let error = TaskResult.error(.lost, Loss.connection.text(node: ledger.nodes[ledger.shards[shard].node].name))
+    let error = TaskResult.error(.lost, LossCause.connection.text(node: ledger.nodes[ledger.shards[shard].node].name))
     ledger.reportFailure(index, of: shard, nil, error)
   }
 
@@ -291,7 +296,7 @@ struct Settlement: Sendable {
   /// suspected of crashing nodes, since a loss could get it rejected (see `Quarantine`).
   mutating func strand(_ shard: ShardID, _ ledger: inout Ledger) {
     ledger.shards[shard].strand()
-    ledger.nodes[ledger.shards[shard].node].crashes.exchangeBroke()
+    ledger.nodes[ledger.shards[shard].node].crashes.recordBrokenShard()
     guard ledger.shards[shard].remaining > 0, !Quarantine.isDecisive(shard, ledger) else { return }
     let batch = ledger.shards[shard].batch
     let repeatable = ledger.outstanding(in: shard).filter { ledger.batches[batch].tasks[$0].isRepeatable }
@@ -308,21 +313,21 @@ struct Settlement: Sendable {
       ledger.release(index, from: shard)
       let isHedged = ledger.batches[batch].tasks[index].isHedged
       if isHedged { loseCopy(index, of: shard, end, &ledger) }
-      if crash?.convicts(index, &ledger) == true || isHedged { continue }
+      if crash?.recordLossAndRejectIfProven(index, &ledger) == true || isHedged { continue }
       switch end {
-      case .died where ledger.shards[shard].adoptedFrom != nil && !ledger.batches[batch].tasks[index].isRepeatable:
+      case .died where ledger.shards[shard].originallySentAt != nil && !ledger.batches[batch].tasks[index].isRepeatable:
         lose(index, of: shard, .inherited, mayHaveActed: true, &ledger)
       case .finished, .broken, .died: lose(index, of: shard, .connection, mayHaveActed: true, &ledger)
       case .left: lose(index, of: shard, .nodeLeft, mayHaveActed: true, &ledger)
       case .garbled: loseGarbled(index, of: shard, &ledger)
-      case .notSent, .refused, .withheld, .recalled: giveBack(index, of: shard, nil, &ledger)
+      case .notSent, .refused, .withheld, .recalled: requeueUnstarted(index, of: shard, nil, &ledger)
       }
     }
     crash?.report(&ledger)
   }
 
   /// Handles an attempt that has no result, or that the node canceled on its own.
-  private func lose(_ index: Int, of shard: ShardID, _ loss: Loss, mayHaveActed: Bool, _ ledger: inout Ledger) {
+  private func lose(_ index: Int, of shard: ShardID, _ loss: LossCause, mayHaveActed: Bool, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]
     if mayHaveActed { ledger.batches[batch].markActed(index) }
@@ -352,7 +357,7 @@ struct Settlement: Sendable {
     ledger.batches[batch].countAttempt(of: index)
     let node = ledger.nodes[ledger.shards[shard].node].name
     let error = AttemptError.internal("the response of node \(node) could not be parsed; check its version")
-    guard task.attempts + 1 < max(task.attemptsAllowed, SchedulerLimits.garbledAttempts) else {
+    guard task.attempts + 1 < max(task.attemptsAllowed, SchedulerLimits.minGarbledAttempts) else {
       return ledger.finish(index, of: shard, .error, .error(error.json), nil)
     }
     ledger.reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, nil, error.json)

@@ -8,16 +8,16 @@ import Messages
 /// if no report arrives within a timeout. The `Ledger` holds the scheduler's tables.
 struct StartTracker: Sendable {
   /// Shards that were sent to older nodes and await the timeout, in the order in which they were sent.
-  private var silent = FIFO<ShardID>()
+  private var awaitingReport = FIFO<ShardID>()
   private var timerDue: Instant?
-  /// Whether any scheduling decision depends on the timeout of the shards in `silent`.
+  /// Whether any scheduling decision depends on the timeout of the shards in `awaitingReport`.
   private var needsTimer = false
 
   /// Applies a start report. All outstanding tasks of the shard that are not in `held` have started.
   func apply(_ held: [HeldTask], to shard: ShardID, _ ledger: inout Ledger) {
     let node = ledger.shards[shard].node
-    if let backlog = ledger.shards[shard].windowUse {
-      let isSample = ledger.shards[shard].hasGate && ledger.shards[shard].adoptedFrom == nil
+    if let backlog = ledger.shards[shard].unacknowledgedAtSend {
+      let isSample = ledger.shards[shard].hasGate && ledger.shards[shard].originallySentAt == nil
       let sample = isSample ? (ledger.now - ledger.shards[shard].sentAt, backlog) : nil
       ledger.nodes[node].shardAcknowledged(tasks: ledger.shards[shard].remaining, sample: sample)
       ledger.shards[shard].acknowledge()
@@ -32,9 +32,9 @@ struct StartTracker: Sendable {
   }
 
   /// Starts the timeout for a shard that was sent to an older node.
-  mutating func awaitSilence(of shard: ShardID, _ ledger: borrowing Ledger) {
+  mutating func startReportTimeout(of shard: ShardID, _ ledger: borrowing Ledger) {
     guard ledger.shards.contains(shard) else { return }
-    silent.append(shard)
+    awaitingReport.append(shard)
     let node = ledger.shards[shard].node
     let fillsWindow = ledger.nodes[node].credit < ledger.nodes[node].freeCapacity && ledger.nodes[node].isSaturated
     needsTimer = needsTimer || fillsWindow || ledger.shards[shard].unstarted > 0
@@ -43,15 +43,15 @@ struct StartTracker: Sendable {
   /// Marks the tasks of all shards whose timeout has expired as started.
   ///
   /// - Returns: the batches of those shards.
-  mutating func expireSilence(_ ledger: inout Ledger) -> [BatchID] {
+  mutating func expireReportTimeouts(_ ledger: inout Ledger) -> [BatchID] {
     var batches: [BatchID] = []
-    while let shard = silent.first {
+    while let shard = awaitingReport.first {
       if ledger.shards.contains(shard), !ledger.shards[shard].isAcknowledged {
-        guard ledger.now - ledger.shards[shard].sentAt >= SchedulerLimits.silenceMeansStarted else { return batches }
+        guard ledger.now - ledger.shards[shard].sentAt >= SchedulerLimits.startReportTimeout else { return batches }
         apply([], to: shard, &ledger)
         batches.append(ledger.shards[shard].batch)
       }
-      _ = silent.popFirst()
+      _ = awaitingReport.popFirst()
     }
     needsTimer = false
     return batches
@@ -59,9 +59,9 @@ struct StartTracker: Sendable {
 
   /// Sets a timer for the oldest shard's timeout, if a timer is needed and none is pending.
   mutating func arm(_ ledger: inout Ledger) {
-    guard needsTimer, timerDue.map({ $0 <= ledger.now }) ?? true, let shard = silent.first else { return }
+    guard needsTimer, timerDue.map({ $0 <= ledger.now }) ?? true, let shard = awaitingReport.first else { return }
     let sentAt = ledger.shards.contains(shard) ? ledger.shards[shard].sentAt : ledger.now
-    timerDue = sentAt + SchedulerLimits.silenceMeansStarted
-    ledger.timers.add(sentAt + SchedulerLimits.silenceMeansStarted, .silence)
+    timerDue = sentAt + SchedulerLimits.startReportTimeout
+    ledger.timers.add(sentAt + SchedulerLimits.startReportTimeout, .silence)
   }
 }

@@ -32,7 +32,7 @@ struct StopRules: Sendable {
       return true
     }
     let result = ledger.result(
-      index, of: shard, .error, .error(error.explained(for: task)), end, uncounted: 1 + end.stepRetries)
+      index, of: shard, .error, .error(error.resultJSON(for: task)), end, uncounted: 1 + end.stepRetries)
     ledger.batches[batch].withhold(index)
     if ledger.batches[batch].denials.add(result) { stop(batch, deniedWith: error, &ledger) }
     return true

@@ -17,7 +17,7 @@ struct StoreDetours: Sendable {
   }
 
   /// The maximum number of other nodes that the reason for a pause lists by name.
-  private static let nodesNamed = 10
+  private static let maxNodesListed = 10
 
   private var tried = TriedNodes()
 
@@ -79,7 +79,7 @@ struct StoreDetours: Sendable {
   /// - Returns: false if the node was already excluded, in which case the exclusion is only extended.
   private func exclude(_ node: NodeID, from store: String, message: String, _ ledger: inout Ledger) -> Bool {
     let isNew = !ledger.failedStores.contains(anyOf: [store], on: node, at: ledger.now)
-    let until = ledger.now + SchedulerLimits.failedStore
+    let until = ledger.now + SchedulerLimits.failedStoreBackoff
     ledger.failedStores.insert(store, on: node, message: message, until: until)
     guard isNew else { return false }
     ledger.timers.add(until, .failedStore(store, node))
@@ -93,9 +93,11 @@ struct StoreDetours: Sendable {
     let others = ledger.nodes[type].nodes
       .filter { $0 != node && ledger.failedStores.contains(anyOf: [store], on: $0, at: ledger.now) }
       .map { ledger.nodes[$0].name }.sorted()
-    var place = "on node \(ledger.nodes[node].name)"
-    if !others.isEmpty { place += "; it also failed on \(others.prefix(Self.nodesNamed).joined(separator: ", "))" }
-    if others.count > Self.nodesNamed { place += " and \(others.count - Self.nodesNamed) more" }
-    return "\(error.message) (\(place))"
+    var location = "on node \(ledger.nodes[node].name)"
+    if !others.isEmpty {
+      location += "; it also failed on \(others.prefix(Self.maxNodesListed).joined(separator: ", "))"
+    }
+    if others.count > Self.maxNodesListed { location += " and \(others.count - Self.maxNodesListed) more" }
+    return "\(error.message) (\(location))"
   }
 }

@@ -15,9 +15,9 @@ struct StragglerWatch: Sendable {
   private var scannedAt: Instant?
 
   /// How long an attempt may be outstanding before it is a straggler; nil until enough attempts have completed.
-  var patience: Duration? {
-    guard times.count >= SchedulerLimits.hedgeSamples, let most = times.quantile(0.99) else { return nil }
-    return max(SchedulerLimits.hedgeFloor, .microseconds(Int64(most)) * SchedulerLimits.hedgeFactor)
+  var hedgeDelay: Duration? {
+    guard times.count >= SchedulerLimits.minHedgeSamples, let p99 = times.quantile(0.99) else { return nil }
+    return max(SchedulerLimits.minHedgeDelay, .microseconds(Int64(p99)) * SchedulerLimits.hedgeFactor)
   }
 
   mutating func record(_ end: AttemptResult) {
@@ -28,9 +28,9 @@ struct StragglerWatch: Sendable {
   mutating func arm(for due: Instant, at now: Instant) -> Instant? {
     guard !isArmed else { return nil }
     isArmed = true
-    let earliest = scannedAt.map { $0 + SchedulerLimits.hedgeScanGap } ?? now
+    let earliest = scannedAt.map { $0 + SchedulerLimits.minHedgeScanInterval } ?? now
     // Cap the delay, because the timer cannot be canceled and stays queued even after the batch has ended.
-    return max(min(due, now + SchedulerLimits.longestHedgeWait), earliest)
+    return max(min(due, now + SchedulerLimits.maxHedgeTimerDelay), earliest)
   }
 
   mutating func timerFired() { isArmed = false }

@@ -28,10 +28,10 @@ struct TaskLosses: Sendable {
   /// Whether a node went down while the task was the only suspect in its trial.
   private(set) var wasTriedAlone = false
   /// The maximum size of the task's next trial. It is set when a node goes down during a trial.
-  private var companyLimit = UInt32.max
+  private var trialSizeLimit = UInt32.max
 
-  var isSuspect: Bool { weight >= SchedulerLimits.weightOfSuspect }
-  var sufficesToConvict: Bool { weight >= SchedulerLimits.weightOfConvict }
+  var isSuspect: Bool { weight >= SchedulerLimits.suspectWeight }
+  var isSufficientToReject: Bool { weight >= SchedulerLimits.rejectionWeight }
 
   /// How long a node must stay alive after the task has started to show that the task did not cause these losses.
   var trialLength: Duration {
@@ -47,9 +47,9 @@ struct TaskLosses: Sendable {
   /// - Parameters:
   ///   - strict: the trial size for suspects with early losses.
   ///   - share: the trial size at which all waiting suspects would get a trial immediately.
-  func company(strict: Int, share: Int) -> Int {
-    let isLikelyGuilty = entries.count { $0.weight > 1 } * 2 >= SchedulerLimits.weightOfSuspect
-    return min(isLikelyGuilty ? strict : share, Int(companyLimit))
+  func maxTrialSize(strict: Int, share: Int) -> Int {
+    let isLikelyCause = entries.count { $0.weight > 1 } * 2 >= SchedulerLimits.suspectWeight
+    return min(isLikelyCause ? strict : share, Int(trialSizeLimit))
   }
 
   /// Adds a loss, unless it is already recorded.
@@ -65,7 +65,7 @@ struct TaskLosses: Sendable {
     entries.removeAll { $0.weight == 0 }
     entries.append(entry)
     guard let trialSize else { return }
-    companyLimit = UInt32(max(1, trialSize / (entry.isLate ? 2 : SchedulerLimits.suspectsTriedAlone)))
+    trialSizeLimit = UInt32(max(1, trialSize / (entry.isLate ? 2 : SchedulerLimits.maxSuspectsTriedAlone)))
     wasTriedAlone = wasTriedAlone || trialSize == 1
   }
 
@@ -76,7 +76,7 @@ struct TaskLosses: Sendable {
     guard let last = entries.last, entries.contains(where: { retracted.contains($0.loss) }) else { return false }
     entries.removeAll { retracted.contains($0.loss) }
     // A trial that ended with a retracted loss proves nothing, so discard its outcome.
-    if retracted.contains(last.loss) { (companyLimit, wasTriedAlone) = (.max, false) }
+    if retracted.contains(last.loss) { (trialSizeLimit, wasTriedAlone) = (.max, false) }
     return true
   }
 }

@@ -10,7 +10,7 @@ enum BatchControl {
   /// Adds a new or recovered batch. For a recovered batch, this also restores the state from the journal: shards that
   /// may still be running, node crashes (losses), `Retry-After` pauses and the intervals of slow rate limits (paces).
   static func add(_ uuid: UUIDv7, _ table: consuming TaskTable, _ ledger: inout Ledger) -> BatchID {
-    precondition(table.count <= SchedulerLimits.tasksInBatch, "a batch of \(table.count) tasks")
+    precondition(table.count <= SchedulerLimits.maxTasksPerBatch, "a batch of \(table.count) tasks")
     let (adopted, losses, pauses, paces) = (table.adopted, table.losses, table.pauses, table.paces)
     let (types, addedAt) = (table.constraints.map { ledger.nodes.retain($0) }, table.acceptedAt ?? ledger.now)
     let batch = ledger.batches.insert(BatchState(id: uuid, addedAt: addedAt, table: table, types: types))
@@ -45,7 +45,7 @@ enum BatchControl {
 
   static func addTasks(_ part: consuming TaskTable, to batch: BatchID, _ ledger: inout Ledger) {
     let first = ledger.batches[batch].tasks.count
-    precondition(first + part.count <= SchedulerLimits.tasksInBatch, "\(part.count) more tasks are too many")
+    precondition(first + part.count <= SchedulerLimits.maxTasksPerBatch, "\(part.count) more tasks are too many")
     let types = part.constraints.map { constraint in
       if let known = ledger.nodes.id(of: constraint), ledger.batches[batch].uses(known) { return known }
       return ledger.nodes.retain(constraint)
@@ -91,7 +91,7 @@ enum BatchControl {
     for shard in ledger.shards.running(of: batch) {
       for index in ledger.outstanding(in: shard) {
         let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
-        guard let subject = profile.target.subject, changed[subject] ?? changed[BatchState.everyKey] != nil,
+        guard let subject = profile.target.subject, changed[subject] ?? changed[BatchState.wildcardKey] != nil,
           let limit = profile.limit
         else { continue }
         let transition = Transition(tasks: step, from: nil, to: ledger.batches[batch].tasks[index].stage)
@@ -104,7 +104,7 @@ enum BatchControl {
   // MARK: Cancelling
 
   static func cancel(_ batch: BatchID, _ ledger: inout Ledger) {
-    for lane in ledger.batches[batch].lanes.indices.prefix(SchedulerLimits.lanesCounted) {
+    for lane in ledger.batches[batch].lanes.indices.prefix(SchedulerLimits.maxLanesCounted) {
       ledger.countQueued(-Int(ledger.batches[batch].lanes[lane].count), in: LaneRef(batch: batch, lane: LaneID(lane)))
     }
     ledger.batches[batch].cancel()

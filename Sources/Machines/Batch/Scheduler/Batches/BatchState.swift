@@ -24,7 +24,7 @@ struct BatchState: Sendable {
 
   let id: UUIDv7
   let addedAt: Instant
-  private(set) var tasks: Pieces<TaskSlot>
+  private(set) var tasks: ChunkedArray<TaskSlot>
   /// When each task was added, in milliseconds after `addedAt`.
   private(set) var arrivals: Arrivals
   private(set) var lanes: [Lane]
@@ -35,7 +35,7 @@ struct BatchState: Sendable {
   /// The number of results whose child tasks have not been added yet.
   private(set) var pendingParents: Int
   /// The lookup tables for adding tasks. Nil for a closed batch until one of its results adds child tasks.
-  private var opening: BatchOpening?
+  private var laneLookup: LaneLookup?
   private(set) var counts = TaskCounts()
   private(set) var queued = LaneTally()
   /// The running tasks that their nodes have reported as not started.
@@ -59,7 +59,7 @@ struct BatchState: Sendable {
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
   var schedule = BatchSchedule()
-  var waitingMark = WaitingMark()
+  var oldestWaitingCursor = OldestWaitingCursor()
   var stragglers = StragglerWatch()
   var losses = LossHistory()
   /// Consecutive responses that denied access, and their withheld results.
@@ -75,13 +75,13 @@ struct BatchState: Sendable {
   init(id: UUIDv7, addedAt: Instant, table: consuming TaskTable, types: [TypeID]) {
     (self.id, self.addedAt, self.types) = (id, addedAt, types.map(TypeUse.init))
     (isOpen, pendingParents) = (table.isOpen, table.pendingParents)
-    opening = table.isOpen ? BatchOpening(table, types: types) : nil
+    laneLookup = table.isOpen ? LaneLookup(table, types: types) : nil
     (tasks, arrivals, lanes, kinds) = (table.slots, table.arrivals, table.lanes, table.kinds)
     schedule.add(table, from: 0, later: 0)
   }
 
   /// The wildcard entry of `changedLimits`, which applies to every host or custom key without an entry of its own.
-  static let everyKey = TaskKey(BatchOverride.wildcardKey.utf8)
+  static let wildcardKey = TaskKey(BatchOverride.wildcardKey.utf8)
 
   /// The placeholder for unused slots in the table of batches.
   static let vacant: BatchState = {
@@ -108,7 +108,7 @@ struct BatchState: Sendable {
     queued.ready == 0 && queued.parked[.connection] == 0 && !isCancelled && counts.running > 0 && hasRepeatable
   }
 
-  func uses(_ type: TypeID) -> Bool { opening?.uses(type) ?? types.contains { $0.type == type } }
+  func uses(_ type: TypeID) -> Bool { laneLookup?.uses(type) ?? types.contains { $0.type == type } }
 
   func type(of lane: LaneID) -> TypeID { types[Int(kinds[Int(lanes[lane.offset].kind)].type)].type }
 
@@ -125,7 +125,7 @@ struct BatchState: Sendable {
     let (type, changedLimits) = (types[Int(kind.type)].type, changedLimits)
     var limit = kind.limit
     if !changedLimits.isEmpty, let subject = lane.target.subject {
-      limit = changedLimits[subject] ?? changedLimits[Self.everyKey] ?? limit
+      limit = changedLimits[subject] ?? changedLimits[Self.wildcardKey] ?? limit
     }
     return LaneProfile(
       type: type, target: lane.target, port: lane.port, limit: limit == TaskLimit() ? nil : limit,
@@ -146,7 +146,7 @@ struct BatchState: Sendable {
   func isSuspect(_ index: Int) -> Bool { tasks[index].hasLosses && losses.isSuspect(index) }
 
   /// Converts milliseconds after `addedAt` to an instant.
-  func moment(_ milliseconds: Int64) -> Instant { addedAt + .milliseconds(milliseconds) }
+  func instant(_ milliseconds: Int64) -> Instant { addedAt + .milliseconds(milliseconds) }
 
   /// Returns the time since `addedAt`, in milliseconds.
   func age(at now: Instant) -> Int64 { max(0, (now - addedAt).inNanoseconds) / 1_000_000 }
@@ -171,10 +171,10 @@ struct BatchState: Sendable {
   mutating func adopt(_ index: Int, in shard: ShardID, typeIsRepeatable: Bool) -> Bool {
     guard tasks[index].state == .queued || tasks[index].state == .backoff else {
       // The task is in two shards, so it was already hedged.
-      if tasks[index].state == .running { tasks[index].wasCopied = true }
+      if tasks[index].state == .running { tasks[index].wasHedged = true }
       return false
     }
-    tasks[index].follow(typeIsRepeatable: typeIsRepeatable)
+    tasks[index].inheritRepeatability(typeIsRepeatable: typeIsRepeatable)
     tasks[index].state = .running
     tasks[index].assign(to: shard, .sent)
     return true
@@ -194,15 +194,16 @@ struct BatchState: Sendable {
   ///
   /// - Parameter partTypes: the type IDs of `part.constraints`, in the same order.
   mutating func append(_ part: borrowing TaskTable, types partTypes: [TypeID], at now: Instant) {
-    var opening = opening.take() ?? BatchOpening(types: types.map(\.type))
-    let typeNumbers = partTypes.map { opening.number(of: $0, in: &types) }
+    var laneLookup = laneLookup.take() ?? LaneLookup(types: types.map(\.type))
+    let typeNumbers = partTypes.map { laneLookup.number(of: $0, in: &types) }
     let kindNumbers = part.kinds.map {
-      opening.number(of: LaneKind(type: typeNumbers[Int($0.type)], priority: $0.priority, limit: $0.limit), in: &kinds)
+      laneLookup.number(
+        of: LaneKind(type: typeNumbers[Int($0.type)], priority: $0.priority, limit: $0.limit), in: &kinds)
     }
     let laneIDs = part.lanes.map {
-      opening.lane(Lane.Identity(target: $0.target, port: $0.port, kind: kindNumbers[Int($0.kind)]), in: &lanes)
+      laneLookup.lane(Lane.Identity(target: $0.target, port: $0.port, kind: kindNumbers[Int($0.kind)]), in: &lanes)
     }
-    self.opening = opening
+    self.laneLookup = laneLookup
     let age = age(at: part.acceptedAt ?? now)
     arrivals.add(from: tasks.count, at: age)
     schedule.add(part, from: tasks.count, later: age)
@@ -262,7 +263,7 @@ struct BatchState: Sendable {
     move(index, to: .running)
     var task = tasks[index]
     // The set of nodes that support the type, and so the type's repeatability, may have changed since the last attempt.
-    task.follow(typeIsRepeatable: typeIsRepeatable)
+    task.inheritRepeatability(typeIsRepeatable: typeIsRepeatable)
     task.assign(to: shard, stage)
     tasks[index] = task
     hasRepeatable = hasRepeatable || task.isRepeatable
@@ -294,7 +295,7 @@ struct BatchState: Sendable {
   mutating func markActed(_ index: Int) { tasks[index].mayHaveActed = true }
   mutating func forbidHedging(_ index: Int) { tasks[index].forbidsHedging = true }
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
-  mutating func allowCopy(of index: Int) { tasks[index].wasCopied = false }
+  mutating func allowCopy(of index: Int) { tasks[index].wasHedged = false }
 
   /// Records that a failed attempt is not counted.
   ///
@@ -324,7 +325,7 @@ struct BatchState: Sendable {
   }
 
   mutating func addCopy(of index: Int, in shard: ShardID) {
-    (tasks[index].isHedged, tasks[index].wasCopied) = (true, true)
+    (tasks[index].isHedged, tasks[index].wasHedged) = (true, true)
     stragglers.addCopy(of: index, in: shard)
   }
 
@@ -370,13 +371,13 @@ struct BatchState: Sendable {
     _ number: Int, from lane: LaneID, in shard: ShardID, _ stage: Stage, typeIsRepeatable: Bool,
     into entries: inout [Shard.Entry]
   ) {
-    var (next, left) = (lanes[lane.offset].head, number)
-    while left > 0 {
+    var (next, remaining) = (lanes[lane.offset].head, number)
+    while remaining > 0 {
       let (index, task) = (Int(next), tasks[Int(next)])
       next = task.link
       guard task.state == .queued else { continue }
       entries.append(start(index, in: shard, stage, typeIsRepeatable: typeIsRepeatable))
-      left -= 1
+      remaining -= 1
     }
     lanes[lane.offset].head = next
     lanes[lane.offset].count -= UInt32(number)
@@ -398,7 +399,7 @@ struct BatchState: Sendable {
 
   // MARK: Controls
 
-  mutating func close() { (isOpen, opening) = (false, nil) }
+  mutating func close() { (isOpen, laneLookup) = (false, nil) }
   mutating func countParents(_ count: Int) { pendingParents += count }
   mutating func setPaused(_ isPaused: Bool) { self.isPaused = isPaused }
   mutating func setWithheld(_ isWithheld: Bool) { self.isWithheld = isWithheld }

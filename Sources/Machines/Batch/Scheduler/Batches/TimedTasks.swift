@@ -33,13 +33,13 @@ struct TimedTasks: Sendable {
   mutating func fire(age: Int64, at now: Instant) -> [DueRanges.Part]? {
     guard let timer, timer <= now else { return nil }
     self.timer = nil
-    var (fired, left) = ([DueRanges.Part](), SchedulerLimits.timedSlice)
-    while left > 0, var part = parts.first, part.due <= age {
+    var (fired, remaining) = ([DueRanges.Part](), SchedulerLimits.timedSlice)
+    while remaining > 0, var part = parts.first, part.due <= age {
       var due = part
-      due.end = part.first + min(part.end - part.first, UInt32(left))
+      due.end = part.first + min(part.end - part.first, UInt32(remaining))
       fired.append(due)
       count -= Int(due.end - due.first)
-      left -= Int(due.end - due.first)
+      remaining -= Int(due.end - due.first)
       part.first = due.end
       if part.first == part.end { _ = parts.removeFirst() } else { parts.replaceFirst(with: part) }
     }

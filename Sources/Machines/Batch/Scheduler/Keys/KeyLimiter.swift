@@ -27,7 +27,7 @@ enum Lookahead {
 /// Rates use the generic cell rate algorithm (ITU-T I.371).
 struct KeyLimiter: Sendable {
   /// The state of the tasks that declare the same limit.
-  private struct Share: Sendable {
+  private struct LimitState: Sendable {
     let limit: TaskLimit
     var occupancy = Occupancy()
     /// The scheduled start of the last task that was sent, which may be in the future.
@@ -38,27 +38,31 @@ struct KeyLimiter: Sendable {
     /// A count of reported starts that decays within about a second, and so approximates the starts per second.
     var recentStarts = 0.0
     /// When `recentStarts` was last updated.
-    var startedAt = Instant.zero
+    var recentStartsUpdatedAt = Instant.zero
 
     /// The earliest time at which the rate allows the next start.
     var due: Instant { KeyLimiter.due(after: lastStart, rate: limit.ratePerSecond) }
 
-    func startRate(at now: Instant) -> Double { recentStarts / (1 + (now - startedAt).inSeconds) }
+    func startRate(at now: Instant) -> Double { recentStarts / (1 + (now - recentStartsUpdatedAt).inSeconds) }
   }
 
-  private var shares: [Share] = []
+  private var limitStates: [LimitState] = []
   /// The scheduled start of the last task that was sent, across all limits.
   private(set) var lastStart: Instant?
-  /// The time until which `lastStart` still matters because of limits that are no longer in `shares`.
+  /// The time until which `lastStart` still matters because of limits that are no longer in `limitStates`.
   private var inheritedUntil = Instant.zero
 
   /// The time from which every rate allows another start.
-  var settled: Instant { shares.reduce(inheritedUntil) { max($0, $1.due) } }
+  var settledAt: Instant { limitStates.reduce(inheritedUntil) { max($0, $1.due) } }
 
   /// Restores the state that was saved when the key became idle.
   mutating func inherit(_ debt: RateDebt) {
-    (lastStart, inheritedUntil) = (max(lastStart ?? debt.lastStart, debt.lastStart), max(inheritedUntil, debt.settled))
-    for index in shares.indices where shares[index].lastStart == nil { shares[index].lastStart = lastStart }
+    (lastStart, inheritedUntil) = (
+      max(lastStart ?? debt.lastStart, debt.lastStart), max(inheritedUntil, debt.settledAt)
+    )
+    for index in limitStates.indices where limitStates[index].lastStart == nil {
+      limitStates[index].lastStart = lastStart
+    }
   }
 
   // MARK: Credit
@@ -68,7 +72,7 @@ struct KeyLimiter: Sendable {
   ///
   /// - Returns: the number of tasks. If it is 0 only because of the rate, `retryAt` is when to try again.
   func credit(_ limit: TaskLimit, waiting: Int, _ lookahead: Lookahead, at now: Instant) -> (Int, retryAt: Instant?) {
-    let share = shares.first { $0.limit == limit } ?? Share(limit: limit, lastStart: lastStart)
+    let share = limitStates.first { $0.limit == limit } ?? LimitState(limit: limit, lastStart: lastStart)
     var (credit, horizon, group) = (Int.max, 0.0, 1)
     switch lookahead {
     case .none:
@@ -96,14 +100,14 @@ struct KeyLimiter: Sendable {
 
   /// Whether, under each limit, the gate has enough queued tasks to last for `time` at the full rate.
   func hasQueue(for time: Duration) -> Bool {
-    !shares.isEmpty
-      && shares.allSatisfy { Double($0.occupancy.gated) >= ($0.limit.ratePerSecond ?? .infinity) * time.inSeconds }
+    !limitStates.isEmpty
+      && limitStates.allSatisfy { Double($0.occupancy.gated) >= ($0.limit.ratePerSecond ?? .infinity) * time.inSeconds }
   }
 
-  private func freeSlots(of share: Share) -> Int {
+  private func freeSlots(of share: LimitState) -> Int {
     guard let own = share.limit.concurrency else { return .max }
     var (highest, outstanding) = (own, 0)
-    for other in shares where other.occupancy.outstanding > 0 {
+    for other in limitStates where other.occupancy.outstanding > 0 {
       highest = max(highest, other.limit.concurrency ?? .max)
       outstanding += other.occupancy.outstanding
     }
@@ -113,7 +117,7 @@ struct KeyLimiter: Sendable {
   /// Returns how many more tasks fit in the gate's queue. The queue is sized by the reported start rate, which can be
   /// far below the nominal limit because of a slow host, an adaptive limit, or the later requests of a multi-request
   /// task (a flow).
-  private static func queueCredit(of share: Share, seconds: Double, waiting: Int, at now: Instant) -> Int {
+  private static func queueCredit(of share: LimitState, seconds: Double, waiting: Int, at now: Instant) -> Int {
     let limit = share.limit
     let floor =
       if limit.isAuto {
@@ -124,7 +128,7 @@ struct KeyLimiter: Sendable {
       } else {
         (limit.ratePerSecond ?? 0) * seconds + 2
       }
-    let size = Int(min(max(floor, share.startRate(at: now) * seconds), Double(SchedulerLimits.longestGateQueue)))
+    let size = Int(min(max(floor, share.startRate(at: now) * seconds), Double(SchedulerLimits.maxGateQueueLength)))
     let credit = size - share.occupancy.unstarted
     let freeSlots = limit.isAuto ? 0 : (limit.concurrency ?? 0) - share.occupancy.outstanding
     return freeSlots > 0 || credit >= min(waiting, max(1, size / 2)) ? max(credit, freeSlots) : 0
@@ -138,60 +142,62 @@ struct KeyLimiter: Sendable {
 
   mutating func apply(_ transition: Transition, _ limit: TaskLimit, at now: Instant) {
     let index = index(of: limit, at: now)
-    shares[index].occupancy.apply(transition)
+    limitStates[index].occupancy.apply(transition)
     guard transition.isStart else { return }
-    shares[index].recentStarts = shares[index].startRate(at: now) + Double(transition.tasks)
-    shares[index].startedAt = now
+    limitStates[index].recentStarts = limitStates[index].startRate(at: now) + Double(transition.tasks)
+    limitStates[index].recentStartsUpdatedAt = now
   }
 
   /// Advances the rate schedule for tasks that are being sent.
   mutating func charge(_ tasks: Int, _ limit: TaskLimit, hasGate: Bool, at now: Instant) {
     guard let rate = limit.ratePerSecond else { return lastStart = max(lastStart ?? now, now) }
     let (index, highest) = (index(of: limit, at: now), highestRate(besides: rate, at: now))
-    shares[index].lastStart = max(shares[index].due, now) + Self.seconds(Double(tasks - 1) / rate)
+    limitStates[index].lastStart = max(limitStates[index].due, now) + Self.seconds(Double(tasks - 1) / rate)
     lastStart = max(Self.due(after: lastStart, rate: highest), now) + Self.seconds(Double(tasks - 1) / highest)
-    if !hasGate { shares[index].ungatedStart = shares[index].lastStart }
+    if !hasGate { limitStates[index].ungatedStart = limitStates[index].lastStart }
   }
 
   /// Records a start at `now`, for tasks that an earlier coordinator charged to the limit and that may have just
   /// started.
   mutating func assumeStart(_ limit: TaskLimit, hasGate: Bool, at now: Instant) {
     let index = index(of: limit, at: now)
-    shares[index].lastStart = max(shares[index].lastStart ?? now, now)
+    limitStates[index].lastStart = max(limitStates[index].lastStart ?? now, now)
     lastStart = max(lastStart ?? now, now)
-    if !hasGate { shares[index].ungatedStart = shares[index].lastStart }
+    if !hasGate { limitStates[index].ungatedStart = limitStates[index].lastStart }
   }
 
   /// Undoes the charge for a task that a gate returned without starting it.
   mutating func refund(_ limit: TaskLimit, at now: Instant) {
-    guard let rate = limit.ratePerSecond, let index = shares.firstIndex(where: { $0.limit == limit }) else { return }
-    shares[index].lastStart = refunded(shares[index].lastStart, rate: rate)
+    guard let rate = limit.ratePerSecond, let index = limitStates.firstIndex(where: { $0.limit == limit }) else {
+      return
+    }
+    limitStates[index].lastStart = refunded(limitStates[index].lastStart, rate: rate)
     lastStart = refunded(lastStart, rate: highestRate(besides: rate, at: now))
   }
 
   private func refunded(_ start: Instant?, rate: Double) -> Instant? {
     guard let start else { return nil }
     let earlier = start + Self.seconds(-1 / rate)
-    guard let floor = shares.compactMap(\.ungatedStart).max() else { return earlier }
+    guard let floor = limitStates.compactMap(\.ungatedStart).max() else { return earlier }
     // The floor may come from another limit and be later than `start`, but a refund must never delay a start.
     return min(start, max(earlier, floor))
   }
 
   private mutating func index(of limit: TaskLimit, at now: Instant) -> Int {
-    if let index = shares.firstIndex(where: { $0.limit == limit }) { return index }
-    if shares.count >= SchedulerLimits.limitsPerKey {
-      inheritedUntil = settled
-      shares.removeAll { $0.occupancy.outstanding == 0 }
+    if let index = limitStates.firstIndex(where: { $0.limit == limit }) { return index }
+    if limitStates.count >= SchedulerLimits.maxLimitsPerKey {
+      inheritedUntil = settledAt
+      limitStates.removeAll { $0.occupancy.outstanding == 0 }
     }
-    shares.append(Share(limit: limit, lastStart: lastStart))
-    return shares.count - 1
+    limitStates.append(LimitState(limit: limit, lastStart: lastStart))
+    return limitStates.count - 1
   }
 
   /// Returns the maximum of `rate`, the rates that are in use, and the rate under which the last task was sent.
   private func highestRate(besides rate: Double, at now: Instant) -> Double {
-    shares.reduce(rate) { highest, share in
+    limitStates.reduce(rate) { highest, share in
       guard let other = share.limit.ratePerSecond, other > highest else { return highest }
-      return share.lastStart == lastStart || share.due + SchedulerLimits.rateInUse > now ? other : highest
+      return share.lastStart == lastStart || share.due + SchedulerLimits.rateRetention > now ? other : highest
     }
   }
 
@@ -209,5 +215,5 @@ struct KeyLimiter: Sendable {
 struct RateDebt: Sendable {
   let lastStart: Instant
   /// The time from which this state can be discarded.
-  let settled: Instant
+  let settledAt: Instant
 }

@@ -20,24 +20,24 @@ struct KeyState: Sendable {
   private(set) var pausedUntil = Instant.zero
   /// The latest reason why a node held tasks of this key, if it was a DNS lookup or an outage of the host; otherwise
   /// nil.
-  private(set) var health: HoldReason?
+  private(set) var hostProblem: HoldReason?
   /// Sorted by `address`.
   private var connections: [Connections] = []
   /// The number of outstanding tasks that request this host, across all of `connections`.
-  private var connecting: Int32 = 0
+  private var hostTaskCount: Int32 = 0
   /// The number of tasks on nodes without a gate. The gates of other nodes cannot account for these tasks.
-  private(set) var ungated: Int32 = 0
+  private(set) var ungatedTaskCount: Int32 = 0
   /// The node that was most recently sent tasks with a limit. Its gate is the one that currently enforces the key's
   /// limit.
-  private(set) var holder = NodeID.none
+  private(set) var leaseHolder = NodeID.none
   /// When the key's wakeup timer is due.
   private var alarm = Instant.distantFuture
   private var isChanged = false
-  /// The number of the `SchedulerLimits.refillGrid` period in which a refill of the gate's queue was postponed. It is
-  /// truncated to 16 bits to fit into the struct's padding.
+  /// The number of the `SchedulerLimits.refillInterval` period in which a refill of the gate's queue was postponed. It
+  /// is truncated to 16 bits to fit into the struct's padding.
   private var refillPeriod: UInt16?
 
-  func isUnused(at now: Instant) -> Bool { connecting == 0 && waiters.isEmpty && pausedUntil <= now }
+  func isUnused(at now: Instant) -> Bool { hostTaskCount == 0 && waiters.isEmpty && pausedUntil <= now }
 
   /// - Returns: whether the pause ends later than before.
   mutating func pause(until end: Instant) -> Bool {
@@ -48,19 +48,19 @@ struct KeyState: Sendable {
   /// Updates the counts for tasks that are limited by this key: tasks that declare it, or that declare no key and
   /// request this host.
   mutating func apply(_ transition: Transition, _ limit: TaskLimit?, on node: NodeID, hasGate: Bool, at now: Instant) {
-    if !hasGate, transition.from == nil { ungated += Int32(transition.tasks) }
-    if !hasGate, transition.to == nil { ungated -= Int32(transition.tasks) }
-    updateHealth(transition)
+    if !hasGate, transition.from == nil { ungatedTaskCount += Int32(transition.tasks) }
+    if !hasGate, transition.to == nil { ungatedTaskCount -= Int32(transition.tasks) }
+    updateHostProblem(transition)
     guard let limit else { return }
     limiter.apply(transition, limit, at: now)
-    if transition.from == nil { holder = node }
+    if transition.from == nil { leaseHolder = node }
   }
 
-  private mutating func updateHealth(_ transition: Transition) {
+  private mutating func updateHostProblem(_ transition: Transition) {
     if let reason = transition.to?.holdReason {
-      health = reason == .dns || reason == .hostDown ? reason : nil
+      hostProblem = reason == .dns || reason == .hostDown ? reason : nil
     } else if transition.from == .held(.dns) {
-      health = nil
+      hostProblem = nil
     }
   }
 
@@ -79,16 +79,16 @@ struct KeyState: Sendable {
 
   /// Updates the connection counts for tasks that request this host.
   mutating func apply(_ transition: Transition, on node: NodeID, port: UInt16) {
-    if transition.from == nil { connecting += Int32(transition.tasks) }
-    if transition.to == nil { connecting -= Int32(transition.tasks) }
-    updateHealth(transition)
+    if transition.from == nil { hostTaskCount += Int32(transition.tasks) }
+    if transition.to == nil { hostTaskCount -= Int32(transition.tasks) }
+    updateHostProblem(transition)
     withBacklog(on: node, port: port) { $0.apply(transition) }
   }
 
   mutating func withBacklog<Result>(on node: NodeID, port: UInt16, _ body: (inout Backlog) -> Result) -> Result {
     var (address, index) = search(node, port)
     if index == connections.count || connections[index].address != address {
-      if connections.count >= SchedulerLimits.backlogsPerHost, connections.count.nonzeroBitCount == 1 {
+      if connections.count >= SchedulerLimits.maxBacklogsPerHost, connections.count.nonzeroBitCount == 1 {
         connections.removeAll { $0.backlog.occupancy.outstanding == 0 }
         index = search(node, port).index
       }
@@ -119,12 +119,12 @@ struct KeyState: Sendable {
   ///
   /// - Returns: the time until which rate-limited lanes can wait; nil if they must be woken now.
   mutating func postponeRefill(at now: Instant) -> Instant? {
-    let grid = SchedulerLimits.refillGrid.inNanoseconds
+    let grid = SchedulerLimits.refillInterval.inNanoseconds
     let period = UInt16(truncatingIfNeeded: now.nanoseconds / grid)
     let due = Instant(nanoseconds: (now.nanoseconds / grid + 1) * grid)
     let waits =
       (refillPeriod == nil || refillPeriod == period)
-      && limiter.hasQueue(for: due - now + SchedulerLimits.heldReportAge)
+      && limiter.hasQueue(for: due - now + SchedulerLimits.maxHeldReportAge)
     refillPeriod = waits ? period : nil
     return waits ? due : nil
   }
@@ -159,7 +159,7 @@ struct WaitQueue: Sendable {
 
   mutating func append(_ ref: LaneRef, kind: UInt32, port: UInt16) {
     // Search only the most recent groups. Missing an older match is harmless, because it only splits a group in two.
-    let known = groups.indices.suffix(SchedulerLimits.groupsPerWake).last {
+    let known = groups.indices.suffix(SchedulerLimits.maxGroupsPerWake).last {
       groups[$0].batch == ref.batch && groups[$0].kind == kind && groups[$0].port == port
     }
     if known == nil { groups.append(Group(batch: ref.batch, kind: kind, port: port)) }

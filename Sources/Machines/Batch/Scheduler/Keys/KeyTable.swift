@@ -116,8 +116,8 @@ struct KeyTable: Sendable {
   mutating func forgetIfUnused(_ id: KeyID, at now: Instant) {
     let entry = activity(of: id)
     guard entry.isIdle, states[id].isUnused(at: now) else { return }
-    if let lastStart = states[id].limiter.lastStart, case let settled = states[id].limiter.settled, settled > now {
-      addDebt(RateDebt(lastStart: lastStart, settled: settled), of: entry.key, at: now)
+    if let lastStart = states[id].limiter.lastStart, case let settled = states[id].limiter.settledAt, settled > now {
+      addDebt(RateDebt(lastStart: lastStart, settledAt: settled), of: entry.key, at: now)
     }
     byKey[entry.key] = nil
     states.remove(id)
@@ -132,10 +132,10 @@ struct KeyTable: Sendable {
   /// key.
   private mutating func addDebt(_ debt: RateDebt, of key: TaskKey, at now: Instant) {
     if debts.count >= nextSweep {
-      debts = debts.filter { $0.value.settled > now }
+      debts = debts.filter { $0.value.settledAt > now }
       nextSweep = debts.count * 2 + SchedulerLimits.debtsPerSweep
     }
     debts[key] = debt
-    debtsSettled = max(debtsSettled, debt.settled)
+    debtsSettled = max(debtsSettled, debt.settledAt)
   }
 }

@@ -8,9 +8,9 @@ import Clockwork
 struct Backlog: Sendable {
   private(set) var occupancy = Occupancy()
   /// The moving average of attempt durations; negative until an attempt has ended.
-  private var seconds: Float = -1
+  private var averageSeconds: Float = -1
   /// Whether the most recent attempt failed.
-  private var endsWithFailure = false
+  private var lastAttemptFailed = false
   /// Whether tasks may queue on the node. False from when queued tasks are moved to a node with free slots until an
   /// attempt ends on this node.
   private var acceptsQueue = true
@@ -23,8 +23,8 @@ struct Backlog: Sendable {
     occupancy.apply(transition)
     guard let milliseconds = transition.milliseconds else { return }
     let sample = Float(max(0, min(milliseconds, 1e9)) / 1e3)
-    (seconds, acceptsQueue) = (seconds < 0 ? sample : (seconds * 7 + sample) / 8, true)
-    endsWithFailure = transition.isFailure
+    (averageSeconds, acceptsQueue) = (averageSeconds < 0 ? sample : (averageSeconds * 7 + sample) / 8, true)
+    lastAttemptFailed = transition.isFailure
   }
 
   /// Returns how many more tasks may be sent to the node.
@@ -34,7 +34,7 @@ struct Backlog: Sendable {
   ///   - trustsReports: also allow a queue if the slots should be full but the node reports that nothing waits.
   func credit(slots: Int, initialQueue: Int, trustsReports: Bool = false) -> Int {
     guard acceptsQueue else { return max(0, slots - active) }
-    let queue = Self.queue(slots: slots, seconds: seconds, initial: initialQueue)
+    let queue = Self.queue(slots: slots, seconds: averageSeconds, initial: initialQueue)
     let credit = max(slots + queue - active, trustsReports ? queue - (occupancy.unstarted - occupancy.gated) : 0)
     // Wait until half of the queue is free, because refilling it task by task would cost one HTTP request per task.
     return credit * 2 >= queue ? credit : 0
@@ -45,21 +45,21 @@ struct Backlog: Sendable {
   ///
   /// - Returns: how many tasks to take back from the node; 0 if there are too few to justify a request.
   mutating func shedSurplus(slots: Int, initialQueue: Int, after wait: Duration) -> Int {
-    let revised = max(seconds, Float(wait.inSeconds))
+    let revised = max(averageSeconds, Float(wait.inSeconds))
     let wanted = max(Self.queue(slots: slots, seconds: revised, initial: 0), initialQueue)
     guard active - slots > 2 * wanted else { return 0 }
-    seconds = revised
+    averageSeconds = revised
     return active - slots - wanted
   }
 
   /// Call this when the resource gets new work after an idle period. It discards an average that ended with a failure,
   /// because quick failures would give a broken node a long queue.
-  mutating func jobBegan() { if endsWithFailure, occupancy.outstanding == 0 { seconds = -1 } }
+  mutating func jobBegan() { if lastAttemptFailed, occupancy.outstanding == 0 { averageSeconds = -1 } }
 
   mutating func refuseQueue() { acceptsQueue = false }
 
   private static func queue(slots: Int, seconds: Float, initial: Int) -> Int {
-    let bySpeed = Double(slots) * SchedulerLimits.shardWork.inSeconds / Double(max(seconds, 1e-4))
+    let bySpeed = Double(slots) * SchedulerLimits.targetShardDuration.inSeconds / Double(max(seconds, 1e-4))
     return max(1, slots / SchedulerLimits.slotsPerQueuedTask, seconds < 0 ? initial : Int(min(bySpeed, 1e6)))
   }
 }

@@ -17,7 +17,7 @@ struct CrashHistory: Sendable {
   /// The latest report from the node's current process.
   private var lastReport: (process: ProcessTag, at: Instant)?
   /// The latest report from the previous process, whose shards may not be known to be lost yet.
-  private var predecessorsReport: (process: ProcessTag, at: Instant)?
+  private var previousProcessReport: (process: ProcessTag, at: Instant)?
   /// The number of the node's outstanding tasks that are marked, which means that they were on a node when it went
   /// down.
   private(set) var marked = 0
@@ -34,19 +34,19 @@ struct CrashHistory: Sendable {
 
   mutating func beginTrial(_ shard: ShardID, lasting length: Duration) { (trial, trialLength) = (shard, length) }
 
-  mutating func heard(from process: ProcessTag, at now: Instant) {
-    if lastReport?.process != process { predecessorsReport = lastReport }
+  mutating func recordReport(from process: ProcessTag, at now: Instant) {
+    if lastReport?.process != process { previousProcessReport = lastReport }
     lastReport = (process, now)
   }
 
   /// Returns how long after `start` the process is known to have been alive.
   func survival(of process: ProcessTag?, since start: Instant) -> Duration {
-    guard let report = lastReport?.process == process ? lastReport : predecessorsReport, report.process == process
+    guard let report = lastReport?.process == process ? lastReport : previousProcessReport, report.process == process
     else { return .zero }
     return max(.zero, report.at - start)
   }
 
-  mutating func exchangeBroke() { markedWhenBroken = markedAtCrash }
+  mutating func recordBrokenShard() { markedWhenBroken = markedAtCrash }
 
   /// Records how a shard ended, which may reveal a crash or a restart.
   ///
@@ -60,8 +60,8 @@ struct CrashHistory: Sendable {
         self.diedAt = now
       }
       diedAt = diedAt ?? now
-      exchangeBroke()
-    case .broken, .garbled: exchangeBroke()
+      recordBrokenShard()
+    case .broken, .garbled: recordBrokenShard()
     case .notSent where markedWhenBroken != nil: beginLife(after: &lastLife)
     case .finished: markedWhenBroken = nil
     case .left, .notSent, .refused, .withheld, .recalled: break

@@ -26,23 +26,23 @@ struct NodeRanking: Sendable {
   @inline(__always)
   func highest(for key: TaskKey, where isWanted: (NodeID) -> Bool) -> NodeID? {
     var best: NodeID?
-    var (end, least) = (seeds.count, UInt64.zero)
-    while let (offset, rank) = lastRanking(atLeast: least, for: key, before: end) {
-      if isWanted(nodes[offset]) { (best, least) = (nodes[offset], rank) }
+    var (end, minRank) = (seeds.count, UInt64.zero)
+    while let (offset, rank) = lastRanking(atLeast: minRank, for: key, before: end) {
+      if isWanted(nodes[offset]) { (best, minRank) = (nodes[offset], rank) }
       end = offset
     }
     return best
   }
 
-  /// Returns the last node before offset `end` whose rank is at least `least`. This inner loop is never inlined, so
+  /// Returns the last node before offset `end` whose rank is at least `minRank`. This inner loop is never inlined, so
   /// that it does not compete for registers with the caller's predicate.
   @inline(never)
-  private func lastRanking(atLeast least: UInt64, for key: TaskKey, before end: Int) -> (offset: Int, rank: UInt64)? {
+  private func lastRanking(atLeast minRank: UInt64, for key: TaskKey, before end: Int) -> (offset: Int, rank: UInt64)? {
     seeds.withUnsafeBufferPointer { seeds in
       var offset = end &- 1
       while offset >= 0 {
         let rank = key.score(ofNodeWithSeed: seeds[offset])
-        if rank >= least { return (offset, rank) }
+        if rank >= minRank { return (offset, rank) }
         offset &-= 1
       }
       return nil

@@ -27,12 +27,12 @@ struct NodeState: Sendable {
   /// Tasks that were sent and have not ended.
   private(set) var outstanding = 0
   /// The number of open shards, each of which is one HTTP request.
-  private(set) var exchanges = 0
+  private(set) var openShards = 0
   /// The number of tasks on the node from other senders. It is the minimum over the last two reports, because a single
   /// report may include tasks of this coordinator that have since ended.
-  private var foreign = 0
+  private var foreignLoad = 0
   /// The same count from the latest report alone.
-  private var latestForeign = 0
+  private var latestForeignLoad = 0
   private var otherCoordinators = 0
 
   private(set) var backoffUntil = Instant.zero
@@ -59,7 +59,7 @@ struct NodeState: Sendable {
 
   // MARK: Credit
 
-  var load: Int { outstanding + foreign }
+  var load: Int { outstanding + foreignLoad }
   var windowSize: Int { min(window.size, report.capacity) }
   /// How many tasks the node may be sent now.
   var credit: Int { min(freeCapacity, windowSize - window.unacknowledged) }
@@ -78,29 +78,29 @@ struct NodeState: Sendable {
   var isCrowded: Bool { load * 2 > report.capacity }
 
   /// Whether a large batch has to wait for more credit.
-  var isSaturated: Bool { credit < smallestShard + reserve }
+  var isSaturated: Bool { credit < minShardSize + reserve }
 
   func isOpen(at now: Instant) -> Bool { report.availability == .open && backoffUntil <= now }
 
   func acceptsShards(at now: Instant) -> Bool {
-    isOpen(at: now) && exchanges < SchedulerLimits.exchangesPerNode && credit > 0
+    isOpen(at: now) && openShards < SchedulerLimits.maxOpenShardsPerNode && credit > 0
   }
 
   /// How many tasks a shard should hold while many tasks are queued.
   var shardSize: Int {
     let capacity = report.capacity
     let bySpeed =
-      rate.map { Int(min($0 * SchedulerLimits.shardWork.inSeconds, 1e6).rounded(.up)) }
-      ?? max(SchedulerLimits.firstShardTasks, capacity / 16)
+      rate.map { Int(min($0 * SchedulerLimits.targetShardDuration.inSeconds, 1e6).rounded(.up)) }
+      ?? max(SchedulerLimits.initialShardTasks, capacity / 16)
     let wanted = max(bySpeed, capacity / SchedulerLimits.shardsAcrossCapacity)
     let pipelined = windowSize < capacity ? windowSize / SchedulerLimits.shardsInWindow : .max
-    return max(1, min(wanted, SchedulerLimits.shardTasks, pipelined))
+    return max(1, min(wanted, SchedulerLimits.maxShardTasks, pipelined))
   }
 
   /// The smallest shard that is worth sending immediately while many tasks are queued. The minimum is higher when the
   /// send window rather than the capacity limits the credit, because the node will soon acknowledge its pending shards,
   /// which frees credit for a larger shard.
-  var smallestShard: Int {
+  var minShardSize: Int {
     let size = shardSize
     let awaited = credit < freeCapacity ? min(size - size / 4, SchedulerLimits.efficientShardTasks) : 1
     return min(size, max(awaited, windowSize / 16))
@@ -113,11 +113,11 @@ struct NodeState: Sendable {
     (report, withdrawnTypes) = (new, [])
     if let reporter = new.process.map(ProcessTag.init(process:)) {
       process = reporter
-      crashes.heard(from: reporter, at: now)
+      crashes.recordReport(from: reporter, at: now)
     }
     otherCoordinators = max(0, new.coordinators - (outstanding > 0 ? 1 : 0))
     let seen = max(0, new.load - outstanding)
-    (foreign, latestForeign) = (min(seen, latestForeign), seen)
+    (foreignLoad, latestForeignLoad) = (min(seen, latestForeignLoad), seen)
     if hasOtherWorkers { updateWorkers() }
   }
 
@@ -130,20 +130,20 @@ struct NodeState: Sendable {
   }
 
   /// Stops sending to the node for a while after a shard broke or was refused. The delay doubles each time.
-  mutating func backOff(atLeast least: Duration, at now: Instant) {
+  mutating func backOff(atLeast minDelay: Duration, at now: Instant) {
     backoff = min(SchedulerLimits.nodeBackoffCap, max(SchedulerLimits.nodeBackoffBase, backoff * 2))
-    backoffUntil = max(backoffUntil, now + max(backoff, min(least, SchedulerLimits.retryAfterCap)))
+    backoffUntil = max(backoffUntil, now + max(backoff, min(minDelay, SchedulerLimits.retryAfterCap)))
   }
 
   // MARK: Shards
 
   mutating func shardOpened(tasks: Int, at now: Instant) {
     if outstanding == 0 {
-      if now - measuredSince >= SchedulerLimits.windowKept { window.reset() }
+      if now - measuredSince >= SchedulerLimits.windowIdleTimeout { window.reset() }
       (measuredSince, endedSince) = (now, 0)
     }
     outstanding += tasks
-    exchanges += 1
+    openShards += 1
     window.add(tasks)
   }
 
@@ -153,7 +153,7 @@ struct NodeState: Sendable {
     if let sample { window.adapt(toDelay: sample.delay, backlog: sample.backlog, capacity: report.capacity) }
   }
 
-  mutating func shardClosed() { exchanges -= 1 }
+  mutating func shardClosed() { openShards -= 1 }
 
   mutating func taskLeft(wasAcknowledged: Bool) {
     outstanding -= 1
@@ -164,7 +164,7 @@ struct NodeState: Sendable {
     if let roundTrip { window.observe(roundTrip: roundTrip) }
     (endedSince, backoff) = (endedSince + number, .zero)
     let span = now - measuredSince
-    guard span >= SchedulerLimits.shardWork else { return }
+    guard span >= SchedulerLimits.targetShardDuration else { return }
     let sample = Double(endedSince) / span.inSeconds
     rate = rate.map { ($0 + sample) / 2 } ?? sample
     (measuredSince, endedSince) = (now, 0)

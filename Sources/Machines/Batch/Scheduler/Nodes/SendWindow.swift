@@ -23,12 +23,12 @@ struct SendWindow: Sendable {
   ///
   /// - Parameter backlog: the number of unacknowledged tasks right after the shard was sent.
   mutating func adapt(toDelay delay: Duration, backlog: Int, capacity: Int) {
-    let target = SchedulerLimits.acknowledgementDelay + min(pathDelay ?? .zero, SchedulerLimits.longestPath) * 2
+    let target = SchedulerLimits.acknowledgementDelay + min(pathDelay ?? .zero, SchedulerLimits.maxRoundTrip) * 2
     let fitting = Int(min(Double(backlog) * target.inSeconds / max(delay.inSeconds, 1e-6), 1e9))
     if delay <= target {
       size = max(size, min(fitting, size * 2, capacity))
-    } else if size > SchedulerLimits.smallestWindow || backlog > size {
-      size = max(SchedulerLimits.smallestWindow, min(size, (size + fitting) / 2))
+    } else if size > SchedulerLimits.minWindow || backlog > size {
+      size = max(SchedulerLimits.minWindow, min(size, (size + fitting) / 2))
     } else {
       // The delay is too long even with the minimum window, so the network itself must have become slower.
       pathDelay = delay / 2

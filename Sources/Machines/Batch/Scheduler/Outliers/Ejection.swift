@@ -20,7 +20,7 @@ struct Ejection: Sendable {
   /// - Parameter hasRun: false if the probe was refused or canceled, in which case the backoff does not grow.
   mutating func probeEnded(hasRun: Bool, at now: Instant) {
     guard exchange(&isProbing, with: false) else { return }
-    if hasRun { delay = min(delay * 2, OutlierLimits.longestProbeDelay) }
+    if hasRun { delay = min(delay * 2, OutlierLimits.maxProbeDelay) }
     nextProbe = now + (hasRun ? delay : OutlierLimits.firstProbeDelay)
   }
 }

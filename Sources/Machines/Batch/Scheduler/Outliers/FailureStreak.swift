@@ -23,15 +23,15 @@ struct FailureStreak: Sendable {
   var isEmpty: Bool { entries.isEmpty }
 
   /// Whether a peer has reached a host that this node could not.
-  var hasWitness: Bool { entries.contains { $0.peers == .succeeded } }
+  var hasHostReachedByPeer: Bool { entries.contains { $0.peers == .succeeded } }
 
   /// Whether peers have failed on every one of these hosts too.
-  var blamesOnlyHosts: Bool { entries.allSatisfy { $0.peers == .failed } }
+  var peersFailedOnAllHosts: Bool { entries.allSatisfy { $0.peers == .failed } }
 
   /// If a peer has reached one of the hosts, enough failures on hosts where no peer failed justify an ejection. Without
   /// such a peer, the node must have failed on many hosts while a peer succeeded on any host.
   var justifiesEjection: Bool {
-    guard hasWitness else { return hasPeerSuccess && spansManyHosts }
+    guard hasHostReachedByPeer else { return hasPeerSuccess && spansManyHosts }
     return entries.reduce(0) { $0 + ($1.peers == .failed ? 0 : $1.failures) } >= OutlierLimits.failuresToEject
   }
 
@@ -45,7 +45,7 @@ struct FailureStreak: Sendable {
 
   mutating func recordFailure(on host: HostAddress, beganAt: Instant, peers: PeerOutcome) {
     let earlier = entries.firstIndex { $0.host == host }.map { entries.remove(at: $0).failures } ?? 0
-    if entries.count == OutlierLimits.hostsPerStreak { entries.removeFirst() }
+    if entries.count == OutlierLimits.maxHostsPerStreak { entries.removeFirst() }
     entries.append(Entry(host: host, failures: earlier + 1, peers: peers))
     since = min(since, beganAt)
   }

@@ -10,17 +10,17 @@ struct HangStreak: Sendable {
   private var lastFailure: AttemptError?
   /// The duration of the longest hang.
   private var longest = Duration.zero
-  /// The number of hangs since `takeAccusation` last returned a summary.
+  /// The number of hangs since `takeSuspensionEvidence` last returned a summary.
   private var hangs = 0
   /// The hosts that hung on this node and have since responded to another node.
-  private var witnesses: [HostAddress] = []
+  private var responsiveHosts: [HostAddress] = []
 
   var isEmpty: Bool { lastFailure == nil }
 
   var summary: FailureSummary? { lastFailure.map { FailureSummary($0, longest: longest) } }
 
   /// Whether enough hosts have responded to other nodes to prove, without a test request, that this node is the cause.
-  var isConclusive: Bool { witnesses.count >= OutlierLimits.hostsToWarn }
+  var isConclusive: Bool { responsiveHosts.count >= OutlierLimits.hostsToWarn }
 
   mutating func recordHang(_ failure: AttemptError, lasting duration: Duration) {
     lastFailure = failure
@@ -31,9 +31,9 @@ struct HangStreak: Sendable {
   /// Records that a host on which this node hung has responded to another node.
   ///
   /// - Returns: whether this host makes the streak conclusive.
-  mutating func recordWitness(_ host: HostAddress) -> Bool {
-    guard !isEmpty, !isConclusive, !witnesses.contains(host) else { return false }
-    witnesses.append(host)
+  mutating func recordPeerResponse(_ host: HostAddress) -> Bool {
+    guard !isEmpty, !isConclusive, !responsiveHosts.contains(host) else { return false }
+    responsiveHosts.append(host)
     return isConclusive
   }
 
@@ -41,7 +41,7 @@ struct HangStreak: Sendable {
   /// one of the hosts responds to another node.
   ///
   /// - Returns: nil if the hangs are too few to suspend the node.
-  mutating func takeAccusation() -> FailureSummary? {
+  mutating func takeSuspensionEvidence() -> FailureSummary? {
     guard hangs >= SuspensionLimits.failuresToSuspend else { return nil }
     hangs = 0
     return summary

@@ -4,19 +4,19 @@ import Clockwork
 /// down or the nodes are broken.
 struct HostIncident: Sendable {
   /// What a response from the host shows about the nodes that failed to reach it.
-  enum Testimony {
+  enum Conclusion {
     case inconclusive
     /// The host was reachable while these nodes failed.
-    case accuses([NodeID])
+    case nodesAtFault([NodeID])
     /// The host was down, which explains the failures of these nodes.
-    case clears([NodeID])
+    case hostWasDown([NodeID])
   }
 
   /// The rerouting of the host's tasks away from a node that failed; nil if the tasks are routed as usual.
   var move: HostMove?
   private(set) var failedNodes: [NodeID] = []
   /// Whether another node has reached the host since the last of `failedNodes` began to fail.
-  private(set) var hasWitness = false
+  private(set) var wasReachedByPeer = false
   /// The start of the first failed attempt on the last of `failedNodes`.
   private var firstFailure = Instant.zero
   private var lastFailure = Instant.zero
@@ -25,7 +25,7 @@ struct HostIncident: Sendable {
 
   init(at now: Instant) { openedAt = now }
 
-  var expiry: Instant { move?.expiry ?? openedAt + OutlierLimits.move }
+  var expiry: Instant { move?.expiry ?? openedAt + OutlierLimits.moveDuration }
 
   /// Whether the attempt belongs to an outage of the host that is over.
   func isStale(_ attempt: RequestAttempt) -> Bool { attempt.beganAt < recoveredAt }
@@ -42,10 +42,10 @@ struct HostIncident: Sendable {
     lastFailure = now
     guard !failedNodes.contains(attempt.node) else { return }
     failedNodes.append(attempt.node)
-    (firstFailure, hasWitness) = (attempt.beganAt, false)
+    (firstFailure, wasReachedByPeer) = (attempt.beganAt, false)
   }
 
-  mutating func recordResponse(_ attempt: RequestAttempt, at now: Instant) -> Testimony {
+  mutating func recordResponse(_ attempt: RequestAttempt, at now: Instant) -> Conclusion {
     let hasFailed = failedNodes.contains(attempt.node)
     // Ignore requests that predate the failure, because a server that is shutting down still completes the requests
     // that it has accepted.
@@ -54,11 +54,12 @@ struct HostIncident: Sendable {
     guard !failedNodes.isEmpty else { return .inconclusive }
     // A first attempt that was sent long after the failures proves nothing, because the host may have been started in
     // between.
-    let isTimely = hasWitness || attempt.isRetry || attempt.dispatchedAt - lastFailure <= OutlierLimits.witnessWindow
-    hasWitness = isTimely && !hasFailed
-    if hasWitness { return .accuses(failedNodes) }
+    let isTimely =
+      wasReachedByPeer || attempt.isRetry || attempt.dispatchedAt - lastFailure <= OutlierLimits.witnessWindow
+    wasReachedByPeer = isTimely && !hasFailed
+    if wasReachedByPeer { return .nodesAtFault(failedNodes) }
     recoveredAt = attempt.beganAt
-    return .clears(exchange(&failedNodes, with: []))
+    return .hostWasDown(exchange(&failedNodes, with: []))
   }
 }
 
@@ -75,7 +76,7 @@ struct HostIncidents: Sendable {
   }
 
   mutating func store(_ incident: HostIncident, of host: HostAddress) {
-    if newer.count >= OutlierLimits.incidentsPerGeneration { older = exchange(&newer, with: [:]) }
+    if newer.count >= OutlierLimits.maxIncidentsPerGeneration { older = exchange(&newer, with: [:]) }
     newer[host] = incident
     lastExpiry = max(lastExpiry, incident.expiry)
   }

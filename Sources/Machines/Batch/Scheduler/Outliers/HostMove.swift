@@ -24,18 +24,18 @@ struct HostMove: Sendable {
   /// Whether the origin's gate considers the host to be down, and so excuses the failures.
   private(set) var isOutage: Bool
   /// How long the request hung; nil after a connect failure.
-  private let hang: Duration?
+  private let hangDuration: Duration?
   private let originRespondedAt: Instant?
   private var phase = Phase.untried
 
   /// - Parameter respondedAt: when the attempt's node last got a response from any host.
   init(after attempt: RequestAttempt, respondedAt: Instant?, at now: Instant) {
-    (origin, avoided, since, expiry) = (attempt.node, attempt.node, now, now + OutlierLimits.untriedMove)
+    (origin, avoided, since, expiry) = (attempt.node, attempt.node, now, now + OutlierLimits.untriedMoveDuration)
     (isOutage, originRespondedAt) = (attempt.isExcused, respondedAt)
-    hang = attempt.isHang ? attempt.endedAt - attempt.beganAt : nil
+    hangDuration = attempt.isHang ? attempt.endedAt - attempt.beganAt : nil
   }
 
-  var followsHang: Bool { hang != nil }
+  var followsHang: Bool { hangDuration != nil }
   var isUntried: Bool { phase == .untried }
   var hasSucceeded: Bool { phase == .succeeded }
 
@@ -45,15 +45,15 @@ struct HostMove: Sendable {
   /// During an outage, the origin's gate sends one request at a time. The next node's gate does not know about the
   /// outage, so it would send many POSTs at once to a hanging host and lose them all.
   func trialEnd(at now: Instant) -> Instant? {
-    guard let hang, isOutage, phase == .untried else { return nil }
-    let end = since + hang * 2 + OutlierLimits.trialMargin
+    guard let hangDuration, isOutage, phase == .untried else { return nil }
+    let end = since + hangDuration * 2 + OutlierLimits.trialMargin
     return now < end ? end : nil
   }
 
   /// Whether a hang must count as an attempt although the next node's gate excused it. A gate excuses the first failure
   /// of any URL, but the host has responded since the move, so the URL is the cause.
   func voidsExcuse(of attempt: RequestAttempt) -> Bool {
-    hang != nil && hasSucceeded && attempt.node != origin && attempt.isRetry && !attempt.isHostDown
+    hangDuration != nil && hasSucceeded && attempt.node != origin && attempt.isRetry && !attempt.isHostDown
   }
 
   /// Whether this failure should start a new move. If both nodes have failed, one of them may be broken while the host
@@ -74,12 +74,12 @@ struct HostMove: Sendable {
   mutating func recordFailure(_ attempt: RequestAttempt, respondedAt: Instant?, at now: Instant) {
     if attempt.node == origin, attempt.isExcused { isOutage = true }
     guard attempt.node != origin, phase == .untried, attempt.dispatchedAt >= since else { return }
-    (phase, expiry) = (.failedAgain(at: now), now + OutlierLimits.move)
+    (phase, expiry) = (.failedAgain(at: now), now + OutlierLimits.moveDuration)
     let originWorkedLast = (originRespondedAt ?? .zero) > (respondedAt ?? .zero)
     if isOutage || (originWorkedLast && !attempt.isExcused) { avoided = attempt.node }
   }
 
   mutating func recordSuccess(at now: Instant) {
-    (phase, expiry) = (.succeeded, min(expiry, now + OutlierLimits.move))
+    (phase, expiry) = (.succeeded, min(expiry, now + OutlierLimits.moveDuration))
   }
 }

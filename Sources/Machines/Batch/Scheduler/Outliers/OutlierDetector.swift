@@ -25,7 +25,7 @@ struct OutlierDetector: Sendable {
 
   /// Overrides whether a failure counts against the task's attempts. Normally the node's gate (its per-host rate
   /// limiter) decides, and excuses the failures that it attributes to an outage of the host.
-  enum Ruling {
+  enum AttemptOverride {
     /// The failure does not count, because the gate on the host's previous node would have excused it.
     case hostOutage
     /// The failure does not count, because the node is ejected. This applies once per task.
@@ -76,8 +76,8 @@ struct OutlierDetector: Sendable {
   /// Whether a task should avoid the node because the node is ejected.
   ///
   /// - Parameter canProbe: whether the task can serve as a probe. Other tasks avoid the node only for a limited time.
-  func withholds(from node: NodeID, canProbe: Bool, at now: Instant) -> Bool {
-    isEjected(node) && (canProbe || now - self[node].failedAt < OutlierLimits.unprobedEjection)
+  func shouldWithholdTasks(from node: NodeID, canProbe: Bool, at now: Instant) -> Bool {
+    isEjected(node) && (canProbe || now - self[node].failedAt < OutlierLimits.unprobedEjectionDuration)
   }
 
   func move(of host: HostAddress, at now: Instant) -> HostMove? { incident(of: host, at: now)?.move }
@@ -93,7 +93,8 @@ struct OutlierDetector: Sendable {
   private func incident(of host: HostAddress, at now: Instant) -> HostIncident? {
     guard let incident = incidents.incident(of: host, at: now) else { return nil }
     guard let move = incident.move else { return incident }
-    let isObsolete = self[move.origin].restoredAt > move.since && now - move.since > OutlierLimits.moveFromRestored
+    let isObsolete =
+      self[move.origin].restoredAt > move.since && now - move.since > OutlierLimits.moveDurationAfterRestore
     return isObsolete || !contains(move.origin) ? nil : incident
   }
 
@@ -129,7 +130,7 @@ struct OutlierDetector: Sendable {
 
   // MARK: Evidence
 
-  mutating func record(_ attempt: RequestAttempt, at now: Instant) -> Ruling? {
+  mutating func record(_ attempt: RequestAttempt, at now: Instant) -> AttemptOverride? {
     guard let failure = attempt.failure else {
       recordResponse(attempt, at: now)
       return nil
@@ -142,7 +143,7 @@ struct OutlierDetector: Sendable {
         incident.recordFailure(attempt, at: now)
         move(host, after: attempt, &incident, at: now)
         incidents.store(incident, of: host)
-        if !isEjected(attempt.node) { weigh(attempt, on: host, incident, at: now) }
+        if !isEjected(attempt.node) { updateStreaks(attempt, on: host, incident, at: now) }
       }
       if incident.excuses(attempt) { return .hostOutage }
     }
@@ -151,7 +152,9 @@ struct OutlierDetector: Sendable {
 
   /// A hang does not add the node to the incident's failed nodes. Otherwise one slow URL could make the host look down,
   /// which would hide a node that cannot connect.
-  private mutating func recordHang(_ attempt: RequestAttempt, _ failure: AttemptError, at now: Instant) -> Ruling? {
+  private mutating func recordHang(_ attempt: RequestAttempt, _ failure: AttemptError, at now: Instant)
+    -> AttemptOverride?
+  {
     guard let host = attempt.host else { return nil }
     var incident = incident(of: host, at: now) ?? HostIncident(at: now)
     // The host has responded since the move, so this URL is the cause of the hang.
@@ -185,14 +188,14 @@ struct OutlierDetector: Sendable {
   }
 
   /// Counts a failure against its node, and in favor of the other nodes that have failed on the same host.
-  private mutating func weigh(
+  private mutating func updateStreaks(
     _ attempt: RequestAttempt, on host: HostAddress, _ incident: HostIncident, at now: Instant
   ) {
     let node = attempt.node
-    let peers = incident.hasWitness ? [] : incident.failedNodes.filter { $0 != node && contains($0) }
+    let peers = incident.wasReachedByPeer ? [] : incident.failedNodes.filter { $0 != node && contains($0) }
     for peer in peers { update(peer, at: now) { $0.record(.failed, on: host) } }
     guard hasNoResponse(since: attempt) else { return }
-    let outcome: FailureStreak.PeerOutcome = incident.hasWitness ? .succeeded : peers.isEmpty ? .unknown : .failed
+    let outcome: FailureStreak.PeerOutcome = incident.wasReachedByPeer ? .succeeded : peers.isEmpty ? .unknown : .failed
     let peerResponse = respondedAt == self[node].respondedAt ? nil : respondedAt
     update(node, at: now) {
       $0.recordFailure(on: host, beganAt: attempt.beganAt, peers: outcome)
@@ -211,8 +214,8 @@ struct OutlierDetector: Sendable {
     guard let host = attempt.host, var incident = incident(of: host, at: now) else { return }
     if let move = incident.move, move.followsHang, node != move.origin { accuse(move, of: host) }
     switch incident.recordResponse(attempt, at: now) {
-    case .accuses(let nodes): for peer in nodes { update(peer, at: now) { $0.record(.succeeded, on: host) } }
-    case .clears(let nodes): for peer in nodes { update(peer, at: now) { $0.forget(host) } }
+    case .nodesAtFault(let nodes): for peer in nodes { update(peer, at: now) { $0.record(.succeeded, on: host) } }
+    case .hostWasDown(let nodes): for peer in nodes { update(peer, at: now) { $0.forget(host) } }
     case .inconclusive: break
     }
     incidents.store(incident, of: host)
@@ -220,8 +223,10 @@ struct OutlierDetector: Sendable {
 
   private mutating func accuse(_ move: HostMove, of host: HostAddress) {
     guard (self[move.origin].respondedAt ?? .zero) < move.since else { return }
-    if let hangs = self[move.origin].hangs.takeAccusation() { changes.append(.accusedOfHangs(move.origin, hangs)) }
-    if move.isUntried, self[move.origin].hangs.recordWitness(host) { changes.append(.hanging(move.origin)) }
+    if let hangs = self[move.origin].hangs.takeSuspensionEvidence() {
+      changes.append(.accusedOfHangs(move.origin, hangs))
+    }
+    if move.isUntried, self[move.origin].hangs.recordPeerResponse(host) { changes.append(.hanging(move.origin)) }
   }
 
   /// Records a peer's success in the streak of each suspect node. This is needed because failures arrive faster than
@@ -244,8 +249,8 @@ struct OutlierDetector: Sendable {
       changes.append(.ejected(node))
     }
     guard let index = ejection(of: node) else { return }
-    if self[node].streak.hasWitness { ejections[index].prove() }
-    if self[node].streak.blamesOnlyHosts { restore(node, at: now) }
+    if self[node].streak.hasHostReachedByPeer { ejections[index].prove() }
+    if self[node].streak.peersFailedOnAllHosts { restore(node, at: now) }
   }
 
   private mutating func restore(_ node: NodeID, at now: Instant) {

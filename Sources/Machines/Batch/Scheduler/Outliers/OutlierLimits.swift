@@ -13,26 +13,26 @@ enum OutlierLimits {
   static let witnessWindow: Duration = .seconds(5)
 
   /// How long a host's tasks avoid their previous node, counted from when the new node has tried the host.
-  static let move: Duration = .seconds(60)
+  static let moveDuration: Duration = .seconds(60)
   /// How long a move lasts if the new node has not tried the host yet. A low rate limit can delay that attempt.
-  static let untriedMove: Duration = .seconds(3600)
+  static let untriedMoveDuration: Duration = .seconds(3600)
   /// How long a move away from a node stays in effect if that node is restored. The node may reach only some hosts, so
   /// the retries of its latest failures should still run elsewhere.
-  static let moveFromRestored: Duration = .seconds(5)
+  static let moveDurationAfterRestore: Duration = .seconds(5)
   /// When a host hangs during an outage, its new node gets a single trial request. The trial may take twice the
   /// duration of the hang, plus this margin for dispatch.
   static let trialMargin: Duration = .seconds(5)
 
   static let firstProbeDelay: Duration = .seconds(1)
-  static let longestProbeDelay: Duration = .seconds(30)
+  static let maxProbeDelay: Duration = .seconds(30)
   /// How long the next probe waits for the previous one to finish. A probe may be a `flow` task that polls for hours.
   static let probeTimeout: Duration = .seconds(60)
   /// How long after an ejected node's last failure it is avoided by tasks that cannot serve as probes. Such tasks could
   /// never restore the node, so they must not avoid it forever.
-  static let unprobedEjection: Duration = .seconds(60)
+  static let unprobedEjectionDuration: Duration = .seconds(60)
 
   /// The most hosts that are remembered among a node's consecutive failures.
-  static let hostsPerStreak = 32
+  static let maxHostsPerStreak = 32
   /// The most hosts with recent failures in each of the two generations of the `HostIncidents` cache.
-  static let incidentsPerGeneration = 8_192
+  static let maxIncidentsPerGeneration = 8_192
 }

@@ -28,7 +28,7 @@ struct Admission {
 
   let profile: LaneProfile
   let preference: NodePreference
-  private let waiting: Int
+  private let waitingCount: Int
   private let isRepeatable: Bool
   /// Whether the tasks are flows, which make several requests each.
   private let isFlow: Bool
@@ -41,7 +41,7 @@ struct Admission {
     let task = ledger.batches[batch].tasks[index]
     let profile = ledger.batches[batch].profile(of: task.lane)
     let subjectID = profile.target.subject.flatMap { ledger.keys.id(of: $0) }
-    (self.profile, self.waiting, self.subjectID) = (profile, waiting, subjectID)
+    (self.profile, self.waitingCount, self.subjectID) = (profile, waiting, subjectID)
     isRepeatable = task.followsType ? ledger.nodes[profile.type].isRepeatable : task.isRepeatable
     isFlow = ledger.nodes[profile.type].isFlow
     let host = ledger.batches[batch].lanes[task.lane.offset].host
@@ -68,7 +68,7 @@ struct Admission {
     guard profile.limit != nil, let subjectID, ledger.keys.activity(of: subjectID).occupancy.outstanding > 0 else {
       return nil
     }
-    return ledger.nodes.contains(ledger.keys[subjectID].holder) ? ledger.keys[subjectID].holder : nil
+    return ledger.nodes.contains(ledger.keys[subjectID].leaseHolder) ? ledger.keys[subjectID].leaseHolder : nil
   }
 
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
@@ -110,7 +110,7 @@ struct Admission {
     }
     let (byLimit, retryAt) = limitCredit(of: subject, on: node, sendsAhead: sendsAhead, ledger)
     guard byLimit > 0 else {
-      return .wait(Obstacle(key: subject, reason: health(of: subjectID, ledger) ?? .limit, until: retryAt))
+      return .wait(Obstacle(key: subject, reason: holdReason(of: subjectID, ledger) ?? .limit, until: retryAt))
     }
     guard let host = profile.target.host else { return .send(byLimit) }
     let backlog = hostID.map { ledger.keys[$0].backlog(on: node, port: profile.port) } ?? Backlog()
@@ -120,22 +120,23 @@ struct Admission {
     guard let slots = ledger.nodes[node].report.connectionsPerHost else { return .send(byLimit) }
     let byHost = connectionCredit(backlog, slots: slots, hasGate: ledger.nodes[node].report.enforcesLimits)
     guard byHost <= 0 else { return .send(min(byLimit, byHost)) }
-    let health = health(of: hostID, ledger)
+    let hostHoldReason = holdReason(of: hostID, ledger)
     // Using a second node makes the lease of a limited key rotate between nodes, so require proof that this node's
     // connections are really in use.
     let isBusy = profile.limit == nil || (backlog.occupancy.outstanding - backlog.occupancy.unstarted) * 2 >= slots
-    return .wait(Obstacle(key: host, reason: health ?? .connection, isLocal: health == nil && isBusy))
+    return .wait(Obstacle(key: host, reason: hostHoldReason ?? .connection, isLocal: hostHoldReason == nil && isBusy))
   }
 
-  private func health(of key: KeyID?, _ ledger: borrowing Ledger) -> HoldReason? {
-    key.flatMap { ledger.keys[$0].health }
+  private func holdReason(of key: KeyID?, _ ledger: borrowing Ledger) -> HoldReason? {
+    key.flatMap { ledger.keys[$0].hostProblem }
   }
 
   private func limitCredit(
     of subject: TaskKey, on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger
   ) -> (Int, retryAt: Instant?) {
     guard let limit = profile.limit else { return (.max, nil) }
-    let isGated = ledger.nodes[node].report.enforcesLimits && subjectID.map { ledger.keys[$0].ungated == 0 } ?? true
+    let isGated =
+      ledger.nodes[node].report.enforcesLimits && subjectID.map { ledger.keys[$0].ungatedTaskCount == 0 } ?? true
     var lookahead = Lookahead.none
     if isGated, sendsAhead {
       lookahead = !isRepeatable ? .unrepeatable : ledger.nodes[node].isCrowded ? .crowded : .repeatable
@@ -143,7 +144,7 @@ struct Admission {
       // Tasks that already wait at a gate are about to use up the limit.
       return (0, nil)
     }
-    return ledger.keys.limiter(of: subject, subjectID).credit(limit, waiting: waiting, lookahead, at: ledger.now)
+    return ledger.keys.limiter(of: subject, subjectID).credit(limit, waiting: waitingCount, lookahead, at: ledger.now)
   }
 
   private func connectionCredit(_ backlog: Backlog, slots: Int, hasGate: Bool) -> Int {

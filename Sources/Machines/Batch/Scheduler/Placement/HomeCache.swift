@@ -18,11 +18,11 @@ struct HomeCache: Sendable {
   /// Returns the key's home, which may be unable to accept tasks right now. Returns nil if no node supports the task
   /// type.
   mutating func home(of key: TaskKey, _ type: TypeID, _ nodes: borrowing NodeTable) -> NodeID? {
-    guard nodes[type].nodes.count > SchedulerLimits.nodesWithoutHomeCache else {
+    guard nodes[type].nodes.count > SchedulerLimits.maxNodesWithoutHomeCache else {
       return nodes[type].ranking.highest(for: key) { _ in true }
     }
-    if entries.isEmpty { entries = Array(repeating: nil, count: SchedulerLimits.homesCached) }
-    let slot = Int(key.hash % UInt64(SchedulerLimits.homesCached))
+    if entries.isEmpty { entries = Array(repeating: nil, count: SchedulerLimits.homeCacheSize) }
+    let slot = Int(key.hash % UInt64(SchedulerLimits.homeCacheSize))
     if let entry = entries[slot], entry.key == key, entry.type == type { return entry.home }
     let home = nodes[type].ranking.highest(for: key) { _ in true }
     entries[slot] = Entry(key: key, type: type, home: home)

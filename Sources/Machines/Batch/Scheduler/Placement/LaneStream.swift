@@ -11,7 +11,7 @@ struct LaneStream: Sendable {
   /// Sorted by descending priority. No level is empty.
   private var levels: [Level] = []
   /// Whether any lane that was appended has a custom key (a routing key other than the tasks' host).
-  private(set) var hasKeys = false
+  private(set) var hasCustomKeys = false
 
   var first: (lane: LaneID, priority: Int8)? {
     levels.isEmpty ? nil : levels[0].lanes.first.map { ($0, levels[0].priority) }
@@ -25,7 +25,7 @@ struct LaneStream: Sendable {
       levels.insert(Level(priority: priority), at: level)
     }
     levels[level].lanes.append(lane)
-    hasKeys = hasKeys || hasKey
+    hasCustomKeys = hasCustomKeys || hasKey
   }
 
   mutating func removeFirst() {

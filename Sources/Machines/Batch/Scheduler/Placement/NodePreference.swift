@@ -25,13 +25,13 @@ struct NodePreference {
   private let batch: BatchID
   private let target: TaskTarget
   /// The node that the tasks' host has been moved away from.
-  private let avoided: NodeID?
+  private let avoidedNode: NodeID?
   /// Until this time, the host gets only one request at a time from each node. See `HostMove.trialEnd`.
   let trialEnd: Instant?
   /// Whether the outcome of these tasks would show that a node has recovered.
   let canProbe: Bool
   /// The best rank among the nodes that can run the tasks. Nil if there is no such node, or if no node needs avoiding.
-  private var best: Rank?
+  private var bestRank: Rank?
 
   /// Omit `target` and `host` to get the preference for tasks of the type that may run on any node.
   ///
@@ -46,7 +46,7 @@ struct NodePreference {
     self.type = type
     self.batch = batch
     self.target = target
-    avoided = move.flatMap { ledger.outliers.isEjected($0.avoided) ? nil : $0.avoided }
+    avoidedNode = move.flatMap { ledger.outliers.isEjected($0.avoided) ? nil : $0.avoided }
     trialEnd = move?.trialEnd(at: ledger.now)
     canProbe = host != nil || ledger.nodes[type].isFlow
     let mayLackStore = !ledger.failedStores.isEmpty(at: ledger.now) && !ledger.nodes[type].stores.isEmpty
@@ -57,28 +57,28 @@ struct NodePreference {
       guard ledger.nodes[node].report.availability != .draining, !needsGate || ledger.nodes[node].report.enforcesLimits
       else { continue }
       let isOpen = ledger.nodes[node].report.availability == .open
-      best = min(best ?? .declined, max(rank(node, ledger), isOpen ? .preferred : .fallback))
-      if best == .preferred { break }
+      bestRank = min(bestRank ?? .declined, max(rank(node, ledger), isOpen ? .preferred : .fallback))
+      if bestRank == .preferred { break }
     }
   }
 
   /// Whether the tasks' host has been moved away from a node that other tasks of the same type may still use.
-  var hasMoved: Bool { avoided != nil }
+  var hasMoved: Bool { avoidedNode != nil }
 
   /// Whether a node without a known defect can run the tasks. Always false if no node needs avoiding.
-  var hasWorkingNode: Bool { best.map { $0 <= .fallback } ?? false }
+  var hasWorkingNode: Bool { bestRank.map { $0 <= .fallback } ?? false }
 
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
-    guard let best else { return true }
-    return rank(node, ledger) <= best
+    guard let bestRank else { return true }
+    return rank(node, ledger) <= bestRank
   }
 
   private func rank(_ node: NodeID, _ ledger: borrowing Ledger) -> Rank {
     if let scope = ledger.suspension(of: node, for: type, target, in: batch) {
       return scope.batch == nil ? .suspended : .declined
     }
-    if ledger.outliers.withholds(from: node, canProbe: canProbe, at: ledger.now) { return .ejected }
+    if ledger.outliers.shouldWithholdTasks(from: node, canProbe: canProbe, at: ledger.now) { return .ejected }
     if ledger.hasFailedStore(for: type, on: node) { return .failedStore }
-    return node == avoided ? .fallback : .preferred
+    return node == avoidedNode ? .fallback : .preferred
   }
 }

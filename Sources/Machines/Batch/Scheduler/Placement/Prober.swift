@@ -26,7 +26,7 @@ enum Prober {
       guard let ref = lane(for: suspension, &queues, ledger) else { continue }
       let shard = send(from: ref, to: suspension.node, &ledger)
       ledger.suspensions.update(suspension.node, for: suspension.scope) { $0.probeSent(shard, at: now) }
-      SuspensionControl.watch(suspension.node, for: suspension.scope, startedAt: now, &ledger)
+      SuspensionControl.scheduleReview(suspension.node, for: suspension.scope, startedAt: now, &ledger)
     }
   }
 
@@ -45,7 +45,7 @@ enum Prober {
   {
     let (node, scope) = (suspension.node, suspension.scope)
     guard !suspension.awaitsProbe(ledger.shards), ledger.nodes[node].acceptsShards(at: ledger.now),
-      !ledger.outliers.withholds(from: node, canProbe: scope == .http, at: ledger.now)
+      !ledger.outliers.shouldWithholdTasks(from: node, canProbe: scope == .http, at: ledger.now)
     else { return nil }
     let candidates = queues.queues(at: .none) + (scope == .http ? queues.homeQueues : [])
     let found = lane(for: node, among: candidates, of: scope.batch, &queues, ledger) { batch, admission in

@@ -48,7 +48,7 @@ struct Router: Sendable {
       backlog.append(lanes.dropFirst(slice), &ledger)
       routeSlice(lanes.prefix(slice), &ledger)
     } else {
-      for ref in lanes where ledger.batches.isActive(ref.batch) { follow(route(ref, ledger), ref, &ledger) }
+      for ref in lanes where ledger.batches.isActive(ref.batch) { apply(route(ref, ledger), ref, &ledger) }
     }
     for key in ledger.keys.drainChanged() {
       if !ledger.keys[key].waiters.isEmpty { wakeWaiters(of: key, &ledger) }
@@ -64,7 +64,7 @@ struct Router: Sendable {
     for ref in lanes where ledger.batches.isActive(ref.batch) {
       let route = route(ref, ledger)
       guard case .queue(let queue, _) = route, queue.home != .none else {
-        follow(route, ref, &ledger)
+        apply(route, ref, &ledger)
         continue
       }
       append(ref, to: queue, &ledger)
@@ -91,8 +91,8 @@ struct Router: Sendable {
     let holder = admission.leaseHolder(ledger).flatMap {
       isEligible($0) && ledger.nodes.node($0, runs: type) ? $0 : nil
     }
-    let usual = holder ?? homes.home(of: subject, type, ledger.nodes).flatMap { isEligible($0) ? $0 : nil }
-    guard let home = usual ?? best(where: { _ in true }) else { return routeWithoutOpenNode(admission, ledger) }
+    let preferred = holder ?? homes.home(of: subject, type, ledger.nodes).flatMap { isEligible($0) ? $0 : nil }
+    guard let home = preferred ?? best(where: { _ in true }) else { return routeWithoutOpenNode(admission, ledger) }
     switch admission.verdict(on: home, ledger) {
     case .send(let credit): return .queue(QueueID(type: type, home: home), credit: credit)
     case .wait(let obstacle):
@@ -116,7 +116,7 @@ struct Router: Sendable {
     return .queue(QueueID(type: type, home: peer), credit: .max)
   }
 
-  private mutating func follow(_ route: Route?, _ ref: LaneRef, _ ledger: inout Ledger) {
+  private mutating func apply(_ route: Route?, _ ref: LaneRef, _ ledger: inout Ledger) {
     switch route {
     case nil: ledger.batches[ref.batch].setState(.idle, of: ref.lane)
     case .queue(let queue, _):
@@ -151,7 +151,7 @@ struct Router: Sendable {
   /// which then share the key's credit fairly.
   private mutating func wakeWaiters(of key: KeyID, _ ledger: inout Ledger) {
     let refill = ledger.keys[key].postponeRefill(at: ledger.now)
-    let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.groupsPerWake)
+    let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.maxGroupsPerWake)
     var isIncomplete = !ledger.keys[key].waiters.isEmpty
     for var group in groups where ledger.batches.isActive(group.batch) {
       if let refill, let lane = group.lanes.first,
@@ -182,7 +182,7 @@ struct Router: Sendable {
         woken += Int(ledger.batches[ref.batch].lanes[lane.offset].count)
       }
       _ = group.lanes.popFirst()
-      follow(route, ref, &ledger)
+      apply(route, ref, &ledger)
     }
     return false
   }

@@ -9,8 +9,8 @@ struct RoutingBacklog: Sendable {
   private var lanes = FIFO<LaneRef>()
   /// The homes whose dispatch is deferred, and the number of tasks that have been queued for them.
   private var homes = NodeSet()
-  private var tasks = 0
-  private var lingersSince: Instant?
+  private var taskCount = 0
+  private var deferredSince: Instant?
 
   mutating func append(_ more: ArraySlice<LaneRef>, _ ledger: inout Ledger) {
     if lanes.isEmpty { ledger.timers.add(ledger.now + SchedulerLimits.routingGap, .routing) }
@@ -31,16 +31,16 @@ struct RoutingBacklog: Sendable {
 
   mutating func add(tasks count: Int, at home: NodeID) {
     homes.insert(home)
-    tasks += count
+    taskCount += count
   }
 
   /// Schedules dispatch to the collected homes, unless it should be deferred further.
   mutating func endSlice(_ ledger: inout Ledger) {
-    let since = lingersSince ?? ledger.now
-    lingersSince = since
-    let isEnough = tasks >= ledger.nodes.ids.count * SchedulerLimits.firstShardTasks
+    let since = deferredSince ?? ledger.now
+    deferredSince = since
+    let isEnough = taskCount >= ledger.nodes.ids.count * SchedulerLimits.initialShardTasks
     guard lanes.isEmpty || isEnough || ledger.now - since >= SchedulerLimits.routingLinger else { return }
     for home in exchange(&homes, with: NodeSet()).members(in: ledger.nodes) { ledger.recheck(home) }
-    (tasks, lingersSince) = (0, nil)
+    (taskCount, deferredSince) = (0, nil)
   }
 }

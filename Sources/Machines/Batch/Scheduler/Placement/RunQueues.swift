@@ -19,7 +19,7 @@ struct RunQueues: Sendable {
     var turns = MinHeap<Turn>()
     var streams: [BatchID: LaneStream] = [:]
     /// Batches with an entry in `turns`. A suspended batch loses its entry and keeps its stream.
-    var inTurn: Set<BatchID> = []
+    var batchesWithTurn: Set<BatchID> = []
   }
 
   private struct Account: Sendable {
@@ -79,7 +79,7 @@ struct RunQueues: Sendable {
   ///
   /// - Parameter keysOnly: whether to remove only the streams that contain a lane with a custom key.
   mutating func drain(_ queue: QueueID, keysOnly: Bool) -> [LaneRef] {
-    let streams = (queues[queue]?.streams ?? [:]).filter { !keysOnly || $0.value.hasKeys }
+    let streams = (queues[queue]?.streams ?? [:]).filter { !keysOnly || $0.value.hasCustomKeys }
     return streams.sorted { $0.key.slot < $1.key.slot }.flatMap { batch, stream in
       removeStream(of: batch, from: queue)
       return stream.all.map { LaneRef(batch: batch, lane: $0) }
@@ -102,7 +102,7 @@ struct RunQueues: Sendable {
     while let first = queues[queue]?.turns.first {
       guard let current = turn(of: first.batch, in: queue), !batches[first.batch].isSuspended else {
         _ = queues[queue]?.turns.removeFirst()
-        queues[queue]?.inTurn.remove(first.batch)
+        queues[queue]?.batchesWithTurn.remove(first.batch)
         continue
       }
       guard first.pass < current.pass else { return first }
@@ -118,7 +118,7 @@ struct RunQueues: Sendable {
   /// cannot monopolize the nodes.
   mutating func beginServing(_ turn: Turn) {
     latestPass = max(latestPass, turn.pass)
-    catchUp(turn.batch, to: latestPass - SchedulerLimits.turnsBehind)
+    catchUp(turn.batch, to: latestPass - SchedulerLimits.maxFairShareLag)
   }
 
   mutating func charge(_ batch: BatchID, tasks: Int, priority: Int8) {
@@ -135,7 +135,9 @@ struct RunQueues: Sendable {
   }
 
   private mutating func addTurn(of batch: BatchID, to queue: QueueID) {
-    guard let turn = turn(of: batch, in: queue), queues[queue]?.inTurn.insert(batch).inserted == true else { return }
+    guard let turn = turn(of: batch, in: queue), queues[queue]?.batchesWithTurn.insert(batch).inserted == true else {
+      return
+    }
     queues[queue]?.turns.insert(turn)
   }
 

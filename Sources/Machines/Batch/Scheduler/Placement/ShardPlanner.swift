@@ -23,7 +23,7 @@ struct ShardPlanner: Sendable {
   private var router = Router()
   private var relief = ReliefCandidates()
   /// How each batch's tasks are divided among the nodes in the current round (one pass over the nodes). A round spans
-  /// several scheduler inputs if it needs more than `shardsPerInput` shards.
+  /// several scheduler inputs if it needs more than `maxShardsPerInput` shards.
   private var shares: [BatchID: BatchShares] = [:]
   /// The nodes of an unfinished round, which continues when the `dispatch` timer fires.
   private var postponed = NodeSet()
@@ -47,12 +47,12 @@ struct ShardPlanner: Sendable {
 
   mutating func resumeDispatch(_ ledger: inout Ledger) { ledger.agenda.touch(exchange(&postponed, with: NodeSet())) }
 
-  /// Sends as many shards as possible, up to `shardsPerInput`.
+  /// Sends as many shards as possible, up to `maxShardsPerInput`.
   ///
   /// - Returns: the batches for which a shard was sent.
   mutating func dispatch(_ ledger: inout Ledger) -> [BatchID] {
     let hasEarlierShares = !shares.isEmpty
-    (shardsLeft, isBelowLoadBound) = (SchedulerLimits.shardsPerInput, nil)
+    (shardsLeft, isBelowLoadBound) = (SchedulerLimits.maxShardsPerInput, nil)
     Prober.sendProbes(from: &router.queues, &ledger)
     serveTouched(&ledger)
     if hasEarlierShares, postponed.isEmpty {
@@ -105,7 +105,7 @@ struct ShardPlanner: Sendable {
     guard ledger.nodes[node].acceptsShards(at: ledger.now) else { return false }
     let queues = (router.queues.queues(at: .none) + router.queues.queues(at: node)).filter { canRun($0, node, ledger) }
     guard var turn = queues.compactMap({ router.queues.next(in: $0, ledger.batches) }).min() else { return false }
-    let (total, smallest) = (ledger.nodes[node].credit, ledger.nodes[node].smallestShard)
+    let (total, smallest) = (ledger.nodes[node].credit, ledger.nodes[node].minShardSize)
     if !mayServe(turn, node, ledger) {
       let others = queues.flatMap { router.queues.turns(in: $0) }.filter { mayServe($0, node, ledger) }
       guard let other = others.min() else {
@@ -122,14 +122,16 @@ struct ShardPlanner: Sendable {
     }
     router.queues.beginServing(turn)
     // Split the share into equal shards, so that the last one is not tiny.
-    let pieces = (share + ledger.nodes[node].shardSize - 1) / ledger.nodes[node].shardSize
-    let permitted = ledger.suspensions.declines == 0 ? queues : queues.filter { permits($0, turn.batch, node, ledger) }
-    return fill(node, from: permitted, of: turn.batch, size: min(credit, (share + pieces - 1) / pieces), &ledger)
+    let shardCount = (share + ledger.nodes[node].shardSize - 1) / ledger.nodes[node].shardSize
+    let permitted =
+      ledger.suspensions.declineCount == 0 ? queues : queues.filter { permits($0, turn.batch, node, ledger) }
+    return fill(
+      node, from: permitted, of: turn.batch, size: min(credit, (share + shardCount - 1) / shardCount), &ledger)
   }
 
   private func canRun(_ queue: QueueID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     ledger.nodes.node(node, runs: queue.type) && ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name) > 0
-      && (ledger.suspensions.declines > 0 || permits(queue, .none, node, ledger))
+      && (ledger.suspensions.declineCount > 0 || permits(queue, .none, node, ledger))
   }
 
   /// Whether `NodePreference` lets the node serve the queue. A home's queue always passes, because its lanes are
@@ -141,8 +143,8 @@ struct ShardPlanner: Sendable {
 
   private func mayServe(_ turn: Turn, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     !ledger.batches[turn.batch].isSuspended && credit(of: node, for: turn.batch, ledger) > 0
-      && !(turn.queue.home == .none && shares[turn.batch]?.isSpent(by: node) == true)
-      && (ledger.suspensions.declines == 0 || permits(turn.queue, turn.batch, node, ledger))
+      && !(turn.queue.home == .none && shares[turn.batch]?.isExhausted(by: node) == true)
+      && (ledger.suspensions.declineCount == 0 || permits(turn.queue, turn.batch, node, ledger))
   }
 
   /// The part of the node's credit that the batch may use. A batch with more ready tasks than the node can take must
@@ -174,7 +176,7 @@ struct ShardPlanner: Sendable {
   private func hasLingered(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     guard let since = ledger.nodes[node].linger.since else { return false }
     return ledger.now - since >= SchedulerLimits.linger
-      && ledger.nodes[node].exchanges < SchedulerLimits.exchangesBeforeWaiting
+      && ledger.nodes[node].openShards < SchedulerLimits.maxOpenShardsForSmallShards
   }
 
   private func linger(_ node: NodeID, for credit: Int, _ ledger: inout Ledger) {
@@ -260,7 +262,7 @@ struct ShardPlanner: Sendable {
     _ node: NodeID, from queues: [QueueID], of batch: BatchID, size: Int, _ ledger: inout Ledger
   ) -> Bool {
     let shard = ledger.openShard(of: batch, on: node)
-    var (entries, queues, hasMoved) = ([Shard.Entry](), queues, false)
+    var (entries, queues, madeProgress) = ([Shard.Entry](), queues, false)
     while entries.count < size, let (queue, lane, priority) = firstLane(of: batch, in: queues) {
       let ref = LaneRef(batch: batch, lane: lane)
       let admission = Admission(ref, ledger)
@@ -272,15 +274,15 @@ struct ShardPlanner: Sendable {
         continue
       }
       let waiting = Int(ledger.batches[batch].lanes[lane.offset].count)
-      let number = min(size - entries.count, waiting, allowed, byWorker)
-      if number > 0 { ledger.assign(number, from: ref, to: shard, into: &entries) }
-      router.queues.charge(batch, tasks: number, priority: priority)
-      hasMoved = true
-      guard number == waiting || number == allowed else { continue }
+      let taskCount = min(size - entries.count, waiting, allowed, byWorker)
+      if taskCount > 0 { ledger.assign(taskCount, from: ref, to: shard, into: &entries) }
+      router.queues.charge(batch, tasks: taskCount, priority: priority)
+      madeProgress = true
+      guard taskCount == waiting || taskCount == allowed else { continue }
       router.queues.removeFirst(of: batch, in: queue)
       ledger.reroute(ref)
     }
-    if hasMoved { ledger.nodes[node].linger.end() }
+    if madeProgress { ledger.nodes[node].linger.end() }
     if let sent = ledger.commit(shard, entries) {
       shares[batch]?.spend(entries.count, by: node)
       (shardsLeft, isBelowLoadBound) = (shardsLeft - 1, nil)
@@ -288,7 +290,7 @@ struct ShardPlanner: Sendable {
       if servedBatches.last != batch { servedBatches.append(batch) }
     }
     router.run(&ledger)
-    return hasMoved
+    return madeProgress
   }
 
   private func firstLane(of batch: BatchID, in queues: [QueueID]) -> (QueueID, LaneID, priority: Int8)? {

@@ -20,7 +20,7 @@ struct Turn: Comparable, Sendable {
   /// Raising the priority by 10 doubles a batch's share. Priorities range from -100 to 100.
   static func weight(ofPriority priority: Int8) -> Double { weights[Int(priority) + 100] }
 
-  private static let weights: [Double] = SchedulerLimits.priority.map { priority in
+  private static let weights: [Double] = SchedulerLimits.priorityRange.map { priority in
     // The constant is the tenth root of 2.
     let step = priority < 0 ? 1 / 1.071_773_462_536_293_1 : 1.071_773_462_536_293_1
     return (0..<abs(priority)).reduce(1.0) { weight, _ in weight * step }

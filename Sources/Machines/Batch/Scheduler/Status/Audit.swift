@@ -4,18 +4,19 @@ import Messages
 /// Consistency checks for the ledger (the scheduler's state). Each check recomputes cached counters from the individual
 /// tasks and compares the results. Debug builds check small batches after every input.
 enum Audit {
-  static func smallBatchesHold(_ ledger: Ledger) -> Bool {
-    ledger.batches.ids.allSatisfy { ledger.batches[$0].tasks.count > 256 || holds(ledger.batches[$0]) }
-      && ledger.nodes.ids.allSatisfy { ledger.nodes[$0].outstanding >= 0 && ledger.nodes[$0].exchanges >= 0 }
+  static func smallBatchesAreConsistent(_ ledger: Ledger) -> Bool {
+    ledger.batches.ids.allSatisfy { ledger.batches[$0].tasks.count > 256 || isConsistent(ledger.batches[$0]) }
+      && ledger.nodes.ids.allSatisfy { ledger.nodes[$0].outstanding >= 0 && ledger.nodes[$0].openShards >= 0 }
   }
 
-  static func everythingHolds(_ ledger: Ledger) -> Bool {
-    ledger.batches.ids.allSatisfy { holds(ledger.batches[$0]) } && nodesHold(ledger) && keysHold(ledger)
+  static func isFullyConsistent(_ ledger: Ledger) -> Bool {
+    ledger.batches.ids.allSatisfy { isConsistent(ledger.batches[$0]) } && nodesAreConsistent(ledger)
+      && keysAreConsistent(ledger)
   }
 
   /// Checks the batch's counts by task state, by lane (a queue of similar tasks) and by task type, and its record of
   /// hedged tasks (slow tasks that run as two copies).
-  private static func holds(_ batch: BatchState) -> Bool {
+  private static func isConsistent(_ batch: BatchState) -> Bool {
     var (counts, held, hedged) = (TaskCounts(), ReasonCounts(), 0)
     for task in batch.tasks {
       counts.add(task.state)
@@ -40,7 +41,7 @@ enum Audit {
   }
 
   /// Checks the task counts of each shard and each node.
-  private static func nodesHold(_ ledger: Ledger) -> Bool {
+  private static func nodesAreConsistent(_ ledger: Ledger) -> Bool {
     var counts: [NodeID: SIMD3<Int>] = [:]
     for id in ledger.shards.ids {
       let shard = ledger.shards[id]
@@ -59,10 +60,10 @@ enum Audit {
   }
 
   /// Checks the queued and outstanding tasks of each key (a host, or a custom string that groups tasks).
-  private static func keysHold(_ ledger: Ledger) -> Bool {
+  private static func keysAreConsistent(_ ledger: Ledger) -> Bool {
     var counts: [TaskKey: (occupancy: Occupancy, queued: Int32)] = [:]
     for batch in ledger.batches.ids {
-      for lane in ledger.batches[batch].lanes.prefix(SchedulerLimits.lanesCounted) where lane.count > 0 {
+      for lane in ledger.batches[batch].lanes.prefix(SchedulerLimits.maxLanesCounted) where lane.count > 0 {
         if let key = lane.target.subject { counts[key, default: (Occupancy(), 0)].queued += Int32(lane.count) }
       }
     }

@@ -48,14 +48,14 @@ package struct BatchProgress: Sendable, Equatable {
 
     waiting = WaitingCounts(of: counts.waiting)
     for reason in HoldReason.allCases { waiting.add(batch.held[reason], reason.rawValue) }
-    if isPaused { waiting.addRest("paused") }
+    if isPaused { waiting.addRemaining("paused") }
     for (use, reason) in unserved { waiting.add(use.waiting, reason.name) }
     let delayed = min(batch.schedule[.delay].count, batch.counts.backoff)
     waiting.add(delayed, "delay")
     waiting.add(batch.counts.backoff - delayed, "backoff")
     for reason in HoldReason.allCases { waiting.add(batch.queued.parked[reason], reason.rawValue) }
     waiting.add(batch.queued.unroutable, "limit")
-    waiting.addRest("capacity")
+    waiting.addRemaining("capacity")
     waitingFor = mainReason(of: batch, unserved: unserved.map(\.reason))
   }
 
@@ -71,11 +71,11 @@ package struct BatchProgress: Sendable, Equatable {
     if needsNewerNode { tasks[.limit] += batch.queued.unroutable }
     if let most = HoldReason.allCases.max(by: { tasks[$0] < tasks[$1] }), tasks[most] > 0 {
       return WaitingReason(
-        most, pauseEnd: batch.schedule.firstPauseEnd ?? batch.schedule[.retry].first.map(batch.moment))
+        most, pauseEnd: batch.schedule.firstPauseEnd ?? batch.schedule[.retry].first.map(batch.instant))
     }
     if batch.counts.queued > 0 { return .nodeSuspect }
-    return batch.schedule[.retry].first.map { .backoff(until: batch.moment($0)) }
-      ?? batch.schedule[.delay].first.map { .delay(until: batch.moment($0)) }
+    return batch.schedule[.retry].first.map { .backoff(until: batch.instant($0)) }
+      ?? batch.schedule[.delay].first.map { .delay(until: batch.instant($0)) }
   }
 }
 

@@ -23,17 +23,17 @@ package struct ImpairedNode: Sendable {
     codes = proven.compactMap(\.failure.code)
   }
 
-  private static let restoration =
+  private static let recoveryAdvice =
     "After the repair, restart it, or let the next probe task restore it, which may take five minutes"
 
   private static func problem(withFailures suspension: Suspension) -> String {
     "its '\(suspension.scope.typeName)' tasks fail, but succeed on other nodes (\(suspension.failure.cause)). Check "
-      + "what they need on this machine. It is suspended for that type, except for tasks with a key. \(restoration)"
+      + "what they need on this machine. It is suspended for that type, except for tasks with a key. \(recoveryAdvice)"
   }
 
   private static func problem(withHangs hangs: FailureSummary, isSuspended: Bool) -> String {
     "requests get no response, but their hosts respond to other nodes (\(hangs.cause)). Check the node's firewall, "
       + "proxy and name resolution"
-      + (isSuspended ? ". It is suspended for 'http' tasks. \(restoration)" : ", or drain it")
+      + (isSuspended ? ". It is suspended for 'http' tasks. \(recoveryAdvice)" : ", or drain it")
   }
 }

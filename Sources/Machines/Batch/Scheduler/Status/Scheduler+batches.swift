@@ -16,11 +16,11 @@ package struct UnmetConstraint: Sendable {
   package fileprivate(set) var tasks = 0
   /// The batch with the most such tasks.
   package fileprivate(set) var batch: UUIDv7?
-  fileprivate var tasksOfBatch = 0
+  fileprivate var largestBatchTaskCount = 0
 }
 
 /// A node that still has tasks but gets no new ones, because it is slow or suspected to be down.
-package struct NodeInDoubt: Sendable {
+package struct UnresponsiveNode: Sendable {
   package let name: String
   package let availability: NodeReport.Availability
   package let tasks: Int
@@ -63,27 +63,27 @@ extension Scheduler {
   /// Counts the batches that cannot make progress now. These are batches that accept more tasks but have no unfinished
   /// ones, and batches that are paused or wait only for a delay or for nodes that do not exist.
   ///
-  /// - Parameter knowsAll: whether every node of the cluster has reported its task types.
-  package func idleBatches(knowsAll: Bool = true) -> Int {
+  /// - Parameter allNodesReported: whether every node of the cluster has reported its task types.
+  package func idleBatches(allNodesReported: Bool = true) -> Int {
     ledger.batches.ids.count { id in
       let batch = ledger.batches[id]
       let counts = batch.counts
       guard counts.running == 0, !batch.isCancelled else { return false }
       if counts.waiting == 0, batch.pendingParents > 0 { return false }
       if counts.queued == 0, batch.schedule[.delay].count >= counts.backoff { return true }
-      return knowsAll && batch.schedule[.deadline].first == nil
+      return allNodesReported && batch.schedule[.deadline].first == nil
         && (batch.isPaused || !batch.types.contains { $0.waiting > 0 && !ledger.nodes[$0.type].nodes.isEmpty })
     }
   }
 
-  /// Returns up to `most` of the batch's started tasks, oldest first.
-  package func oldestRunning(of id: UUIDv7, upTo most: Int) -> [RunningTask] {
+  /// Returns up to `limit` of the batch's started tasks, oldest first.
+  package func oldestRunning(of id: UUIDv7, upTo limit: Int) -> [RunningTask] {
     guard let batch = ledger.batches.id(of: id) else { return [] }
     var found: [RunningTask] = []
-    for shard in ledger.shards.running(of: batch).prefix(SchedulerLimits.lanesSampled) where found.count < most {
+    for shard in ledger.shards.running(of: batch).prefix(SchedulerLimits.maxLanesSampled) where found.count < limit {
       let (node, sentAt) = (ledger.nodes[ledger.shards[shard].node].name, ledger.shards[shard].sentAt)
       let started = ledger.outstanding(in: shard).filter { !ledger.batches[batch].tasks[$0].isHeld }
-      found += started.prefix(most - found.count).map { RunningTask(index: $0, node: node, sentAt: sentAt) }
+      found += started.prefix(limit - found.count).map { RunningTask(index: $0, node: node, sentAt: sentAt) }
     }
     return found
   }
@@ -99,8 +99,8 @@ extension Scheduler {
           ?? UnmetConstraint(
             constraint: ledger.nodes[use.type].constraint, hasType: ledger.nodes.hasNodeIgnoringTags(for: use.type))
         entry.tasks += use.waiting
-        if use.waiting > entry.tasksOfBatch {
-          (entry.batch, entry.tasksOfBatch) = (ledger.batches[batch].id, use.waiting)
+        if use.waiting > entry.largestBatchTaskCount {
+          (entry.batch, entry.largestBatchTaskCount) = (ledger.batches[batch].id, use.waiting)
         }
         unmet[use.type] = entry
       }
@@ -108,17 +108,17 @@ extension Scheduler {
     return Array(unmet.values)
   }
 
-  package var nodesInDoubt: [NodeInDoubt] {
+  package var unresponsiveNodes: [UnresponsiveNode] {
     ledger.nodes.ids.compactMap { node in
       let (availability, tasks) = (ledger.nodes[node].report.availability, ledger.nodes[node].outstanding)
       guard tasks > 0, availability == .suspect || availability == .slow else { return nil }
-      return NodeInDoubt(name: ledger.nodes[node].name, availability: availability, tasks: tasks)
+      return UnresponsiveNode(name: ledger.nodes[node].name, availability: availability, tasks: tasks)
     }
   }
 
   /// Whether any shard is in transit to the node or still has tasks on it.
   package func hasShards(on node: String) -> Bool {
-    ledger.nodes.id(of: node).map { ledger.nodes[$0].exchanges > 0 } ?? false
+    ledger.nodes.id(of: node).map { ledger.nodes[$0].openShards > 0 } ?? false
   }
 
   package var ejectedNodes: [EjectedNode] { ledger.outliers.ejections.map { EjectedNode($0.node, ledger) } }
@@ -155,7 +155,7 @@ extension Scheduler {
   }
 
   /// Whether the task is in this shard and has not ended.
-  package func isOut(_ index: Int, in shard: ShardID) -> Bool {
+  package func isOutstanding(_ index: Int, in shard: ShardID) -> Bool {
     ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)
   }
 
@@ -171,5 +171,5 @@ extension Scheduler {
   func firstDeadline(of shard: Shard) -> Instant? { Deadlines.first(of: shard, ledger) }
 
   /// Whether the scheduler's counters match a full recount of the tasks. For tests.
-  package func recountHolds() -> Bool { Audit.everythingHolds(ledger) }
+  package func countersAreConsistent() -> Bool { Audit.isFullyConsistent(ledger) }
 }

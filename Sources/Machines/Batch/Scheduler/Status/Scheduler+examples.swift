@@ -20,7 +20,7 @@ extension Scheduler {
   }
 
   private func sample(_ batch: BatchID, includesQueued: Bool, _ matches: (Int) -> Bool) -> Int? {
-    var budget = SchedulerLimits.lanesSampled
+    var budget = SchedulerLimits.maxLanesSampled
     for shard in ledger.shards.running(of: batch) where budget > 0 {
       for entry in ledger.shards[shard].entries where budget > 0 && ledger.isOutstanding(Int(entry.index), in: shard) {
         if matches(Int(entry.index)) { return Int(entry.index) }
@@ -29,7 +29,7 @@ extension Scheduler {
     }
     guard includesQueued else { return nil }
     let lanes = ledger.batches[batch].lanes.count
-    for lane in stride(from: 0, to: lanes, by: max(1, lanes / SchedulerLimits.lanesSampled)) {
+    for lane in stride(from: 0, to: lanes, by: max(1, lanes / SchedulerLimits.maxLanesSampled)) {
       if let first = ledger.batches[batch].firstTask(in: LaneID(lane)), matches(first) { return first }
     }
     return nil

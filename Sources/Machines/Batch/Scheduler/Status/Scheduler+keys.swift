@@ -89,7 +89,7 @@ extension Scheduler {
   package func lastThrottledTask(of id: UUIDv7) -> Int? {
     guard let batch = ledger.batches.id(of: id) else { return nil }
     let lanes = ledger.batches[batch].lanes
-    let sample = stride(from: 0, to: lanes.count, by: max(1, lanes.count / SchedulerLimits.lanesSampled))
+    let sample = stride(from: 0, to: lanes.count, by: max(1, lanes.count / SchedulerLimits.maxLanesSampled))
     guard
       let lane = sample.filter({ lanes[$0].state == .parked(.limit) }).max(by: { lanes[$0].count < lanes[$1].count }),
       let first = ledger.batches[batch].firstTask(in: LaneID(lane))
@@ -99,15 +99,15 @@ extension Scheduler {
 
   /// Returns the names that match no task in the batch. A task matches by its key, or by its host if it has no key.
   package func unknownKeys(among names: [String], in id: UUIDv7) -> [String] {
-    guard let batch = ledger.batches.id(of: id), ledger.batches[batch].lanes.count <= SchedulerLimits.lanesSearched
+    guard let batch = ledger.batches.id(of: id), ledger.batches[batch].lanes.count <= SchedulerLimits.maxLanesSearched
     else {
       return []
     }
-    var left = Dictionary(names.map { (TaskKey($0.utf8), $0) }) { first, _ in first }
-    for lane in ledger.batches[batch].lanes where !left.isEmpty {
-      if let subject = lane.target.subject { left[subject] = nil }
+    var unmatched = Dictionary(names.map { (TaskKey($0.utf8), $0) }) { first, _ in first }
+    for lane in ledger.batches[batch].lanes where !unmatched.isEmpty {
+      if let subject = lane.target.subject { unmatched[subject] = nil }
     }
-    return left.values.sorted()
+    return unmatched.values.sorted()
   }
 
   private func example(of key: KeyID) -> (BatchID, Int)? {
@@ -120,7 +120,7 @@ extension Scheduler {
 
   private func throttled(_ key: KeyID) -> ThrottledKey? {
     let (activity, lanes) = (ledger.keys.activity(of: key), throttledLanes(of: key))
-    let isGated = ledger.keys[key].health == nil && ledger.keys[key].pausedUntil <= ledger.now
+    let isGated = ledger.keys[key].hostProblem == nil && ledger.keys[key].pausedUntil <= ledger.now
     let tasks = lanes.reduce(isGated ? activity.occupancy.gated : 0) { $0 + count(of: $1) }
     let longest = lanes.max { count(of: $0) < count(of: $1) }.flatMap { ref in
       ledger.batches[ref.batch].firstTask(in: ref.lane).map { (ref.batch, $0) }
@@ -132,7 +132,7 @@ extension Scheduler {
   }
 
   private func throttledLanes(of key: KeyID) -> [LaneRef] {
-    ledger.keys[key].waiters.lanes(upTo: SchedulerLimits.lanesSampled).filter {
+    ledger.keys[key].waiters.lanes(upTo: SchedulerLimits.maxLanesSampled).filter {
       ledger.batches.isActive($0.batch) && ledger.batches[$0.batch].lanes[$0.lane.offset].state == .parked(.limit)
     }
   }
@@ -150,7 +150,7 @@ extension Scheduler {
     let (lane, tasks) = (ledger.batches[ref.batch].lanes[ref.lane.offset], ledger.batches[ref.batch].tasks)
     guard lane.tail != UInt32(index), lane.count > 0 else { return max(0, Int(lane.count) - 1) }
     var (next, before, steps) = (lane.head, 0, 0)
-    while next != TaskSlot.none, Int(next) != index, steps < SchedulerLimits.tasksSampled {
+    while next != TaskSlot.none, Int(next) != index, steps < SchedulerLimits.maxTasksSampled {
       if tasks[Int(next)].state == .queued { before += 1 }
       (next, steps) = (tasks[Int(next)].link, steps + 1)
     }

@@ -18,12 +18,12 @@ package struct TypeBacklog: Sendable {
 
 extension Scheduler {
   /// Returns the backlog of each task type, including types that nodes support but no task uses. Clients can submit any
-  /// type name, so the list is limited to `most` types. Types that a node supports come first, then the types with the
+  /// type name, so the list is limited to `limit` types. Types that a node supports come first, then the types with the
   /// most tasks. The remaining types are summed in an extra `(other)` entry.
-  package func backlog(ofAtMost most: Int) -> [(type: String, tasks: TypeBacklog)] {
-    var served: Set<String> = []
-    for node in ledger.nodes.ids { served.formUnion(ledger.nodes[node].report.taskTypes) }
-    var byType = Dictionary(uniqueKeysWithValues: served.map { ($0, TypeBacklog()) })
+  package func backlog(maxTypes limit: Int) -> [(type: String, tasks: TypeBacklog)] {
+    var supportedTypes: Set<String> = []
+    for node in ledger.nodes.ids { supportedTypes.formUnion(ledger.nodes[node].report.taskTypes) }
+    var byType = Dictionary(uniqueKeysWithValues: supportedTypes.map { ($0, TypeBacklog()) })
     for batch in ledger.batches.ids {
       for use in ledger.batches[batch].types {
         let runnable = ledger.batches[batch].isPaused ? 0 : use.runnable
@@ -32,11 +32,11 @@ extension Scheduler {
       }
     }
     func rank(_ type: String, _ tasks: TypeBacklog) -> (Int, Int, String) {
-      (served.contains(type) ? 0 : 1, -tasks.total, type)
+      (supportedTypes.contains(type) ? 0 : 1, -tasks.total, type)
     }
     let ranked = byType.sorted { rank($0.key, $0.value) < rank($1.key, $1.value) }
-    let listed = ranked.prefix(most).map { (type: $0.key, tasks: $0.value) }
-    guard ranked.count > most else { return listed }
-    return listed + [("(other)", ranked[most...].reduce(into: TypeBacklog()) { $0.add($1.value) })]
+    let listed = ranked.prefix(limit).map { (type: $0.key, tasks: $0.value) }
+    guard ranked.count > limit else { return listed }
+    return listed + [("(other)", ranked[limit...].reduce(into: TypeBacklog()) { $0.add($1.value) })]
   }
 }

@@ -2,20 +2,20 @@
 package struct WaitingCounts: Sendable, Equatable {
   package private(set) var byName: [String: Int] = [:]
   /// The number of waiting tasks that have not been assigned a reason yet.
-  private var rest: Int
+  private var unassigned: Int
 
-  package init() { rest = 0 }
+  package init() { unassigned = 0 }
 
-  init(of tasks: Int) { rest = tasks }
+  init(of tasks: Int) { unassigned = tasks }
 
   /// Assigns a reason to up to `tasks` of the unassigned tasks. If reasons overlap, the one added first wins, so the
   /// sum never exceeds the number of waiting tasks.
   mutating func add(_ tasks: Int, _ reason: String) {
-    let number = min(rest, max(0, tasks))
-    guard number > 0 else { return }
-    byName[reason, default: 0] += number
-    rest -= number
+    let count = min(unassigned, max(0, tasks))
+    guard count > 0 else { return }
+    byName[reason, default: 0] += count
+    unassigned -= count
   }
 
-  mutating func addRest(_ reason: String) { add(rest, reason) }
+  mutating func addRemaining(_ reason: String) { add(unassigned, reason) }
 }

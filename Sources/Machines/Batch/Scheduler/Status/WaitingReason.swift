@@ -71,7 +71,7 @@ package enum WaitingReason: Sendable, Equatable {
       .backoff where ledger.batches[batch].isPaused && !isCancelled:
       self = .paused
     case .backoff where !task.waits(until: .max):
-      let due = ledger.batches[batch].moment(task.waitsUntil)
+      let due = ledger.batches[batch].instant(task.waitsUntil)
       self = task.attempts == 0 && !task.hasFailed ? .delay(until: due) : .backoff(until: due)
     case .backoff: self = .backoff(until: nil)
     case .queued where !isCancelled:

@@ -8,9 +8,9 @@ import Messages
 /// that might load the program.
 enum Declines {
   /// Whether the attempt was declined and another node might be able to load the program.
-  static func sendsElsewhere(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
+  static func shouldRetryElsewhere(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
     guard case .decline = attempt.outcome, let program = program(of: attempt, ledger),
-      mayRecord(attempt.node, for: program, ledger)
+      canSuspend(attempt.node, for: program, ledger)
     else { return false }
     return ledger.nodes[attempt.type].nodes.contains {
       $0 != attempt.node && ledger.nodes[$0].report.availability != .draining
@@ -21,22 +21,22 @@ enum Declines {
   static func record(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
     let (node, failure) = (attempt.node, FailureSummary(error, longest: attempt.duration))
     guard let program = program(of: attempt, ledger), ledger.nodes[attempt.type].nodes.count > 1,
-      mayRecord(node, for: program, ledger)
+      canSuspend(node, for: program, ledger)
     else { return }
     if ledger.suspensions.contains(node, for: program) {
-      SuspensionControl.extend(program, by: attempt, error, &ledger)
+      SuspensionControl.recordFailure(program, by: attempt, error, &ledger)
     } else {
       let suspension = Suspension(
         of: node, for: program, among: attempt.constraint, failure, watchedSince: ledger.now, at: ledger.now)
       SuspensionControl.begin(suspension, &ledger)
     }
-    if !sendsElsewhere(attempt, ledger) {
+    if !shouldRetryElsewhere(attempt, ledger) {
       // A node that reported a different error may have declined a different function of the batch, so try it again.
       for peer in ledger.suspensions.all(for: program) where peer.failure.cause != failure.cause {
         SuspensionControl.end(of: peer.node, for: program, &ledger)
       }
     }
-    ledger.suspensions.setUnanimous(!sendsElsewhere(attempt, ledger), for: program)
+    ledger.suspensions.setUnanimous(!shouldRetryElsewhere(attempt, ledger), for: program)
   }
 
   /// Handles an attempt whose program did load, and lifts the node's suspension. An attempt that was dispatched before
@@ -57,7 +57,7 @@ enum Declines {
   }
 
   static func forget(_ batch: BatchID, _ ledger: inout Ledger) {
-    guard ledger.suspensions.declines > 0 else { return }
+    guard ledger.suspensions.declineCount > 0 else { return }
     for suspension in ledger.suspensions.all(where: { $0.scope.batch == batch }) {
       ledger.suspensions.remove(suspension.node, for: suspension.scope)
     }
@@ -68,7 +68,8 @@ enum Declines {
   }
 
   /// Whether a suspension exists or can still be added. Without one, nothing would keep the task off the node.
-  private static func mayRecord(_ node: NodeID, for program: SuspensionScope, _ ledger: borrowing Ledger) -> Bool {
-    ledger.suspensions.declines < SuspensionLimits.declinedPrograms || ledger.suspensions.contains(node, for: program)
+  private static func canSuspend(_ node: NodeID, for program: SuspensionScope, _ ledger: borrowing Ledger) -> Bool {
+    ledger.suspensions.declineCount < SuspensionLimits.maxDeclinedPrograms
+      || ledger.suspensions.contains(node, for: program)
   }
 }

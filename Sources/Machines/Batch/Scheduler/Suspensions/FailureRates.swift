@@ -18,12 +18,12 @@ struct FailureRates: Sendable {
     private var count = 0
     private(set) var streak = Streak()
 
-    /// The failure rate in fixed point, where `parts` means 100%. A long streak counts as 100% regardless of earlier
-    /// outcomes, because it shows that the tasks have changed. With only a few outcomes, the missing ones count as
-    /// successes, because successes take longer to arrive than failures.
+    /// The failure rate in fixed point, where `rateScale` means 100%. A long streak counts as 100% regardless of
+    /// earlier outcomes, because it shows that the tasks have changed. With only a few outcomes, the missing ones count
+    /// as successes, because successes take longer to arrive than failures.
     var rate: Int {
-      let least = SuspensionLimits.failuresToSuspend
-      return streak.length >= least ? parts : failures.nonzeroBitCount * parts / max(count, least)
+      let minSamples = SuspensionLimits.failuresToSuspend
+      return streak.length >= minSamples ? rateScale : failures.nonzeroBitCount * rateScale / max(count, minSamples)
     }
 
     mutating func append(isFailure: Bool, _ streak: Streak) {
@@ -34,7 +34,7 @@ struct FailureRates: Sendable {
   }
 
   /// The fixed-point value of a 100% rate. Rates are integers so that their running sum does not drift.
-  private static let parts = 1 << 20
+  private static let rateScale = 1 << 20
 
   private var histories: [NodeID: History] = [:]
   private var sumOfRates = 0
@@ -51,14 +51,14 @@ struct FailureRates: Sendable {
   func rate(ofPeersOf node: NodeID, busyPeers: Int) -> Double {
     let own = histories[node]
     let peers = max(1, busyPeers, histories.count - (own == nil ? 0 : 1))
-    return Double(sumOfRates - (own?.rate ?? 0)) / Double(peers * Self.parts)
+    return Double(sumOfRates - (own?.rate ?? 0)) / Double(peers * Self.rateScale)
   }
 
   /// Whether the peers' failure rate cannot explain the node's streak.
-  func blames(_ node: NodeID, busyPeers: Int) -> Bool {
+  func isOutlier(_ node: NodeID, busyPeers: Int) -> Bool {
     let length = streak(of: node).length
     guard length >= SuspensionLimits.failuresToSuspend else { return false }
-    return Self.power(rate(ofPeersOf: node, busyPeers: busyPeers), length) < SuspensionLimits.chanceOfStreak
+    return Self.power(rate(ofPeersOf: node, busyPeers: busyPeers), length) < SuspensionLimits.streakProbabilityThreshold
   }
 
   mutating func recordSuccess(on node: NodeID) { append(isFailure: false, Streak(), to: node) }

@@ -18,7 +18,7 @@ struct Suspender: Sendable {
   /// An entry is created at the first failure, so that a cluster without failures tracks nothing.
   private var rates: [NodeConstraint: FailureRates] = [:]
   /// Suspended nodes for which no peer has succeeded since the suspension began.
-  private var unwitnessed: [NodeConstraint: Set<NodeID>] = [:]
+  private var awaitingPeerSuccess: [NodeConstraint: Set<NodeID>] = [:]
 
   init(suspendsNodes: Bool) { self.suspendsNodes = suspendsNodes }
 
@@ -33,43 +33,43 @@ struct Suspender: Sendable {
 
   /// Whether the attempt's duration should be left out of speed estimates because the node may be broken. Quick
   /// failures would make the node look fast, and it would get a long queue just before its suspension.
-  func distrusts(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
+  func shouldIgnoreDuration(_ attempt: TypedAttempt, _ ledger: borrowing Ledger) -> Bool {
     guard attempt.scope != .http, ledger.nodes[attempt.type].nodes.count > 1 else { return false }
     switch attempt.outcome {
     case .failure:
       let rate = rates[attempt.constraint]?.rate(ofPeersOf: attempt.node, busyPeers: attempt.busyPeers(ledger))
       return rate ?? 0 < SuspensionLimits.commonFailureRate
-    case .decline: return Declines.sendsElsewhere(attempt, ledger)
-    case .success, .neither: return false
+    case .decline: return Declines.shouldRetryElsewhere(attempt, ledger)
+    case .success, .inconclusive: return false
     }
   }
 
   /// Records an attempt's outcome. Call this after the task has been removed from its shard.
   mutating func record(_ attempt: TypedAttempt, _ ledger: inout Ledger) {
     if case .decline(let error) = attempt.outcome { return Declines.record(attempt, error, &ledger) }
-    if ledger.suspensions.declines > 0 { Declines.recordLoad(attempt, &ledger) }
+    if ledger.suspensions.declineCount > 0 { Declines.recordLoad(attempt, &ledger) }
     switch attempt.outcome {
     case .success:
       rates[attempt.constraint]?.recordSuccess(on: attempt.node)
-      acquit(attempt.node, for: attempt.scope, &ledger)
-      if !unwitnessed.isEmpty { witness(attempt, &ledger) }
+      restoreAndResetStreak(attempt.node, for: attempt.scope, &ledger)
+      if !awaitingPeerSuccess.isEmpty { recordPeerSuccess(attempt, &ledger) }
     case .failure(let error):
-      SuspensionControl.extend(attempt.scope, by: attempt, error, &ledger)
-      if attempt.scope != .http { weigh(attempt, error, &ledger) }
-    case .decline, .neither: break
+      SuspensionControl.recordFailure(attempt.scope, by: attempt, error, &ledger)
+      if attempt.scope != .http { recordFailure(attempt, error, &ledger) }
+    case .decline, .inconclusive: break
     }
   }
 
   /// Restores a suspended node and resets its failure streak, so that its next failure does not suspend it again.
-  private mutating func acquit(_ node: NodeID, for scope: SuspensionScope, _ ledger: inout Ledger) {
+  private mutating func restoreAndResetStreak(_ node: NodeID, for scope: SuspensionScope, _ ledger: inout Ledger) {
     guard let suspension = ledger.suspensions[scope, node] else { return }
     if case .type = scope { rates[suspension.constraint]?.endStreak(of: node) }
     restore(node, for: scope, &ledger)
   }
 
-  private mutating func witness(_ success: TypedAttempt, _ ledger: inout Ledger) {
+  private mutating func recordPeerSuccess(_ success: TypedAttempt, _ ledger: inout Ledger) {
     let sentAt = ledger.shards[success.shard].sentAt
-    for node in unwitnessed.removeValue(forKey: success.constraint)?.sorted(by: { $0.slot < $1.slot }) ?? [] {
+    for node in awaitingPeerSuccess.removeValue(forKey: success.constraint)?.sorted(by: { $0.slot < $1.slot }) ?? [] {
       let isProof = ledger.suspensions.update(node, for: success.scope) { $0.peerSucceeded(dispatchedAt: sentAt) }
       if isProof == true { SuspensionControl.report(node, &ledger) }
     }
@@ -79,7 +79,7 @@ struct Suspender: Sendable {
 
   /// Counts a failure against its node, which may suspend that node. The failure also raises the peer failure rate of
   /// nodes that are already suspended, which may restore them. It is ignored if no other node can run such a task.
-  private mutating func weigh(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
+  private mutating func recordFailure(_ attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger) {
     let (node, scope, constraint) = (attempt.node, attempt.scope, attempt.constraint)
     let (nodes, busyPeers) = (ledger.nodes[attempt.type].nodes.count, attempt.busyPeers(ledger))
     guard nodes > 1 else { return }
@@ -87,10 +87,10 @@ struct Suspender: Sendable {
       .recordFailure(on: node, dispatchedAt: ledger.shards[attempt.shard].sentAt, lasting: attempt.duration)
     guard let rates = rates[constraint] else { return }
     for peer in ledger.suspensions.all(for: scope)
-    where peer.constraint == constraint && !rates.blames(peer.node, busyPeers: busyPeers) {
+    where peer.constraint == constraint && !rates.isOutlier(peer.node, busyPeers: busyPeers) {
       restore(peer.node, for: scope, &ledger)
     }
-    guard rates.blames(node, busyPeers: busyPeers), maySuspend(node, for: scope, among: nodes, ledger) else {
+    guard rates.isOutlier(node, busyPeers: busyPeers), maySuspend(node, for: scope, among: nodes, ledger) else {
       return
     }
     let streak = rates.streak(of: node)
@@ -121,10 +121,10 @@ struct Suspender: Sendable {
     for suspension in ledger.suspensions.all(where: { $0.node == node && $0.reviewAt ?? .distantFuture <= now }) {
       ledger.suspensions.update(node, for: suspension.scope) { $0.reviewAt = nil }
       let start = suspension.earliestStart(ledger)
-      if let start, now - start >= suspension.survival {
-        acquit(node, for: suspension.scope, &ledger)
+      if let start, now - start >= suspension.survivalThreshold {
+        restoreAndResetStreak(node, for: suspension.scope, &ledger)
       } else if start != nil || suspension.awaitsProbe(ledger.shards) {
-        SuspensionControl.watch(node, for: suspension.scope, startedAt: start ?? now, &ledger)
+        SuspensionControl.scheduleReview(node, for: suspension.scope, startedAt: start ?? now, &ledger)
       }
     }
   }
@@ -154,7 +154,8 @@ struct Suspender: Sendable {
   /// in the next job. A streak is kept if the batch had few errors, so that the failures of small batches add up.
   mutating func lastBatchEnded(with constraint: NodeConstraint, errors: Int, _ ledger: borrowing Ledger) {
     guard let hasStreak = rates[constraint]?.hasStreak,
-      !hasStreak || errors >= SuspensionLimits.failuresToSuspend || rates.count > SuspensionLimits.failureRatesKept,
+      !hasStreak || errors >= SuspensionLimits.failuresToSuspend
+        || rates.count > SuspensionLimits.maxRetainedFailureRates,
       !ledger.suspensions.all(for: .type(constraint.type)).contains(where: { $0.constraint == constraint })
     else { return }
     rates[constraint] = nil
@@ -164,14 +165,14 @@ struct Suspender: Sendable {
 
   private mutating func suspend(_ suspension: Suspension, _ ledger: inout Ledger) {
     SuspensionControl.begin(suspension, &ledger)
-    unwitnessed[suspension.constraint, default: []].insert(suspension.node)
+    awaitingPeerSuccess[suspension.constraint, default: []].insert(suspension.node)
   }
 
   private mutating func restore(_ node: NodeID, for scope: SuspensionScope, _ ledger: inout Ledger) {
     guard let constraint = ledger.suspensions[scope, node]?.constraint else { return }
     SuspensionControl.end(of: node, for: scope, &ledger)
     guard scope.batch == nil else { return }
-    unwitnessed[constraint]?.remove(node)
-    if unwitnessed[constraint]?.isEmpty == true { unwitnessed[constraint] = nil }
+    awaitingPeerSuccess[constraint]?.remove(node)
+    if awaitingPeerSuccess[constraint]?.isEmpty == true { awaitingPeerSuccess[constraint] = nil }
   }
 }

@@ -15,7 +15,7 @@ struct Suspension: Sendable {
   private(set) var nextProbe: Instant
   /// The shard of the latest probe, which may have ended.
   private(set) var probe: ShardID?
-  private var delay = SuspensionLimits.firstProbeDelay
+  private var probeDelay = SuspensionLimits.firstProbeDelay
   private var probeFailedAt: Instant?
   private var hasPeerSuccess = false
   /// Whether a probe has failed while a peer succeeded. Only then is the node reported to operators as impaired.
@@ -36,7 +36,7 @@ struct Suspension: Sendable {
   }
 
   /// A task that runs this long counts as a success, because it has gotten further than the failed tasks did.
-  var survival: Duration { failure.longest * 2 + SuspensionLimits.survivalMargin }
+  var survivalThreshold: Duration { failure.longest * 2 + SuspensionLimits.survivalMargin }
 
   func awaitsProbe(_ shards: borrowing ShardTable) -> Bool {
     probe.map { shards.contains($0) && shards[$0].remaining > 0 } ?? false
@@ -76,11 +76,11 @@ struct Suspension: Sendable {
   ///   still running on the node may yet succeed.
   /// - Returns: whether this call made `isProven` true.
   mutating func probeFailed(isConclusive: Bool, at now: Instant) -> Bool {
-    delay = min(delay * 2, SuspensionLimits.longestProbeDelay)
-    nextProbe = now + delay
+    probeDelay = min(probeDelay * 2, SuspensionLimits.maxProbeDelay)
+    nextProbe = now + probeDelay
     guard isConclusive else { return false }
     probeFailedAt = now
-    return hasPeerSuccess && prove()
+    return hasPeerSuccess && markProven()
   }
 
   /// Records a success on a peer. A task that was dispatched after the probe failed proves nothing, because the user
@@ -89,14 +89,14 @@ struct Suspension: Sendable {
   /// - Returns: whether this call made `isProven` true.
   mutating func peerSucceeded(dispatchedAt: Instant) -> Bool {
     hasPeerSuccess = true
-    return probeFailedAt.map { dispatchedAt <= $0 } == true && prove()
+    return probeFailedAt.map { dispatchedAt <= $0 } == true && markProven()
   }
 
   mutating func recordFailure(_ error: AttemptError, lasting duration: Duration) {
     failure = FailureSummary(error, longest: max(failure.longest, duration))
   }
 
-  private mutating func prove() -> Bool { !exchange(&isProven, with: true) }
+  private mutating func markProven() -> Bool { !exchange(&isProven, with: true) }
 }
 
 /// A summary of a node's failures: the latest error and the longest duration.

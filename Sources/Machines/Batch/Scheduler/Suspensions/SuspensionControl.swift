@@ -7,7 +7,7 @@ enum SuspensionControl {
   static func begin(_ suspension: Suspension, _ ledger: inout Ledger) {
     ledger.suspensions.insert(suspension)
     ledger.agenda.add(.demoted(suspension.node))
-    watch(suspension.node, for: suspension.scope, startedAt: ledger.now, &ledger)
+    scheduleReview(suspension.node, for: suspension.scope, startedAt: ledger.now, &ledger)
   }
 
   static func end(of node: NodeID, for scope: SuspensionScope, _ ledger: inout Ledger) {
@@ -17,17 +17,17 @@ enum SuspensionControl {
 
   /// Records another failure on a suspended node, and backs off if the attempt was its probe. Does nothing if the node
   /// is not suspended.
-  static func extend(
+  static func recordFailure(
     _ scope: SuspensionScope, by attempt: TypedAttempt, _ error: AttemptError, _ ledger: inout Ledger
   ) {
     guard let suspension = ledger.suspensions[scope, attempt.node] else { return }
     // An `http` suspension is for hangs (sent requests without a response), so other failures do not confirm it.
-    let isAlike = scope != .http || error.isHang
-    if isAlike {
+    let isSameKind = scope != .http || error.isHang
+    if isSameKind {
       ledger.suspensions.update(attempt.node, for: scope) { $0.recordFailure(error, lasting: attempt.duration) }
     }
     guard suspension.probe == attempt.shard else { return }
-    let (isConclusive, now) = (isAlike && suspension.earliestStart(ledger) == nil, ledger.now)
+    let (isConclusive, now) = (isSameKind && suspension.earliestStart(ledger) == nil, ledger.now)
     let isProof = ledger.suspensions.update(attempt.node, for: scope) {
       $0.probeFailed(isConclusive: isConclusive, at: now)
     }
@@ -35,9 +35,11 @@ enum SuspensionControl {
   }
 
   /// Sets a timer to check whether a task that started at `start` runs long enough to count as a success.
-  static func watch(_ node: NodeID, for scope: SuspensionScope, startedAt start: Instant, _ ledger: inout Ledger) {
+  static func scheduleReview(
+    _ node: NodeID, for scope: SuspensionScope, startedAt start: Instant, _ ledger: inout Ledger
+  ) {
     guard let suspension = ledger.suspensions[scope, node], suspension.reviewAt == nil else { return }
-    let due = min(start + suspension.survival, ledger.now + SuspensionLimits.longestReviewDelay)
+    let due = min(start + suspension.survivalThreshold, ledger.now + SuspensionLimits.maxReviewDelay)
     ledger.suspensions.update(node, for: scope) { $0.reviewAt = due }
     ledger.timers.add(due, .suspendedNode(node))
   }

@@ -7,16 +7,16 @@ struct SuspensionTable: Sendable {
   private struct Entry: Sendable {
     var suspension: Suspension
     /// A sequence number that gives the entries a deterministic order.
-    let number: Int
+    let sequenceNumber: Int
   }
 
   /// The entries by scope and node. Empty inner dictionaries are removed.
   private var groups: [SuspensionScope: [NodeID: Entry]] = [:]
   /// The `program` scopes whose uploaded program every node has declined (failed to load).
   private var unanimous: Set<SuspensionScope> = []
-  private var lastNumber = 0
+  private var lastSequenceNumber = 0
   /// The number of suspensions with a `program` scope.
-  private(set) var declines = 0
+  private(set) var declineCount = 0
 
   var isEmpty: Bool { groups.isEmpty }
 
@@ -28,7 +28,7 @@ struct SuspensionTable: Sendable {
   /// Returns nil if neither applies.
   func narrowest(of node: NodeID, _ scope: SuspensionScope?, in batch: BatchID) -> SuspensionScope? {
     guard let scope else { return nil }
-    if declines > 0, let program = scope.program(of: batch), contains(node, for: program) { return program }
+    if declineCount > 0, let program = scope.program(of: batch), contains(node, for: program) { return program }
     return contains(node, for: scope) ? scope : nil
   }
 
@@ -45,9 +45,10 @@ struct SuspensionTable: Sendable {
   func all(for scope: SuspensionScope) -> [Suspension] { groups[scope].map { Self.sorted($0.values) } ?? [] }
 
   mutating func insert(_ suspension: Suspension) {
-    lastNumber += 1
-    groups[suspension.scope, default: [:]][suspension.node] = Entry(suspension: suspension, number: lastNumber)
-    if suspension.scope.batch != nil { declines += 1 }
+    lastSequenceNumber += 1
+    groups[suspension.scope, default: [:]][suspension.node] = Entry(
+      suspension: suspension, sequenceNumber: lastSequenceNumber)
+    if suspension.scope.batch != nil { declineCount += 1 }
   }
 
   /// Applies `change` to the node's suspension and returns its result. Returns nil if the node is not suspended.
@@ -66,12 +67,12 @@ struct SuspensionTable: Sendable {
 
   mutating func remove(_ node: NodeID, for scope: SuspensionScope) {
     guard groups[scope]?.removeValue(forKey: node) != nil else { return }
-    if scope.batch != nil { declines -= 1 }
+    if scope.batch != nil { declineCount -= 1 }
     unanimous.remove(scope)
     if groups[scope]?.isEmpty == true { groups[scope] = nil }
   }
 
   private static func sorted(_ entries: some Sequence<Entry>) -> [Suspension] {
-    entries.sorted { $0.number < $1.number }.map(\.suspension)
+    entries.sorted { $0.sequenceNumber < $1.sequenceNumber }.map(\.suspension)
   }
 }

@@ -11,7 +11,7 @@ struct TypedAttempt: Sendable {
     /// The node could not load the task's uploaded program.
     case decline(AttemptError)
     /// The task itself caused the failure, or another mechanism handles it.
-    case neither
+    case inconclusive
   }
 
   let shard: ShardID
@@ -47,8 +47,8 @@ struct TypedAttempt: Sendable {
   private static func outcome(of error: AttemptError, in scope: SuspensionScope) -> Outcome {
     if error.isDecline { return .decline(error) }
     if error.code == .httpStatus || scope == .http && (error.isResponse || error.hadResponse) { return .success }
-    let isOfTask = error.code == .badArguments || error.code == .tooLarge || error.code == .assertion
-    return isOfTask || error.isOfWorkerAlone || error.pausesBatch ? .neither : .failure(error)
+    let isCausedByTask = error.code == .badArguments || error.code == .tooLarge || error.code == .assertion
+    return isCausedByTask || error.isWorkerStartFailure || error.pausesBatch ? .inconclusive : .failure(error)
   }
 }
 

@@ -51,7 +51,7 @@ extension JournalRecord {
       if let record = JournalRecord(payload) { records.append(record) }
       return true
     }
-    _ = scanner.take(log, take)
+    _ = scanner.feed(log, take)
     _ = scanner.finish(take)
     return records
   }

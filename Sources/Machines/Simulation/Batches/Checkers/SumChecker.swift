@@ -27,7 +27,7 @@ struct SumChecker {
     inputs += 1
     guard inputs >= interval else { return }
     inputs = 0
-    if !coordinator.machine.scheduler.recountHolds() { complain("the scheduler's books do not hold", at: now) }
+    if !coordinator.machine.scheduler.countersAreConsistent() { complain("the scheduler's books do not hold", at: now) }
   }
 
   private mutating func complain(_ text: String, at now: Instant) {

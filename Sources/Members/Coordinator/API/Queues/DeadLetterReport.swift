@@ -103,7 +103,7 @@ private struct SegmentErrorGroups {
     object.array("groups") { array in
       for group in errors.groups.sorted(by: { $0.count > $1.count }) { array.object { write(group, into: &$0) } }
     }
-    object.member("others", errors.others)
+    object.member("others", errors.ungroupedCount)
   }
 
   /// Writes one group. Only the examples from the same segment as its first example are listed.

@@ -50,7 +50,7 @@ struct QueueDocument {
     }
     object.member("name", queue.name)
     object.member("owner", ifPresent: queue.owner)
-    object.member("hold", queue.chain.holds)
+    object.member("hold", queue.chain.holdsResults)
     if unfinished.contains(where: \.isPaused) { object.member("paused", true) }
     object.member("stop_reason", ifPresent: unfinished.lazy.compactMap(\.shownStopReason).first)
     object.member("in_doubt", ifPresent: unfinished.lazy.compactMap(\.pendingDoubt).first?.cause.rawValue)
@@ -62,7 +62,7 @@ struct QueueDocument {
     BatchDocument.write(counts, into: &object)
     if !missingTypes.isEmpty { object.member("missing_task_types", missingTypes.sorted()) }
     object.member("bytes", finished.bytes + unfinishedBytes)
-    if queue.chain.holds { object.member("unacknowledged_bytes", queue.unacknowledgedBytes) }
+    if queue.chain.holdsResults { object.member("unacknowledged_bytes", queue.unacknowledgedBytes) }
     object.member("created_at", queue.membership.queue.time.rfc3339)
   }
 

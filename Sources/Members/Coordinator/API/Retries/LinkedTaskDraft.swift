@@ -46,11 +46,11 @@ final class LinkedTaskDraft: LineDraft {
     case .link(let link):
       runCount += link.runCount
       linkCounts[link.source, default: 0] += 1
-      guard linkCounts[link.source, default: 0] <= RetryLink.mostLinksPerSource else {
-        let rule = "a batch has at most \(RetryLink.mostLinksPerSource) links to one source; merge their runs"
+      guard linkCounts[link.source, default: 0] <= RetryLink.maxLinksPerSource else {
+        let rule = "a batch has at most \(RetryLink.maxLinksPerSource) links to one source; merge their runs"
         return add(TaskSpecError(at: JSONPointer(), rule), line: line)
       }
-      let (runs, links) = (RetryLink.mostRunsPerBatch, RetryLink.mostLinksPerBatch)
+      let (runs, links) = (RetryLink.maxRunsPerBatch, RetryLink.maxLinksPerBatch)
       guard runCount > runs || batch.retryLinks.count >= links else { return batch.retryLinks.append(link) }
       add(TaskSpecError(at: JSONPointer(), "a batch has at most \(links) links and \(runs) runs; split it"), line: line)
     }

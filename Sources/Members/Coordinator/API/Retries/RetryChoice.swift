@@ -34,7 +34,7 @@ struct RetryChoice: Sendable {
     var (statuses, codes, hosts): (Set<TaskState>, Set<ErrorCode>, Set<String>) = ([], [], [])
     self.ranAgain = try query.flag("new") ? ranAgain : nil
     isResendableOnly = try query.flag("resendable")
-    onlyIndex = query["index"] == nil ? nil : try query.whole("index", in: 0...TaskTable.countLimit, otherwise: 0)
+    onlyIndex = query["index"] == nil ? nil : try query.whole("index", in: 0...TaskTable.maxCount, otherwise: 0)
     for item in query.items {
       for word in item.value.split(separator: ",", omittingEmptySubsequences: false).map(String.init) {
         switch item.name {

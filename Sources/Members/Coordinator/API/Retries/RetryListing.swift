@@ -22,7 +22,7 @@ enum RetryListing {
     var runs = 0
     let page = rest.prefix(batchesPerPage).prefix { entry in
       defer { runs += entry.record.links.reduce(0) { $0 + $1.runCount } }
-      return runs < RetryLink.mostRunsPerBatch
+      return runs < RetryLink.maxRunsPerBatch
     }
     var writer = JSONWriter()
     writer.object { object in

@@ -47,7 +47,8 @@ extension JournalFolder {
     for kind in [LogID.Kind.tasks, .results] where batch.bytes[kind] == nil {
       batch.bytes[kind] = 0
       guard kind == .tasks || ended.outcome.resultCount > 0 else { continue }
-      batch.outcome.damage = (batch.outcome.damage.map { "\($0); " } ?? "") + "\(kind.rawValue).log is missing"
+      batch.outcome.corruptionReport =
+        (batch.outcome.corruptionReport.map { "\($0); " } ?? "") + "\(kind.rawValue).log is missing"
     }
     return (batch, read)
   }

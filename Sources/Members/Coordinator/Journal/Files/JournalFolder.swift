@@ -181,7 +181,7 @@ struct JournalFolder: Sendable {
     _ log: LogID, _ record: (Int, ArraySlice<UInt8>) -> Bool
   ) throws(FileError) -> (scanner: RecordScanner, end: Int, bytes: Int)? {
     var scanner = RecordScanner()
-    guard let bytes = try readPieces(of: log, 0..<Int.max, { scanner.take($0, record) }) else { return nil }
+    guard let bytes = try readPieces(of: log, 0..<Int.max, { scanner.feed($0, record) }) else { return nil }
     // Call `finish` before the scanner is returned, because it detects corruption at the end of the log.
     let end = scanner.finish(record)
     return (scanner, end, bytes)

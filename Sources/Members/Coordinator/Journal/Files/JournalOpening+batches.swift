@@ -92,13 +92,13 @@ extension JournalOpening {
     guard !batch.isGone else {
       try folder.clearEmptied(id)
       guard let key else { return nil }
-      let (time, isLost) = (batch.outcome.workedAt, batch.outcome.damage == LostKeys.damage)
+      let (time, isLost) = (batch.outcome.workedAt, batch.outcome.corruptionReport == LostKeys.damage)
       return Batch(id: id, found: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
     }
     contents.poolsOfEnded.formUnion(batch.manifest.pools)
-    contents.takenPools.formUnion(batch.manifest.joining?.sources.map(\.pool) ?? [])
+    contents.takenPools.formUnion(batch.manifest.poolJoin?.sources.map(\.pool) ?? [])
     let isTold = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
-    guard isTold, batch.outcome.damage == nil else { return Batch(id: id, found: .ended(batch), bytes: [:]) }
+    guard isTold, batch.outcome.corruptionReport == nil else { return Batch(id: id, found: .ended(batch), bytes: [:]) }
     // The batch has no pending webhook and no corruption to report, so it stays on disk, evicted from memory.
     let shelved = ShelvedBatch(
       endedAt: batch.outcome.workedAt, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
@@ -123,9 +123,11 @@ extension JournalOpening {
   /// Describes corruption in a log, which may hide acknowledged records. Returns nil if the log does not exist, or is
   /// intact except for a torn tail.
   func damage(of log: LogID) throws(FileError) -> String? {
-    guard let read = try folder.scan(log, { _, _ in true }), let first = read.scanner.damage.first else { return nil }
+    guard let read = try folder.scan(log, { _, _ in true }), let first = read.scanner.corruptRanges.first else {
+      return nil
+    }
     return
-      "\(read.scanner.damagedBytes) bytes of \(log.kind.rawValue).log are corrupt, starting at byte \(first.offset)"
+      "\(read.scanner.corruptBytes) bytes of \(log.kind.rawValue).log are corrupt, starting at byte \(first.offset)"
   }
 
   /// Truncates a log at `end`. If the removed tail is corrupt, a copy of it is saved, because it may have held
@@ -134,7 +136,7 @@ extension JournalOpening {
     _ log: LogID, at end: Int, _ read: (scanner: RecordScanner, end: Int, bytes: Int), _ contents: inout Contents
   ) throws(FileError) {
     guard end < read.bytes else { return }
-    let copy = read.scanner.damageEnd > end ? try folder.setAside(log, from: end) : nil
+    let copy = read.scanner.corruptionEnd > end ? try folder.setAside(log, from: end) : nil
     try folder.cut(log, at: end)
     contents.cuts.append(Cut(path: folder.path(of: log), offset: end, bytes: read.bytes - end, copy: copy))
   }

@@ -60,18 +60,18 @@ extension JournalOpening {
     var recovery = PoolRecovery()
     let items = LogID(id, .items)
     let read = try folder.scan(items) { offset, payload in
-      recovery.takeItem(payload, at: offset)
+      recovery.applyItemRecord(payload, at: offset)
       return true
     }
     guard let read else { return nil }
     recovery.endItems(read.scanner)
     guard recovery.manifest?.id == id else { return nil }
-    let end = min(read.end, recovery.promisedEnd)
+    let end = min(read.end, recovery.committedEnd)
     try cut(items, at: end, read, &contents)
     var bytes: [LogID.Kind: Int] = [.items: end, .uses: 0]
     let uses = LogID(id, .uses)
     let found = try folder.scan(uses) { _, payload in
-      recovery.takeUse(payload)
+      recovery.applyUseRecord(payload)
       return true
     }
     if let found {

@@ -73,11 +73,11 @@ struct JournalOpening: Sendable {
     var clockChange: Int64?
 
     /// Adds the stored rate limit waits of a batch that have not expired yet to `pauses` and `paces`.
-    mutating func note(_ kept: KeptPauses, of manifest: BatchManifest) {
+    mutating func note(_ kept: StoredPauses, of manifest: BatchManifest) {
       guard !kept.isEmpty else { return }
       let now = time(sinceBirth: manifest.createdAt)
-      pauses += kept.left(at: now)
-      paces += kept.pacesLeft(at: now)
+      pauses += kept.remainingPauses(at: now)
+      paces += kept.remainingPaces(at: now)
     }
 
     /// The current time, as it would be if the wall clock had not been changed since a batch was created at `birth`.

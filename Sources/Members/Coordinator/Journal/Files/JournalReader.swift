@@ -38,8 +38,8 @@ package enum JournalReader {
     guard !found.isBrokenOff else { return nil }
     var damage: [String] = []
     if let scanner = read?.scanner {
-      if let first = scanner.damage.first {
-        let place = "\(scanner.damagedBytes) bytes of results.log are corrupt, starting at byte \(first.offset)"
+      if let first = scanner.corruptRanges.first {
+        let place = "\(scanner.corruptBytes) bytes of results.log are corrupt, starting at byte \(first.offset)"
         damage.append("\(place): their records are lost")
       }
     } else {

@@ -86,7 +86,7 @@ struct LostRequests: Sendable {
   private func scan(_ log: LogID, _ body: (JournalRecord, _ isLost: Bool) -> Void) throws {
     guard let length = stored[log], try folder.byteCount(of: log) ?? 0 > length else { return }
     _ = try folder.scan(log) { offset, payload in
-      if let record = JournalRecord(payload) { body(record, offset + RecordFrame.headBytes + payload.count > length) }
+      if let record = JournalRecord(payload) { body(record, offset + RecordFrame.headerBytes + payload.count > length) }
       return true
     }
   }
@@ -101,7 +101,7 @@ struct LostRequests: Sendable {
     manifest.owner = request.key.owner
     let outcome = BatchOutcome(
       progress: BatchProgress(), finishedAt: id.time, resultCount: 0, nodeCounts: [:], durations: Histogram(),
-      workedAt: head.workedTime, damage: LostKeys.damage)
+      workedAt: head.workedTime, corruptionReport: LostKeys.damage)
     var gone = RecordWriter()
     JournalRecord.gone.write(into: &gone)
     return JournalWrite(

@@ -87,7 +87,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// Calls `then` once the log contains the failures up to the result with sequence number `seq`, or the update has
   /// failed.
   func update(_ segment: UUIDv7, through seq: Int, _ then: @escaping (Problem?) -> Void) {
-    let isCopied = store[segment]?.index.through ?? 0 >= seq || uncopied(in: segment) == 0
+    let isCopied = store[segment]?.index.lastExaminedSeq ?? 0 >= seq || uncopied(in: segment) == 0
     guard !isCopied || hasUnsettledRetries(segment) else { return then(nil) }
     // Check again afterwards, because an update in progress may have started before these results arrived.
     (updates[segment] ?? begin(segment)).wait { [self] problem in
@@ -175,7 +175,7 @@ final class DeadLetterCopier: @unchecked Sendable {
     let queue = registry.queues?.locate(segment)?.queue
     if let problem, queue != nil || hasUnsettledRetries(segment) {
       let isReleasable = queue?.chain.releasable(at: registry.worked.now).contains { $0.id == segment } == true
-      recordFailure(of: segment, problem, isReleasable: isReleasable, holds: queue?.chain.holds == true)
+      recordFailure(of: segment, problem, isReleasable: isReleasable, holds: queue?.chain.holdsResults == true)
     } else {
       failures[segment] = nil
     }

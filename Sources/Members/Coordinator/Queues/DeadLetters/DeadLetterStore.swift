@@ -86,11 +86,13 @@ final class DeadLetterStore {
       // because that one was in use.
       let repaired = logs[name.segment]
       if let repaired { garbage.append(repaired) }
-      if !recovery.damage.isEmpty {
-        book.log.error("pool_damaged", ["pool": manifest.name, "what": recovery.damage.joined(separator: "; ")])
+      if !recovery.corruptionReports.isEmpty {
+        book.log.error(
+          "pool_damaged", ["pool": manifest.name, "what": recovery.corruptionReports.joined(separator: "; ")])
       }
       let isDamaged =
-        repaired != nil || !recovery.damage.isEmpty || unreadableTimes.contains(manifest.id.time.milliseconds)
+        repaired != nil || !recovery.corruptionReports.isEmpty
+        || unreadableTimes.contains(manifest.id.time.milliseconds)
       let journal = book.journal.restorePool(manifest.id, recovery)
       insert(
         DeadLetterLog(name, DeadLetterIndex(recovery, of: name), isDamaged: isDamaged, journal, book.journal.writer))
@@ -138,10 +140,10 @@ final class DeadLetterStore {
 
   /// Exempts the queue's logs from retention during a retry. A retry adds tasks and so can cause older segments to be
   /// deleted, which must not drop the dead letters that it has yet to read.
-  func spare(_ queue: UUIDv7) { retention.spared.insert(queue) }
+  func spare(_ queue: UUIDv7) { retention.exemptQueues.insert(queue) }
 
   func stopSparing(_ queue: UUIDv7) {
-    retention.spared.remove(queue)
+    retention.exemptQueues.remove(queue)
     sweep()
   }
 

@@ -43,7 +43,7 @@ final class DeadLetterWalk<Value: Sendable>: @unchecked Sendable {
   }
 
   private func read() {
-    let items = log.index.items(state, from: nextItem, upTo: DeadLetterKey.mostItems)
+    let items = log.index.items(state, from: nextItem, upTo: DeadLetterKey.maxItems)
     guard !items.isEmpty, !log.isRemoved else { return done(nil) }
     log.read(items, upTo: pieceBytes) { [self] read in
       guard !log.isRemoved else { return done(nil) }

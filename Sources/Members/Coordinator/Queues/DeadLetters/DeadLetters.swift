@@ -56,11 +56,13 @@ final class DeadLetters {
       + chain.segments.reduce(0) { $0 + copier.uncopied(in: $1) }
   }
 
-  /// The segments that have pending dead letters, oldest first, including deleted segments. `through` is the sequence
-  /// number of the last result to consider.
+  /// The segments that have pending dead letters, oldest first, including deleted segments. `lastExaminedSeq` is the
+  /// sequence number of the last result to consider.
   func segments(in chain: QueueChain) -> [(id: UUIDv7, through: Int)] {
     var through: [UUIDv7: Int] = [:]
-    for log in store.logs(of: queue) where log.index.pending > 0 { through[log.name.segment] = log.index.through }
+    for log in store.logs(of: queue) where log.index.pending > 0 {
+      through[log.name.segment] = log.index.lastExaminedSeq
+    }
     for segment in chain.segments where copier.uncopied(in: segment) > 0 { through[segment.id] = segment.results }
     return through.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }

@@ -29,7 +29,7 @@ final class SegmentCopy: @unchecked Sendable {
     self.book = book
     self.loop = loop
     last = segment.resultCount
-    seq = log.index.through
+    seq = log.index.lastExaminedSeq
   }
 
   func run() {

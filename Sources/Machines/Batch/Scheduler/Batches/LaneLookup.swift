@@ -3,7 +3,7 @@
 ///
 /// A lane is a queue of tasks with the same target and kind. A kind is a combination of type, priority and limit. The
 /// "number" of each is its offset in the corresponding array of `BatchState`.
-struct BatchOpening: Sendable {
+struct LaneLookup: Sendable {
   private var laneIndex: NumberIndex
   private var kindNumbers: [LaneKind: UInt32]
   private var typeNumbers: [TypeID: UInt32]

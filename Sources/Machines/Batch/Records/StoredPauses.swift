@@ -5,7 +5,7 @@ package import Messages
 /// The times until which a batch's rate limit keys (hosts or custom strings) must wait. A pause comes from a
 /// `Retry-After` header. A pace is the interval between two starts under a very low rate limit. Both are stored when
 /// the batch ends, because the next batch may use the same keys.
-package struct KeptPauses: Sendable, Equatable {
+package struct StoredPauses: Sendable, Equatable {
   private struct End: Sendable, Equatable {
     /// The end of the wait, in milliseconds since 1970.
     let milliseconds: Int64
@@ -17,7 +17,7 @@ package struct KeptPauses: Sendable, Equatable {
   private var paces: [TaskKey: End] = [:]
 
   /// The number of pauses, and of paces, that survive trimming. The entries that end last are retained.
-  private static let keys = 1_000
+  private static let retainedKeyCount = 1_000
   /// The JSON member that holds the paces. Older releases skip it, because its name is not a hexadecimal key.
   private static let pacesName = "paces"
 
@@ -32,22 +32,22 @@ package struct KeptPauses: Sendable, Equatable {
   }
 
   /// The remaining time of each `Retry-After` pause.
-  package func left(at now: Timestamp) -> [(key: TaskKey, left: Duration)] {
-    Self.left(of: pauses, at: now).map { ($0.key, $0.left) }
+  package func remainingPauses(at now: Timestamp) -> [(key: TaskKey, left: Duration)] {
+    Self.remaining(of: pauses, at: now).map { ($0.key, $0.left) }
   }
 
   /// The remaining time of each pace.
-  package func pacesLeft(at now: Timestamp) -> [(key: TaskKey, left: Duration, interval: Duration)] {
-    Self.left(of: paces, at: now)
+  package func remainingPaces(at now: Timestamp) -> [(key: TaskKey, left: Duration, interval: Duration)] {
+    Self.remaining(of: paces, at: now)
   }
 
   private static func add(_ end: End, of key: TaskKey, to ends: inout [TaskKey: End]) {
     if end.milliseconds > ends[key]?.milliseconds ?? .min { ends[key] = end }
-    guard ends.count > 2 * keys else { return }
-    for (key, _) in sorted(ends).dropLast(keys) { ends[key] = nil }
+    guard ends.count > 2 * retainedKeyCount else { return }
+    for (key, _) in sorted(ends).dropLast(retainedKeyCount) { ends[key] = nil }
   }
 
-  private static func left(of ends: [TaskKey: End], at now: Timestamp) -> [(
+  private static func remaining(of ends: [TaskKey: End], at now: Timestamp) -> [(
     key: TaskKey, left: Duration, interval: Duration
   )] {
     sorted(ends).filter { $0.value.milliseconds > now.milliseconds }.map {

@@ -3,8 +3,8 @@
 /// single record costs a read from one entry to the next.
 ///
 /// An entry takes 12 bytes, which amounts to 5 MB for ten million records of 300 bytes.
-package struct SparsePlaces: Sendable {
-  package struct Place: Equatable, Sendable {
+package struct SparseIndex: Sendable {
+  package struct Entry: Equatable, Sendable {
     package let number: Int
     package let offset: Int
 
@@ -17,34 +17,34 @@ package struct SparsePlaces: Sendable {
   package init() {}
 
   /// Adds an entry for the record, unless it is too close to the previous entry. Record numbers must ascend.
-  package mutating func note(_ number: Int, at offset: Int) {
-    let spacing = offset < RecordLimits.denselyIndexedBytes ? RecordLimits.densePlaceBytes : RecordLimits.placeBytes
+  package mutating func add(_ number: Int, at offset: Int) {
+    let spacing = offset < RecordLimits.denselyIndexedBytes ? RecordLimits.denseIndexSpacing : RecordLimits.indexSpacing
     if let last = offsets.last, offset - Int(last) < spacing { return }
     numbers.append(UInt32(number))
     offsets.append(UInt64(offset))
   }
 
   /// The last entry at or before the record, or the start of the log if there is none.
-  package func before(_ number: Int) -> Place {
+  package func before(_ number: Int) -> Entry {
     let next = partition(number)
-    guard next > 0 else { return Place(number: 0, offset: 0) }
-    return Place(number: Int(numbers[next - 1]), offset: Int(offsets[next - 1]))
+    guard next > 0 else { return Entry(number: 0, offset: 0) }
+    return Entry(number: Int(numbers[next - 1]), offset: Int(offsets[next - 1]))
   }
 
   /// Estimates the offset of a record by interpolation.
   ///
   /// - Parameter end: the number of records, and the length of the log.
-  package func estimatedOffset(of number: Int, end: Place) -> Int {
+  package func estimatedOffset(of number: Int, end: Entry) -> Int {
     guard number < end.number else { return end.offset }
     let (start, next) = (before(number), partition(number))
-    let stop = next < numbers.count ? Place(number: Int(numbers[next]), offset: Int(offsets[next])) : end
+    let stop = next < numbers.count ? Entry(number: Int(numbers[next]), offset: Int(offsets[next])) : end
     return start.offset + (stop.offset - start.offset) * (number - start.number) / (stop.number - start.number)
   }
 
   /// For each wanted record, the byte range that contains it. `wanted` must ascend, and `end` is the length of the log.
   ///
   /// - Parameter known: a record position from an earlier read, which may be closer than the nearest entry.
-  package func spans(of wanted: [Int], from known: Place?, to end: Int) -> [Range<Int>] {
+  package func spans(of wanted: [Int], from known: Entry?, to end: Int) -> [Range<Int>] {
     var next = 0
     return wanted.map { number in
       // Nearby records often lie between the same two entries, which saves a binary search.
@@ -56,7 +56,7 @@ package struct SparsePlaces: Sendable {
   }
 
   /// Removes the entries at or after `offset`.
-  package mutating func cut(at offset: Int) {
+  package mutating func truncate(at offset: Int) {
     while let last = offsets.last, Int(last) >= offset {
       offsets.removeLast()
       numbers.removeLast()

@@ -3,12 +3,12 @@ import Clockwork
 /// The coordinator's state for one shard in flight, from reading its tasks to receiving its last result. Results arrive
 /// on the request that sent the shard. If that request breaks, the coordinator re-attaches, which means that it resumes
 /// the result stream with a new request.
-struct ShardWay: Sendable {
+struct ShardTransfer: Sendable {
   enum Phase: Sendable {
     /// The shard's tasks are being read from the journal.
     case reading
     /// The journal is durably recording the intent to send the tasks.
-    case intending
+    case recordingIntent
     /// The request that sends the shard is in progress.
     case posting
     /// A request that re-attaches to the shard is in progress.
@@ -28,52 +28,52 @@ struct ShardWay: Sendable {
   /// the shard.
   var sentAt: Instant?
   /// The number of results received, as the node counts them.
-  private(set) var heard = 0
+  private(set) var resultCount = 0
   /// An upper bound on the number of results that the node can have for this shard, at one per task. For a shard that
   /// an earlier coordinator sent, the bound can exceed the number of entries, because the entries include only tasks
   /// whose results are still needed.
-  let resultsAtMost: Int
+  let maxResults: Int
   var outage = Outage()
   /// Tasks that were canceled before the shard was sent, and must be omitted from its request.
-  var leftOut: Set<UInt32> = []
+  var omittedTasks: Set<UInt32> = []
   /// Whether the shard was canceled before its node was seen.
-  var isUnwanted = false
+  var isCancelled = false
 
   /// Tracks a new shard that has not been sent yet.
-  init(_ shard: Shard) { (self.shard, phase, resultsAtMost) = (shard, .reading, shard.entries.count) }
+  init(_ shard: Shard) { (self.shard, phase, maxResults) = (shard, .reading, shard.entries.count) }
 
   /// Tracks a shard that an earlier coordinator sent, and that the node may still have.
-  init(_ shard: Shard, wireID: UUIDv7, resultsAtMost: Int) {
-    (self.shard, self.wireID, phase, self.resultsAtMost) = (shard, wireID, .unseen, resultsAtMost)
+  init(_ shard: Shard, wireID: UUIDv7, maxResults: Int) {
+    (self.shard, self.wireID, phase, self.maxResults) = (shard, wireID, .unseen, maxResults)
   }
 
   /// Counts received results and ends any outage. The count is capped, in case the node repeats results.
-  mutating func hear(_ results: Int) {
-    heard = min(heard + results, resultsAtMost)
-    outage.isOver()
+  mutating func recordResults(_ results: Int) {
+    resultCount = min(resultCount + results, maxResults)
+    outage.reset()
   }
 
   /// Records that the node's stream resumes after `number` results. Returns false if that number is impossible, because
   /// the coordinator would otherwise request it again and again.
   mutating func skip(to number: Int) -> Bool {
-    guard (heard...resultsAtMost).contains(number) else { return false }
-    heard = number
+    guard (resultCount...maxResults).contains(number) else { return false }
+    resultCount = number
     return true
   }
 
   /// Whether this process has sent the shard or re-attached to it, so that the node may have it.
-  var isOut: Bool {
+  var isSent: Bool {
     switch phase {
     case .posting, .attaching, .waiting: true
-    case .reading, .intending, .unseen: false
+    case .reading, .recordingIntent, .unseen: false
     }
   }
 
   /// Whether a request for the shard is in progress.
-  var isOpen: Bool {
+  var hasActiveRequest: Bool {
     switch phase {
     case .posting, .attaching: true
-    case .reading, .intending, .waiting, .unseen: false
+    case .reading, .recordingIntent, .waiting, .unseen: false
     }
   }
 
@@ -83,7 +83,7 @@ struct ShardWay: Sendable {
   /// Whether it is certain that no part of the shard has reached its node.
   var isUnsent: Bool {
     switch phase {
-    case .reading, .intending: true
+    case .reading, .recordingIntent: true
     case .posting, .attaching, .waiting, .unseen: false
     }
   }

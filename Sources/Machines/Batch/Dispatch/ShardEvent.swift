@@ -3,40 +3,41 @@ package import Messages
 
 /// An event on the HTTP request that sends a shard to its node, or that re-attaches to the shard to resume its result
 /// stream.
-package enum ShardNews: Sendable {
+package enum ShardEvent: Sendable {
   /// The node has the shard and starts to stream its results. `after` is the number of results that it skips, if it
   /// says so.
-  case taken(after: Int?)
+  case accepted(after: Int?)
   case results([AttemptResult])
   /// The shard's tasks that the node has accepted but not started. The node has started all other tasks.
   case held([HeldTask])
   /// A heartbeat from the node.
   case alive
-  /// A result could not be parsed. `index` is its task, if that can be determined. `isCut` is true if the remainder of
-  /// the response cannot be read either.
-  case unreadable(index: Int?, why: String, isCut: Bool)
+  /// A result could not be parsed. `index` is its task, if that can be determined. `isTruncated` is true if the
+  /// remainder of the response cannot be read either.
+  case unreadable(index: Int?, reason: String, isTruncated: Bool)
   /// The response violates the protocol.
-  case senseless(why: String)
+  case malformed(reason: String)
   /// The request has ended.
-  case over(ShardAnswer)
+  case ended(ShardRequestOutcome)
 }
 
 /// How a request for a shard ended.
-package enum ShardAnswer: Sendable {
+package enum ShardRequestOutcome: Sendable {
   /// The node has sent all results.
-  case whole
+  case complete
   /// The connection failed or the response was cut short. `isRefused` is true if the connection was refused.
-  case broken(why: String, isRefused: Bool)
+  case broken(reason: String, isRefused: Bool)
   /// The request certainly did not reach the node.
-  case unsent(why: String, isRefused: Bool)
-  /// The node responded with an error status instead of results. `knowledge` is how far back in time the node remembers
-  /// every shard that it accepted. `neverTakenBy` is the ID of the node's `ShardHistory` (its record of accepted
-  /// shards), if that history proves that the node never accepted this shard.
-  case refused(status: Int, why: String, retryAfter: Duration?, knowledge: Duration?, neverTakenBy: UInt64? = nil)
+  case unsent(reason: String, isRefused: Bool)
+  /// The node responded with an error status instead of results. `historySpan` is how far back in time the node
+  /// remembers every shard that it accepted. `neverAcceptedBy` is the ID of the node's `ShardHistory` (its record of
+  /// accepted shards), if that history proves that the node never accepted this shard.
+  case refused(
+    status: Int, reason: String, retryAfter: Duration?, historySpan: Duration?, neverAcceptedBy: UInt64? = nil)
 }
 
 /// The outcome of reading a shard's tasks from the journal.
-package struct ShardReading: Sendable {
+package struct ShardReadResult: Sendable {
   /// The ID under which the node will know the shard.
   package var wireID: UUIDv7
   /// The indexes of tasks whose record is corrupt, so that reading again would not help.

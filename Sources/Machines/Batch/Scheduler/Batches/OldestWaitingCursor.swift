@@ -2,10 +2,10 @@ import Clockwork
 
 /// A cursor that finds the oldest task of a batch that still waits for its first attempt. The cursor only moves
 /// forward, past tasks that have started or were given a delay, so all searches together examine each task once.
-struct WaitingMark: Sendable {
+struct OldestWaitingCursor: Sendable {
   /// The maximum number of steps in one search. A search that reaches this limit returns a task that is older than the
   /// correct one, and the next search continues from there.
-  static let stepsPerSearch = 250_000
+  static let maxStepsPerSearch = 250_000
 
   private var index = 0
   /// Ranges of tasks at or after `index` whose delay has ended, lowest index first. They are recorded here because a
@@ -17,8 +17,8 @@ struct WaitingMark: Sendable {
   }
 
   /// - Returns: the index of the oldest task that waits for its first attempt; nil if there is none.
-  mutating func advance(in tasks: borrowing Pieces<TaskSlot>) -> Int? {
-    for _ in 0..<Self.stepsPerSearch {
+  mutating func advance(in tasks: borrowing ChunkedArray<TaskSlot>) -> Int? {
+    for _ in 0..<Self.maxStepsPerSearch {
       guard index < tasks.count else { return nil }
       if let part = delayed.first, part.first <= index {
         index = max(index, Int(part.end))
@@ -37,6 +37,6 @@ extension BatchState {
   /// Returns the arrival time of the oldest task that waits for its first attempt and never had a delay.
   mutating func oldestWaiting() -> Instant? {
     guard counts.queued + held.total > 0, !isCancelled else { return nil }
-    return waitingMark.advance(in: tasks).map { moment(arrivals[$0]) }
+    return oldestWaitingCursor.advance(in: tasks).map { instant(arrivals[$0]) }
   }
 }
