@@ -65,7 +65,7 @@ import Testing
           dropped.append(log)
         case 1, 2:
           let size = Int.random(in: 0...expected[log]!.count, using: &random)
-          engine.engine.cut(log, at: size) {}
+          engine.engine.truncate(log, at: size) {}
           expected[log]!.removeSubrange(size...)
         case 3: try await warm.catchUp()
         case let choice:
@@ -114,7 +114,7 @@ import Testing
           PostgresStatement("UPDATE ignareo_journals SET token = 'usurper', expires = '-infinity', address = 'new'"))
         let successor = try await new.win()
         try await engine.until { old.deposedBecause != nil }
-        #expect(old.deposedBecause?.contains("has taken over") == true && engine.engine.trouble != nil)
+        #expect(old.deposedBecause?.contains("has taken over") == true && engine.engine.failure != nil)
         await engine.close()
         try await new.catchUp()
         let stored = new.cached(log) ?? []
@@ -182,10 +182,10 @@ import Testing
       try server.stop(crash: true)
       engine.engine.append([2], to: Self.log)
       engine.engine.makeDurable(Self.log) { told.count += 1 }
-      try await engine.until { engine.engine.trouble != nil }
+      try await engine.until { engine.engine.failure != nil }
       #expect(told.count == 0)
       try server.start()
-      try await engine.until { told.count == 1 && engine.engine.trouble == nil }
+      try await engine.until { told.count == 1 && engine.engine.failure == nil }
       let standby = try await make("b")
       try await standby.catchUp()
       #expect(standby.cached(Self.log) == [1, 2])
@@ -213,10 +213,10 @@ import Testing
         """)
       engine.engine.append([2], to: Self.log)
       engine.engine.makeDurable(Self.log) { told.count += 1 }
-      try await engine.until { engine.engine.trouble != nil }
-      #expect(told.count == 0 && engine.engine.trouble?.text.contains("the database is full") == true)
+      try await engine.until { engine.engine.failure != nil }
+      #expect(told.count == 0 && engine.engine.failure?.text.contains("the database is full") == true)
       engine.engine.drop(other.owner) {}
-      try await engine.until { told.count == 1 && engine.engine.trouble == nil }
+      try await engine.until { told.count == 1 && engine.engine.failure == nil }
       #expect(try await active.count("ignareo_changes WHERE length(bytes) > 0") == 1)
       await engine.close()
       await active.close()
@@ -267,9 +267,9 @@ import Testing
       // Both the writer and the follower detected the lost commit, but it is counted only once.
       let head = try await active.database.head()
       #expect(head.losses == 1 && head.hasUnhandledLoss)
-      let data = String(active.follower.cache.folder.path.dropLast("/cache".count))
+      let data = String(active.follower.cache.journalDirectory.path.dropLast("/cache".count))
       let archive = try #require(try Directory.names(in: data).first { $0.hasPrefix("diverged-") })
-      #expect(JournalFolder(path: "\(data)/\(archive)").read(Self.log, from: 0, count: 9) == [1, 2])
+      #expect(JournalDirectory(path: "\(data)/\(archive)").read(Self.log, from: 0, count: 9) == [1, 2])
       await active.close()
     }
   }
@@ -314,7 +314,7 @@ import Testing
       try await standby.catchUp()
       await standby.close()
       let restarted = try await make("b")
-      try restarted.follower.cache.folder.cut(log, at: length == 9 ? record.bytes.count + 9 : length)
+      try restarted.follower.cache.journalDirectory.truncate(log, at: length == 9 ? record.bytes.count + 9 : length)
       let successor = try await restarted.win()
       let succession = try await restarted.succeed()
       #expect(succession.contents.batches.map(\.id) == [log.owner] && restarted.cached(log) == record.bytes)

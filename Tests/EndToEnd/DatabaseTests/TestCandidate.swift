@@ -26,7 +26,7 @@ final class TestCandidate: @unchecked Sendable {
     self.loop = loop
     database = try JournalDatabase(PostgresURL(url, environment: [:]), name: "test", on: loop)
     opening = try JournalOpening("\(directory)/cache")
-    let cache = try JournalCache(opening.folder, on: loop, log: .silent)
+    let cache = try JournalCache(opening.directory, on: loop, log: .silent)
     follower = JournalFollower(database, cache, dataDirectory: directory, log: .silent)
     candidate = Candidate(database, follower, address: directory, keyID: nil, on: loop)
     try await database.prepare()
@@ -68,7 +68,7 @@ final class TestCandidate: @unchecked Sendable {
   }
 
   /// A log's content in the cache, or nil if the cache has no such log.
-  func cached(_ log: LogID) -> [UInt8]? { opening.folder.read(log, from: 0, count: 32 << 20) }
+  func cached(_ log: LogID) -> [UInt8]? { opening.directory.read(log, from: 0, count: 32 << 20) }
 
   /// Counts rows. `rows` is a table name, optionally followed by a WHERE clause.
   func count(_ rows: String) async throws -> Int? {

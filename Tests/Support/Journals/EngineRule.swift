@@ -49,7 +49,7 @@ enum EngineRule: CaseIterable, Sendable {
     engine.engine.append([1, 2, 3, 4, 5, 6], to: Self.log)
     await engine.makeDurable(Self.log)
     engine.engine.append([7, 8], to: Self.log)
-    engine.engine.cut(Self.log, at: 4) {}
+    engine.engine.truncate(Self.log, at: 4) {}
     #expect(engine.engine.append([9], to: Self.log) == 4)
     await engine.makeDurable(Self.log)
     #expect(await engine.read(Self.log, from: 0, count: 100) == [1, 2, 3, 4, 9])
@@ -108,11 +108,11 @@ enum EngineRule: CaseIterable, Sendable {
     engine.engine.create(Self.log)
     engine.engine.append(Array(repeating: 1, count: 100_000), to: Self.log)
     let (told, loop) = (Told(), engine.loop)
-    engine.engine.read(Self.log, from: 0, count: 100_000, look: { _ in loop.isCurrent }) { wasOnLoop in
+    engine.engine.read(Self.log, from: 0, count: 100_000, transform: { _ in loop.isCurrent }) { wasOnLoop in
       #expect(!wasOnLoop && told.count == 0)
       told.count += 1
     }
-    engine.engine.read(Self.log, from: 0, count: 1, look: { $0?.count }) { count in
+    engine.engine.read(Self.log, from: 0, count: 1, transform: { $0?.count }) { count in
       #expect(count == 1 && told.count == 1)
       told.count += 1
     }

@@ -12,7 +12,7 @@ import Testing
   /// Rules with a short retry backoff, to keep the tests fast.
   private static var rules: CallbackRules {
     var rules = CallbackRules()
-    rules.firstPause = .milliseconds(2)
+    rules.initialBackoff = .milliseconds(2)
     return rules
   }
 
@@ -38,7 +38,7 @@ import Testing
       try await TestCoordinator.run { coordinator in
         let path = try await Self.submit(coordinator, url)
         let before = try await coordinator.get(path).json
-        #expect(before["callback_url"]?.string == CallbackRules.shown(url))
+        #expect(before["callback_url"]?.string == CallbackRules.redacted(url))
         #expect(before["callback"]?["state"]?.string == "pending")
         #expect(before["callback"]?["attempts"]?.int == 0)
         try coordinator.node("n1")
@@ -101,9 +101,9 @@ import Testing
         var rules = Self.rules
         // A retry in ten minutes would be past `givesUpAfter`, so the callback fails at once. This shows that the
         // header was honored, without waiting for the retry.
-        (rules.longestPause, rules.givesUpAfter) = (longest, .seconds(300))
+        (rules.maxBackoff, rules.givesUpAfter) = (longest, .seconds(300))
         try await TestCoordinator.run(callbacks: rules) { [rules] coordinator in
-          #expect(rules.longestPause == longest)
+          #expect(rules.maxBackoff == longest)
           try coordinator.node("n1")
           let callback = try await Self.callback(coordinator, try await Self.submit(coordinator, url), is: state)
           #expect(callback["attempts"]?.int == (state == "failed" ? 1 : 2), "\(retryAfter)")
@@ -155,8 +155,8 @@ import Testing
       defer { folder.remove() }
       let url = receiver.url
       var patient = CallbackRules()
-      patient.firstPause = .seconds(3_600)
-      patient.longestPause = patient.firstPause
+      patient.initialBackoff = .seconds(3_600)
+      patient.maxBackoff = patient.initialBackoff
       let paths = try await TestCoordinator.run(in: folder.path, callbacks: patient) { coordinator in
         // The first batch cannot run yet. The second batch ends, and its first callback attempt fails.
         let first = try await Self.submit(coordinator, url, tasks: #"[{"task":"rare"}]"#)
@@ -211,17 +211,17 @@ import Testing
     try await CallbackReceiver.run(holds: true) { receiver in
       let url = receiver.url
       var rules = Self.rules
-      rules.atOnceToOne = 2
+      rules.maxConcurrentCallsPerServer = 2
       try await TestCoordinator.run(callbacks: rules) { coordinator in
         try coordinator.node("n1")
         var paths: [String] = []
         for _ in 0..<6 { paths.append(try await Self.submit(coordinator, url)) }
         let callbacks = coordinator.service.callbacks
         try await coordinator.until { callbacks.pending == 6 }
-        #expect(callbacks.callsUnderWay == 2)
+        #expect(callbacks.callsInFlight == 2)
         await receiver.release()
         for path in paths { _ = try await Self.callback(coordinator, path, is: "delivered") }
-        #expect(callbacks.pending == 0 && callbacks.callsUnderWay == 0)
+        #expect(callbacks.pending == 0 && callbacks.callsInFlight == 0)
       }
       #expect(await receiver.received().count == 6)
     }
@@ -234,9 +234,9 @@ import Testing
       try await TestCoordinator.run { coordinator in
         try coordinator.node("n1")
         let path = try await Self.submit(coordinator, url)
-        try await coordinator.until { coordinator.service.callbacks.callsUnderWay == 1 }
+        try await coordinator.until { coordinator.service.callbacks.callsInFlight == 1 }
         #expect(try await coordinator.send("DELETE", "\(path)?purge=true").status == 204)
-        try await coordinator.until { coordinator.service.callbacks.callsUnderWay == 0 }
+        try await coordinator.until { coordinator.service.callbacks.callsInFlight == 0 }
         #expect(coordinator.service.callbacks.pending == 0)
       }
     }

@@ -15,7 +15,7 @@ final class CrashRecorder: @unchecked Sendable {
   private(set) var directories: [String] = []
   private let folder = TemporaryFolder()
 
-  func store(in directory: JournalFolder, on loop: EventLoop) throws -> any JournalStore {
+  func store(in directory: JournalDirectory, on loop: EventLoop) throws -> any JournalStore {
     SerialStore(try FileStore(directory, on: loop, log: .silent)) { [self] in record(directory.path) }
   }
 
@@ -48,13 +48,13 @@ private final class SerialStore: JournalStore {
     self.afterEach = afterEach
   }
 
-  var directory: JournalFolder { files.directory }
+  var directory: JournalDirectory { files.directory }
   var groupBytes: Int { files.groupBytes }
-  var trouble: JournalTrouble? { files.trouble }
-  var onTrouble: () -> Void = {}
+  var failure: JournalFailure? { files.failure }
+  var onFailureChanged: () -> Void = {}
 
-  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
-    var outcomes: [JournalTrouble?] = []
+  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
+    var outcomes: [JournalFailure?] = []
     for write in group {
       enqueue { [files] done in
         files.commit([write], in: lane) {
@@ -71,11 +71,11 @@ private final class SerialStore: JournalStore {
     enqueue({ [files] in files.truncate(log, at: offset, $0) }, then: then)
   }
 
-  func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
-    enqueue({ [files] in files.drop(owner, leavesEnd: leavesEnd, $0) }, then: then)
+  func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
+    enqueue({ [files] in files.drop(owner, leavesTombstone: leavesEnd, $0) }, then: then)
   }
 
-  func keep(workedTime: Int64) { files.keep(workedTime: workedTime) }
+  func save(workedTime: Int64) { files.save(workedTime: workedTime) }
   func close(_ then: @escaping () -> Void) { enqueue(files.close, then: then) }
 
   private func enqueue(_ operation: @escaping Operation, then: @escaping () -> Void) {

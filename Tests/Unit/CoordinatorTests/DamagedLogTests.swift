@@ -79,9 +79,10 @@ import Testing
       var damaged = tasks
       damaged[place] ^= 1 << UInt8(place % 8)
       try Self.open(["tasks.log": damaged]) { contents, path in
-        #expect(contents.batches.isEmpty && contents.cuts.isEmpty && contents.unreadable.count == 1)
+        #expect(contents.batches.isEmpty && contents.truncations.isEmpty && contents.unreadable.count == 1)
         #expect(contents.unreadable.first?.path == path)
-        #expect(contents.unreadable.first?.why.contains("starting at byte \(last)") == true, "\(contents.unreadable)")
+        #expect(
+          contents.unreadable.first?.reason.contains("starting at byte \(last)") == true, "\(contents.unreadable)")
         #expect(Self.names(path) == ["tasks.log"], "byte \(place)")
       }
     }
@@ -124,7 +125,7 @@ import Testing
     }
     try Self.open(["tasks.log": Self.tasks().bytes, "results.log": Self.result()]) { contents, path in
       #expect(contents.batches.count == 1)
-      try JournalFolder(path: String(path.dropLast("/batches/\(Self.id.text)".count))).remove(Self.id)
+      try JournalDirectory(path: String(path.dropLast("/batches/\(Self.id.text)".count))).remove(Self.id)
       #expect(access(path, F_OK) != 0)
     }
   }
@@ -133,15 +134,15 @@ import Testing
   func tails() throws {
     let (tasks, whole) = (Self.tasks().bytes, Self.result())
     try Self.open(["tasks.log": tasks, "results.log": whole + whole.dropLast()]) { contents, path in
-      let cut = JournalOpening.Cut(
+      let cut = JournalOpening.Truncation(
         path: "\(path)/results.log", offset: whole.count, bytes: whole.count - 1, copy: nil)
-      #expect(contents.cuts == [cut] && contents.batches.first?.bytes[.results] == whole.count)
+      #expect(contents.truncations == [cut] && contents.batches.first?.bytes[.results] == whole.count)
     }
     var damaged = whole
     damaged[whole.count - 3] ^= 4
     try Self.open(["tasks.log": tasks, "results.log": whole + damaged]) { contents, _ in
-      #expect(contents.cuts.isEmpty && contents.batches.first?.bytes[.results] == 2 * whole.count)
-      guard case .running(let recovery)? = contents.batches.first?.found else { Issue.record("no batch"); return }
+      #expect(contents.truncations.isEmpty && contents.batches.first?.bytes[.results] == 2 * whole.count)
+      guard case .running(let recovery)? = contents.batches.first?.state else { Issue.record("no batch"); return }
       #expect(recovery.resultCount == 1 && recovery.corruptionReports.count == 1, "\(recovery.corruptionReports)")
     }
   }
@@ -153,12 +154,12 @@ import Testing
     call[call.count - 1] ^= 1
     try Self.open(["tasks.log": first + call]) { contents, path in
       let copy = "\(path)/tasks.log.\(first.count)"
-      let cut = JournalOpening.Cut(path: "\(path)/tasks.log", offset: first.count, bytes: call.count, copy: copy)
-      #expect(contents.cuts == [cut] && contents.batches.first?.bytes[.tasks] == first.count)
+      let cut = JournalOpening.Truncation(path: "\(path)/tasks.log", offset: first.count, bytes: call.count, copy: copy)
+      #expect(contents.truncations == [cut] && contents.batches.first?.bytes[.tasks] == first.count)
       #expect(Self.names(path) == ["tasks.log", "tasks.log.\(first.count)"])
       var status = stat()
       #expect(stat(copy, &status) == 0 && status.st_size == call.count)
-      guard case .running(let recovery)? = contents.batches.first?.found else { Issue.record("no batch"); return }
+      guard case .running(let recovery)? = contents.batches.first?.state else { Issue.record("no batch"); return }
       #expect(recovery.table.count == 2 && !recovery.corruptionReports.isEmpty)
     }
   }
@@ -171,7 +172,7 @@ import Testing
       durations: Histogram())
     let ended = EndedBatch.record(manifest, outcome)
     try Self.open(["ended": ended, "results.log": Self.result()]) { contents, _ in
-      guard case .ended(let kept)? = contents.batches.first?.found, case let outcome = kept.outcome else {
+      guard case .ended(let kept)? = contents.batches.first?.state, case let outcome = kept.outcome else {
         Issue.record("no batch"); return
       }
       #expect(outcome.corruptionReport == "tasks.log is missing")

@@ -23,7 +23,7 @@ struct DurableVisibilityTests {
         shard.begin()
         for task in shard.tasks where task["index"]?.int == 0 { shard.complete(task) }
       }
-      try await coordinator.until { coordinator.service.journal.engine.trouble != nil }
+      try await coordinator.until { coordinator.service.journal.engine.failure != nil }
       #expect(try await coordinator.get("\(path)/results").text.isEmpty)
       let task = try await coordinator.get("\(path)/tasks/0").json
       #expect(task["state"]?.string == "running" && task["result"] == nil)
@@ -51,7 +51,7 @@ struct DurableVisibilityTests {
       // Both writes go into one group commit.
       second.journal.append(.cancelled, commits: true)
       first.intake?.add(TaskOffer([spec])) { answers.take($0) }
-      try await coordinator.until { !answers.problems.isEmpty && book.journal.engine.trouble != nil }
+      try await coordinator.until { !answers.problems.isEmpty && book.journal.engine.failure != nil }
       #expect(answers.problems == [nil] && first.total == 1)
       rmdir("\(folder.path)\(other)/results.log")
     }

@@ -112,7 +112,7 @@ import Testing
       #expect(try await coordinator.get("/queues/q").json["segments"]?.elements?.count == 1)
 
       disk.empty()
-      try await coordinator.until { coordinator.service.journal.engine.trouble == nil }
+      try await coordinator.until { coordinator.service.journal.engine.failure == nil }
       #expect(try await add(to: coordinator).status == 202)
     }
     try await TestCoordinator.run(in: disk.path, journalBytes: keep) { coordinator in
@@ -145,7 +145,7 @@ private struct SmallDisk {
   struct Failure: Error { let errno: Int32 }
 
   init() throws(Failure) {
-    guard mount("tmpfs", folder.path, "tmpfs", 0, "size=\(JournalLimits.spareBytes + (8 << 20))") == 0 else {
+    guard mount("tmpfs", folder.path, "tmpfs", 0, "size=\(JournalLimits.minFreeDiskBytes + (8 << 20))") == 0 else {
       let reason = errno
       folder.remove()
       throw Failure(errno: reason)

@@ -29,7 +29,7 @@ import Testing
     try await loop.spawn { () async throws -> Void in
       let opening = kind == .files ? try JournalOpening(path) : nil
       let engine: any JournalEngine =
-        try opening.map { try DurableEngine(folder: $0.folder, on: loop, log: .silent) } ?? MemoryEngine(on: loop)
+        try opening.map { try DurableEngine(directory: $0.directory, on: loop, log: .silent) } ?? MemoryEngine(on: loop)
       let test = TestEngine(engine, loop)
       try await story(test)
       await test.close()
@@ -75,7 +75,7 @@ import Testing
       #expect(told.count == 20)
     }
     for (number, id) in ids.enumerated() {
-      let read = JournalFolder(path: folder.path).read(LogID(id, .tasks), from: 0, count: 1_000)
+      let read = JournalDirectory(path: folder.path).read(LogID(id, .tasks), from: 0, count: 1_000)
       #expect(read == Array(repeating: UInt8(number), count: 100 + number))
     }
   }
@@ -89,20 +89,20 @@ import Testing
       engine.engine.append([1, 2, 3], to: Self.log)
       await engine.makeDurable(Self.log)
       let changes = Told()
-      engine.engine.onTrouble = { changes.count += 1 }
+      engine.engine.onFailureChanged = { changes.count += 1 }
       // Moving the directory away makes every write fail.
       #expect(rename("\(folder.path)/batches", "\(folder.path)/away") == 0)
       engine.engine.append([4], to: Self.log)
       let told = Told()
       engine.engine.makeDurable(Self.log) { told.count += 1 }
-      try await engine.until { engine.engine.trouble != nil }
-      #expect(told.count == 0 && engine.engine.trouble?.text.contains("no such file") == true)
+      try await engine.until { engine.engine.failure != nil }
+      #expect(told.count == 0 && engine.engine.failure?.text.contains("no such file") == true)
       #expect(await engine.read(Self.log, from: 3, count: 1) == [4])
       #expect(rename("\(folder.path)/away", "\(folder.path)/batches") == 0)
       try await engine.until { told.count == 1 }
-      #expect(engine.engine.trouble == nil && changes.count == 2)
+      #expect(engine.engine.failure == nil && changes.count == 2)
     }
-    #expect(JournalFolder(path: folder.path).read(Self.log, from: 0, count: 10) == [1, 2, 3, 4])
+    #expect(JournalDirectory(path: folder.path).read(Self.log, from: 0, count: 10) == [1, 2, 3, 4])
   }
 
   @Test("a failing disk is probed again even after all the failed writes have been dropped")
@@ -114,14 +114,14 @@ import Testing
       engine.engine.create(Self.log)
       engine.engine.append([1], to: Self.log)
       engine.engine.makeDurable(Self.log) {}
-      try await engine.until { engine.engine.trouble != nil }
+      try await engine.until { engine.engine.failure != nil }
       // Drops the log, as happens when a submission is rejected for lack of disk space.
       let dropped = Told()
       engine.engine.drop(Self.log.owner) { dropped.count += 1 }
       try await engine.until { dropped.count == 1 }
-      #expect(engine.engine.trouble != nil, "the next batch would be refused too")
+      #expect(engine.engine.failure != nil, "the next batch would be refused too")
       #expect(rename("\(folder.path)/away", "\(folder.path)/batches") == 0)
-      try await engine.until { engine.engine.trouble == nil }
+      try await engine.until { engine.engine.failure == nil }
     }
   }
 

@@ -13,11 +13,11 @@ import Testing
         switch UInt8.random(in: 0..<10, using: &generator) {
         case 0:
           let place = Int.random(in: max(0, pieces.start - 3)...bytes.count, using: &generator)
-          pieces.cut(at: place)
+          pieces.truncate(at: place)
           bytes.removeSubrange(place...)
         case 1:
           let place = Int.random(in: pieces.start...bytes.count, using: &generator)
-          pieces.forget(before: place)
+          pieces.discard(before: place)
           // The buffer may retain bytes before that offset: at most one piece, or one long record.
           #expect(pieces.start <= place)
         default:
@@ -38,9 +38,9 @@ import Testing
   func long() {
     var pieces = LogPieces()
     pieces.append([UInt8](repeating: 1, count: 4 << 20))
-    pieces.forget(before: 1 << 20)
+    pieces.discard(before: 1 << 20)
     #expect(pieces.start == 0)
-    pieces.forget(before: (4 << 20) - 1_000)
+    pieces.discard(before: (4 << 20) - 1_000)
     #expect(pieces.start == (4 << 20) - 1_000 && pieces.read(from: pieces.start, count: .max).count == 1_000)
   }
 }

@@ -82,7 +82,7 @@ import Testing
     let folder = TemporaryFolder()
     defer { folder.remove() }
     let path = try await TestCoordinator.run(in: folder.path) { coordinator in
-      coordinator.service.pools.itemRest = .milliseconds(1)
+      coordinator.service.pools.itemBackoff = .milliseconds(1)
       try coordinator.node("n1") { shard in
         for task in shard.tasks {
           if task["args"]?.int == 3 {
@@ -172,7 +172,7 @@ import Testing
     let id = try #require(UUIDv7(String(path.dropFirst("/batches/".count))))
     let log = LogID(id, .tasks)
     var places: [Int] = []
-    let logs = JournalFolder(path: folder.path)
+    let logs = JournalDirectory(path: folder.path)
     _ = try logs.scan(log) { offset, payload in
       if case .taken? = JournalRecord(payload) { places.append(offset) }
       return true

@@ -88,7 +88,7 @@ import Testing
     try await TestCoordinator.run { coordinator in
       try await Self.bring(coordinator, "n", (0..<25_000).map(String.init))
       let path = try await Self.take(coordinator, ["n"], args: #""{{n}}""#)
-      let window = CoordinatorLimits.pooledTasksWaiting
+      let window = CoordinatorLimits.maxWaitingPooledTasks
       let held = try await coordinator.wait(for: path) { $0["queued"]?.int == window }
       #expect(held["total"]?.int == window)
       let state = try await Self.pool(coordinator, "n")
@@ -140,7 +140,7 @@ import Testing
   @Test("an item is tried up to three times if its task had no side effect, and is used up if it may have had one")
   func returned() async throws {
     try await TestCoordinator.run { coordinator in
-      coordinator.service.pools.itemRest = .milliseconds(1)
+      coordinator.service.pools.itemBackoff = .milliseconds(1)
       let tries = Tries()
       try coordinator.node("n1") { shard in
         for task in shard.tasks {
@@ -172,7 +172,7 @@ import Testing
   @Test("an item whose task failed without effect returns after a delay, or at once when its batch is cancelled")
   func rests() async throws {
     try await TestCoordinator.run { coordinator in
-      coordinator.service.pools.itemRest = .seconds(3_600)
+      coordinator.service.pools.itemBackoff = .seconds(3_600)
       try coordinator.node("n1") { shard in
         for task in shard.tasks { shard.fail(task, #"{"code":"connect","message":"refused","effect":false}"#) }
         shard.end()

@@ -36,7 +36,7 @@ import Testing
       let accepted = tasks.accept(manifest)
       let logs = [LogID.Kind.tasks: try #require(accepted).bytes, .results: results.bytes]
       let writes = logs.map { JournalWrite(log: LogID(manifest.id, $0.key), offset: 0, parts: [$0.value[...]]) }
-      #expect(opening.folder.write(writes) == [nil, nil])
+      #expect(opening.directory.write(writes) == [nil, nil])
     }
     return ids.map(\.text)
   }
@@ -49,7 +49,7 @@ import Testing
     try await TestCoordinator.run(in: folder.path) { coordinator in
       let refusal = try await coordinator.send("POST", "/queues/q/tasks", body: Self.task)
       #expect(refusal.status == 503 && refusal.text.contains(ids[0]) && refusal.headers["Retry-After"] != nil)
-      coordinator.service.problems.look(at: coordinator.loop.now)
+      coordinator.service.problems.refresh(at: coordinator.loop.now)
       let problems = try await coordinator.get("/problems").json["problems"]?.elements ?? []
       #expect(problems.filter { $0["kind"]?.string == "queue_full" }.map { $0["cause"]?.string } == ["segments"])
       try coordinator.node("n1")

@@ -288,7 +288,7 @@ import Testing
         let batch = try #require(coordinator.service.registry.all.first { _ in true })
         // Wait until the record of the failed attempt is durable before this coordinator stops.
         await withUnsafeContinuation { continuation in
-          coordinator.service.keeper.mark(batch) { continuation.resume() }
+          coordinator.service.keeper.whenDurable(batch) { continuation.resume() }
         }
         return path
       },

@@ -14,7 +14,7 @@ import Testing
     _ coordinator: TestCoordinator, _ node: FakeNode
   ) async -> Result<[RetainedShard], RetainedShard.ListError> {
     await withUnsafeContinuation { continuation in
-      coordinator.service.transport.keptShards(of: "n", at: node.authority) { continuation.resume(returning: $0) }
+      coordinator.service.transport.listShards(of: "n", at: node.authority) { continuation.resume(returning: $0) }
     }
   }
 
@@ -67,7 +67,7 @@ import Testing
         if number >= 3 { exchange.abort() } else { exchange.respond(.notFound("")) }
       }
       defer { script.close() }
-      let acknowledgements = Acknowledgements(client: coordinator.client, patience: .milliseconds(1))
+      let acknowledgements = Acknowledgements(client: coordinator.client, maxDelay: .milliseconds(1))
       acknowledgements.sender = ShardSender(name: "c1", epoch: 7, token: 10)
       let ids = (0..<5).map { _ in WallClock.newIdentifier() }
       acknowledgements.add(ids, of: "n", at: script.authority)

@@ -51,7 +51,7 @@ import Testing
   ) async throws -> [Watched] {
     let (loop, opening) = (membership.loop, try JournalOpening(path))
     defer { opening.close() }
-    let engine = try DurableEngine(folder: opening.folder, on: loop, log: .silent)
+    let engine = try DurableEngine(directory: opening.directory, on: loop, log: .silent)
     let service = CoordinatorService(loop: loop, journal: Journal(engine), log: .silent, keep: .standard)
     let http = try service.listen(address)
     let view = ClusterView(service: service, membership: membership)

@@ -17,7 +17,7 @@ import Testing
   /// Runs `count` batches in sequence, so that all but two are evicted from memory. Returns their URL paths.
   private static func fill(_ coordinator: TestCoordinator, _ count: Int) async throws -> [String] {
     let book = coordinator.service.registry
-    book.endedInMemory = 2
+    book.maxEndedInMemory = 2
     try coordinator.node("n1")
     var paths: [String] = []
     for index in 0..<count {
@@ -53,7 +53,7 @@ import Testing
       { coordinator, _ in
         let paths = try await Self.fill(coordinator, 7)
         let book = coordinator.service.registry
-        #expect(paths.contains { book.isShelved(Self.id($0)) })
+        #expect(paths.contains { book.isEvicted(Self.id($0)) })
         try await Self.check(coordinator, paths)
         return paths.joined(separator: " ")
       },
@@ -93,7 +93,8 @@ import Testing
         #expect(try await again(coordinator).status == 410)
         #expect(try await coordinator.get(path).status == 404)
         let book = coordinator.service.registry
-        book.worked = WorkedTime(before: book.worked.now + CoordinatorLimits.keysKept, on: coordinator.loop)
+        book.worked = WorkedTime(
+          before: book.worked.now + CoordinatorLimits.idempotencyKeyRetentionMilliseconds, on: coordinator.loop)
         book.dropOld()
         let answer = try await again(coordinator)
         #expect(answer.status == 202)
@@ -110,7 +111,7 @@ import Testing
         book.worked = WorkedTime(before: 3_500_000, on: coordinator.loop)
         book.dropOld()
         #expect(try await Self.count(coordinator) == 4)
-        coordinator.journal.engine.keep(workedTime: book.worked.now)
+        coordinator.journal.engine.save(workedTime: book.worked.now)
         return paths[0]
       },
       { coordinator, path in
@@ -130,7 +131,7 @@ import Testing
     defer { folder.remove() }
     try await TestCoordinator.run(in: folder.path) { coordinator async throws in
       let paths = try await Self.fill(coordinator, 5)
-      try #require(coordinator.service.registry.isShelved(Self.id(paths[1])))
+      try #require(coordinator.service.registry.isEvicted(Self.id(paths[1])))
       unlink("\(folder.path)\(paths[1])/ended")
       let listed = try await coordinator.get("/batches").json["batches"]?.elements ?? []
       #expect(listed.count == 5 && listed[3]["damaged"]?.bool == true)

@@ -54,5 +54,5 @@ import Testing
       ("http://u:p@a.example:8080/end?token=t", "http://***@a.example:8080/end?***"),
       ("http://a.example/@x#f", "http://a.example/@x?***"), ("http://u@a.example?x", "http://***@a.example?***"),
     ])
-  func callback(url: String, shown: String) { #expect(CallbackRules.shown(url) == shown) }
+  func callback(url: String, shown: String) { #expect(CallbackRules.redacted(url) == shown) }
 }

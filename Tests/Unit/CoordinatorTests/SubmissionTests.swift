@@ -151,7 +151,7 @@ import Testing
         "POST /batches HTTP/1.1\r\nHost: c\r\nContent-Type: application/x-ndjson\r\nIdempotency-Key: k\r\n"
           + "Content-Length: 1000\r\n\r\n{\"task\":\"echo\"}\n")
       try await coordinator.until {
-        if case .reading? = coordinator.service.registry.use(ofKey: ScopedKey("k", owner: nil)) {
+        if case .inProgress? = coordinator.service.registry.use(ofKey: ScopedKey("k", owner: nil)) {
           true
         } else {
           false

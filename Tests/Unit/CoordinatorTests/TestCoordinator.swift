@@ -36,26 +36,26 @@ final class TestCoordinator: @unchecked Sendable {
       if inMemory {
         try MemoryEngine(on: loop)
       } else if let recorder {
-        try DurableEngine(recorder.store(in: opening.folder, on: loop), on: loop, log: .silent)
+        try DurableEngine(recorder.store(in: opening.directory, on: loop), on: loop, log: .silent)
       } else {
-        try DurableEngine(folder: opening.folder, on: loop, log: .silent)
+        try DurableEngine(directory: opening.directory, on: loop, log: .silent)
       }
     let keep = Retention(age: .seconds(3_600), bytes: keepBytes)
     service = CoordinatorService(
       loop: loop, journal: Journal(engine), log: .silent, keep: keep, callbacks: callbacks,
-      folder: inMemory ? nil : opening.folder)
+      directory: inMemory ? nil : opening.directory)
     client = HTTPClient(loop: loop)
     address = try service.listen(SocketAddress(ip: "127.0.0.1", port: 0)!)
     service.restore(opening.readBatches())
     service.nodes.expectedNodes = { nodes }
     service.serve(
-      CoordinatorAPI.Surroundings(
+      CoordinatorAPI.Environment(
         status: { Array("{}".utf8) }, metrics: { _ in },
         nodes: { $0.respond(json: NodesReport(members: [], loads: [:]).json()) },
         node: { $0.respond(.notFound("/nodes/\($1)")) },
         keys: { $0.respond(json: Array(#"{"ok":true,"keys":[],"members":[]}"#.utf8)) },
         taskTypes: { $0.respond(json: TaskTypeList(nodes: [:]).bytes) },
-        unready: { [unowned self] in unready }),
+        readinessProblem: { [unowned self] in unready }),
       term: try opening.termFile.advance(identity: "c1"), raiseEpoch: opening.termFile.raiseEpoch(on: loop))
   }
 

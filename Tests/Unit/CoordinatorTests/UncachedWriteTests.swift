@@ -11,24 +11,24 @@ import Testing
   private final class RecordingStore: JournalStore {
     private let files: FileStore
     private(set) var areCached: [Bool] = []
-    var onTrouble: () -> Void = {}
+    var onFailureChanged: () -> Void = {}
 
     init(_ files: FileStore) { self.files = files }
 
-    var directory: JournalFolder { files.directory }
+    var directory: JournalDirectory { files.directory }
     var groupBytes: Int { files.groupBytes }
-    var trouble: JournalTrouble? { files.trouble }
+    var failure: JournalFailure? { files.failure }
 
-    func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
+    func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
       areCached += group.map(\.isCached)
       files.commit(group, in: lane, then)
     }
 
     func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) { files.truncate(log, at: offset, then) }
-    func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
-      files.drop(owner, leavesEnd: leavesEnd, then)
+    func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
+      files.drop(owner, leavesTombstone: leavesEnd, then)
     }
-    func keep(workedTime: Int64) {}
+    func save(workedTime: Int64) {}
     func close(_ then: @escaping () -> Void) { files.close(then) }
   }
 
@@ -41,7 +41,7 @@ import Testing
     }
     try await loop.spawn { () async throws -> Void in
       let (opening, log) = (try JournalOpening(folder.path), JournalEngineTests.log)
-      let store = RecordingStore(try FileStore(opening.folder, on: loop, log: .silent))
+      let store = RecordingStore(try FileStore(opening.directory, on: loop, log: .silent))
       let test = TestEngine(try DurableEngine(store, on: loop, log: .silent), loop)
       func append(_ bytes: [UInt8]) async -> Bool? {
         test.engine.append(bytes, to: log)

@@ -127,8 +127,10 @@ import Testing
     let opening = try JournalOpening(folder.path)
     defer { opening.close() }
     let log = LogID(JournalEngineTests.log.owner, .tasks)
-    for path in [opening.folder.path(of: log.owner), opening.folder.path(of: log)] { #expect(mkdir(path, 0o700) == 0) }
-    #expect(throws: FileError.self) { _ = try opening.folder.byteCount(of: log) }
+    for path in [opening.directory.path(of: log.owner), opening.directory.path(of: log)] {
+      #expect(mkdir(path, 0o700) == 0)
+    }
+    #expect(throws: FileError.self) { _ = try opening.directory.byteCount(of: log) }
   }
 
   @Test("looking up a task of an ended batch reads the log in bounded pieces, even if the index is discarded meanwhile")
@@ -166,7 +168,7 @@ import Testing
     defer { loop.stop() }
     try await loop.spawn { () async throws in
       let opening = try JournalOpening(folder.path)
-      let engine = try DurableEngine(folder: opening.folder, on: loop, log: .silent)
+      let engine = try DurableEngine(directory: opening.directory, on: loop, log: .silent)
       let test = TestEngine(engine, loop)
       let (log, pipe) = (JournalEngineTests.log, LogID(JournalEngineTests.log.owner, .ended))
       engine.create(log)
@@ -174,7 +176,7 @@ import Testing
       _ = engine.append(part, to: log)
       await test.makeDurable(log)
       // The FIFO has no writer, so opening it for reading blocks, which also delays all later reads.
-      let path = opening.folder.path(of: pipe)
+      let path = opening.directory.path(of: pipe)
       #expect(mkfifo(path, 0o600) == 0)
       engine.adopt(pipe, bytes: 10)
       let told = Told()
@@ -210,8 +212,8 @@ private final class CountingEngine: JournalEngine {
 
   let isDurable = false
   var byteCount: Int { memory.byteCount }
-  let trouble: JournalTrouble? = nil
-  var onTrouble: () -> Void = {}
+  let failure: JournalFailure? = nil
+  var onFailureChanged: () -> Void = {}
   let pendingBytes = 0
   let fetches = FetchQueue()
 
@@ -223,22 +225,22 @@ private final class CountingEngine: JournalEngine {
   func end(of log: LogID) -> Int { memory.end(of: log) }
   func pendingBytes(of log: LogID) -> Int { 0 }
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
-  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) { memory.cut(log, at: offset, then) }
+  func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) { memory.truncate(log, at: offset, then) }
   func close(_ then: @escaping () -> Void) { then() }
-  func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
-    memory.drop(batch, leavesEnd: leavesEnd, then)
+  func drop(_ batch: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
+    memory.drop(batch, leavesTombstone: leavesEnd, then)
   }
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { memory.release(batch) }
-  func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { memory.readEnded(batch, then) }
-  func keep(workedTime: Int64) { memory.keep(workedTime: workedTime) }
+  func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) { memory.readEnded(batch, then) }
+  func save(workedTime: Int64) { memory.save(workedTime: workedTime) }
 
   func read<Found: Sendable>(
-    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void
   ) {
     readBytes += ranges.reduce(0) { $0 + $1.clamped(to: 0..<memory.end(of: log)).count }
     largestRead = max(largestRead, ranges.reduce(0) { $0 + $1.count })
-    memory.read(log, ranges, look: look) { [self] found in
+    memory.read(log, ranges, transform: look) { [self] found in
       onRead()
       then(found)
     }

@@ -19,9 +19,9 @@ import Testing
     let folder = TemporaryFolder()
     defer { folder.remove() }
     try await JournalEngineTests.run(.files, in: folder.path) { test in
-      for time in 1...40 { test.engine.keep(workedTime: Int64(time)) }
+      for time in 1...40 { test.engine.save(workedTime: Int64(time)) }
     }
-    #expect(JournalFolder(path: folder.path).worked.workedTime == 40)
+    #expect(JournalDirectory(path: folder.path).worked.workedTime == 40)
     #expect(try Self.names(folder.path) == ["worked"])
   }
 
@@ -31,14 +31,14 @@ import Testing
     defer { folder.remove() }
     let opening = try JournalOpening(folder.path)
     defer { opening.close() }
-    opening.folder.keep(workedTime: 5_000_000)
+    opening.directory.save(workedTime: 5_000_000)
     let loop = try EventLoop.start(name: "coordinator")
     defer { loop.stop() }
     try await loop.spawn { () async throws -> Void in
-      let engine = try DurableEngine(folder: opening.folder, on: loop, log: .silent)
+      let engine = try DurableEngine(directory: opening.directory, on: loop, log: .silent)
       await CoordinatorService(loop: loop, journal: Journal(engine), log: .silent, keep: .standard).close()
     }.value
-    #expect(opening.folder.worked.workedTime == 5_000_000)
+    #expect(opening.directory.worked.workedTime == 5_000_000)
   }
 
   @Test("startup removes leftover temporary files, and no other files")
@@ -63,7 +63,7 @@ import Testing
   private static let day: Int64 = 86_400_000
 
   private static func reading(_ sinceBoot: Int64, ahead: Int64, boot: String = "a") -> ClockHistory.Reading {
-    ClockHistory.Reading(boot: boot, sinceBoot: sinceBoot, calendar: 100 * day + sinceBoot + ahead)
+    ClockHistory.Reading(boot: boot, sinceBoot: sinceBoot, wallClock: 100 * day + sinceBoot + ahead)
   }
 
   @Test("a batch's age stays correct however often the wall clock is stepped")
@@ -79,10 +79,10 @@ import Testing
     clock.note(now)
     for (birth, ahead) in [(500_000, 0), (2_500_000, 0), (3_500_000, 10 * Self.day), (5_500_000, 0)] as [(Int64, Int64)]
     {
-      let born = Self.reading(birth, ahead: ahead).calendar
+      let born = Self.reading(birth, ahead: ahead).wallClock
       #expect(clock.age(of: born, at: now) == now.sinceBoot - birth, "born at \(birth)")
     }
-    #expect(clock.age(of: now.calendar - 50 * Self.day, at: now) == 50 * Self.day, "older than the machine's start")
+    #expect(clock.age(of: now.wallClock - 50 * Self.day, at: now) == 50 * Self.day, "older than the machine's start")
   }
 
   @Test("after a reboot, a batch's age is computed from the wall clock alone")
@@ -91,7 +91,7 @@ import Testing
     clock.note(Self.reading(1_000_000, ahead: 0))
     let now = Self.reading(10_000, ahead: 3 * Self.day, boot: "b")
     #expect(clock.note(now) == nil)
-    #expect(clock.age(of: Self.reading(900_000, ahead: 0).calendar, at: now) == 3 * Self.day - 890_000)
+    #expect(clock.age(of: Self.reading(900_000, ahead: 0).wallClock, at: now) == 3 * Self.day - 890_000)
   }
 
   @Test("a coordinator that starts with its clock ten days ahead computes the true age of its batches")
@@ -102,12 +102,12 @@ import Testing
     let now = try #require(ClockHistory.Reading.now)
     // Write the files of a coordinator that has just stopped and whose clock was correct.
     var then = now
-    then.calendar -= 10 * Self.day
+    then.wallClock -= 10 * Self.day
     var clock = ClockHistory()
     clock.note(then)
     Self.write(Array("7\n\(clock.text)".utf8), to: "\(folder.path)/worked")
     let manifest = BatchManifest(
-      id: JournalEngineTests.batch, createdAt: Timestamp(milliseconds: then.calendar - 1_000))
+      id: JournalEngineTests.batch, createdAt: Timestamp(milliseconds: then.wallClock - 1_000))
     var writer = RecordWriter()
     JournalRecord.lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil)).write(
       into: &writer)

@@ -2,7 +2,7 @@ import Batch
 import Clockwork
 
 /// Simulates pools: named lists of items from which a batch creates its tasks. This covers the clients that fill pools,
-/// and the shell of `PoolMachine`, which assigns items to batches (`PoolBook` and `PoolFeeder` in production).
+/// and the shell of `PoolMachine`, which assigns items to batches (`PoolRegistry` and `PoolFeeder` in production).
 ///
 /// An item is either used once or lent to tasks repeatedly. A joined batch takes one item from each of its pools per
 /// task. A seat holds one coordinator across restarts. `record` passes an input to the journal machine.

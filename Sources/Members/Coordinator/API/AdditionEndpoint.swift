@@ -13,26 +13,26 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class AdditionEndpoint {
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let renderer: BatchRenderer
   private let admission: TaskAddition.Admission
   private let log: Log
 
-  init(registry: BatchBook, renderer: BatchRenderer, admission: TaskAddition.Admission, log: Log) {
+  init(registry: BatchRegistry, renderer: BatchRenderer, admission: TaskAddition.Admission, log: Log) {
     self.registry = registry
     self.renderer = renderer
     self.admission = admission
     self.log = log
   }
 
-  func take(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+  func addTasks(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     let options = try SubmissionOptions(ofAddition: exchange)
     guard batch.manifest.poolJoin == nil else { throw Self.fedByPools(batch) }
-    guard let intake = batch.intake else { return try answerAgain(exchange, options, of: batch) }
+    guard let intake = batch.intake else { return try replayResponse(exchange, options, of: batch) }
     if let key = options.scopedKey(of: exchange) {
       switch intake.keys[key] {
-      case .reading?: throw .keyInUse
-      case .taken(let earlier, _)?: return compare(exchange, options, with: earlier, batch)
+      case .inProgress?: throw .keyInUse
+      case .accepted(let earlier, _)?: return compare(exchange, options, with: earlier, batch)
       case nil: try registry.lostKeys.check(key.within(batch: batch.id))
       }
     }
@@ -48,7 +48,7 @@ final class AdditionEndpoint {
     guard let intake = batch.intake else {
       return exchange.respond(json: renderer.bytes(of: batch))
     }
-    if let trouble = registry.journal.engine.trouble { throw .noSpace(trouble) }
+    if let failure = registry.journal.engine.failure { throw .noSpace(failure) }
     log.audit(.closeBatch, batch.id.text, by: exchange)
     intake.close { [renderer] problem in
       if let problem { return exchange.respond(problem) }
@@ -58,7 +58,7 @@ final class AdditionEndpoint {
 
   /// Handles a request to a batch that has ended. Such a batch accepts no tasks, but a repeat of a request that it
   /// accepted earlier still gets that request's receipt (the indexes assigned to its tasks).
-  private func answerAgain(
+  private func replayResponse(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, of batch: BatchRecord
   ) throws(Problem) {
     guard batch.manifest.isOpen, let key = options.scopedKey(of: exchange) else { throw .closedBatch(batch) }
@@ -75,7 +75,7 @@ final class AdditionEndpoint {
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with earlier: BatchManifest.Addition, _ batch: BatchRecord
   ) {
     options.compareBody(of: exchange, with: earlier.digest) { [renderer] isSame in
-      guard isSame else { return exchange.respond(.otherBody) }
+      guard isSame else { return exchange.respond(.keyReused) }
       exchange.respond(json: renderer.bytes(of: batch, receipt: earlier.receipt))
     }
   }

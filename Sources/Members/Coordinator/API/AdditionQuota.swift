@@ -10,20 +10,20 @@ import Net
 final class AdditionQuota {
   private let journal: Journal
   /// 15/16 of the retention size limit (`--keep`), in bytes.
-  private let limit: Int
+  private let maxBytes: Int
   /// A batch or pool smaller than this is not what filled the journal, so additions to it are always admitted.
   private let exemptBytes: Int
   /// Admitted requests that are not committed yet. The journal writes a large request in several steps, so a part of it
   /// may be counted twice for a while, which errs on the safe side.
   private var uncommitted = Footprint.zero
 
-  init(journal: Journal, keep: Retention) {
-    (self.journal, limit, exemptBytes) = (journal, keep.bytes - keep.bytes / 16, keep.bytes / 64)
+  init(journal: Journal, retention: Retention) {
+    (self.journal, maxBytes, exemptBytes) = (journal, retention.bytes - retention.bytes / 16, retention.bytes / 64)
   }
 
   /// - Parameter heldBytes: the current size of the batch or pool that the request adds to.
   func admits(_ request: Footprint, heldBytes: @autoclosure () -> Int) -> Bool {
-    request == .zero || (journal.running + uncommitted + request).total <= limit || heldBytes() < exemptBytes
+    request == .zero || (journal.running + uncommitted + request).total <= maxBytes || heldBytes() < exemptBytes
   }
 
   /// Counts an admitted request against the quota. Call `release` once the request is committed or has failed.

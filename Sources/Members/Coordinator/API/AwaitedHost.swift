@@ -34,7 +34,7 @@ struct AwaitedHost {
     guard let index = dispatcher.scheduler.exampleTask(of: batch.id, waitingFor: reason) ?? retried,
       let key = dispatcher.scheduler.status(ofTask: index, in: batch.id)?.key
     else { return nil }
-    keyNames.learn([KeyNames.Example(key: key, batch: batch.id, index: index)])
+    keyNames.load([KeyNames.Example(key: key, batch: batch.id, index: index)])
     guard let known = keyNames[key] else { return nil }
     (host, self.reason) = (known.name, reason)
   }

@@ -42,7 +42,7 @@ struct BatchChanger {
   }
 
   func start(_ request: ChangeRequest, auditedAs target: Target, response: @escaping () -> [UInt8]) throws(Problem) {
-    if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
+    if let failure = journal.engine.failure { throw .noSpace(failure) }
     let checked = try request.batches().map { batch throws(Problem) in
       (id: batch.id, secrets: try check(request.document, for: batch))
     }
@@ -65,8 +65,9 @@ struct BatchChanger {
   private func check(_ document: ChangeDocument, for batch: BatchRecord) throws(Problem) -> Secrets {
     var all = batch.change
     all.merge(document.change)
-    guard all.limits.count <= CoordinatorLimits.changedLimits else {
-      throw .badRequest("A batch can have at most \(CoordinatorLimits.changedLimits) new limits.", pointer: "/limits")
+    guard all.limits.count <= CoordinatorLimits.maxChangedLimits else {
+      throw .badRequest(
+        "A batch can have at most \(CoordinatorLimits.maxChangedLimits) new limits.", pointer: "/limits")
     }
     if document.isPaused == false, let name = secrets.missingNames(for: batch, given: document.secrets).first {
       throw .missingSecret(name)
@@ -93,10 +94,10 @@ struct BatchChanger {
   private func apply(_ request: ChangeRequest, _ response: @escaping () -> [UInt8]) {
     let document = request.document
     let exchange = request.exchange
-    var isAnswered = false
-    let timer = exchange.loop.schedule(after: CoordinatorLimits.changeAnswer) {
-      isAnswered = true
-      exchange.respond(journal.engine.trouble.map { .noSpace($0) } ?? Self.notDurable)
+    var hasResponded = false
+    let timer = exchange.loop.schedule(after: CoordinatorLimits.changeResponseTimeout) {
+      hasResponded = true
+      exchange.respond(journal.engine.failure.map { .noSpace($0) } ?? Self.notDurable)
     }
     var resolvesDoubt = false
     Self.forAll(request.batches()) { batch, done in
@@ -108,7 +109,7 @@ struct BatchChanger {
       controller.change(batch, isPaused: document.isPaused, change, done)
     } then: {
       timer.cancel()
-      if !isAnswered { exchange.respond(json: response()) }
+      if !hasResponded { exchange.respond(json: response()) }
     }
     if resolvesDoubt { fencing.feed(.takeOver(reusesItems: false)) }
   }
@@ -117,10 +118,10 @@ struct BatchChanger {
   private static func forAll<Element>(
     _ elements: [Element], _ start: (Element, _ done: @escaping () -> Void) -> Void, then: @escaping () -> Void
   ) {
-    var left = elements.count + 1
+    var remaining = elements.count + 1
     let done = {
-      left -= 1
-      if left == 0 { then() }
+      remaining -= 1
+      if remaining == 0 { then() }
     }
     for element in elements { start(element, done) }
     done()

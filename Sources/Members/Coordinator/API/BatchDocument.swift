@@ -25,7 +25,7 @@ enum BatchDocument {
   /// A placeholder document for an ended batch whose record currently cannot be read from disk.
   static func unreadable(_ id: UUIDv7) -> [UInt8] {
     // A UUIDv7 starts with its creation time (RFC 9562, section 5.7).
-    let birth = Timestamp(milliseconds: Int64(id.high >> 16)).rfc3339
+    let createdAt = Timestamp(milliseconds: Int64(id.high >> 16)).rfc3339
     var writer = JSONWriter()
     writer.object {
       $0.member("id", id.text)
@@ -38,8 +38,8 @@ enum BatchDocument {
       $0.member("damage", "its completion record cannot be read: its counts are unknown")
       $0.member("rate_per_s", 0)
       $0.member("eta_s", 0)
-      $0.member("created_at", birth)
-      $0.member("finished_at", birth)
+      $0.member("created_at", createdAt)
+      $0.member("finished_at", createdAt)
       $0.object("nodes") { _ in }
       $0.object("duration_ms") { writeDurations(Histogram(), into: &$0) }
     }
@@ -47,15 +47,17 @@ enum BatchDocument {
   }
 
   static func writeDurations(_ durations: Histogram, into writer: inout JSONWriter) {
-    for (name, part) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)] {
+    for (name, quantile) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)] {
       writer.key(name)
-      if let value = durations.quantile(part) { writer.double(Double(value) / 1_000) } else { writer.null() }
+      if let value = durations.quantile(quantile) { writer.double(Double(value) / 1_000) } else { writer.null() }
     }
   }
 
   /// Returns the tasks completed per second (`rate`) and the estimated seconds remaining (`left`). `left` is nil if
   /// there is no basis for an estimate.
-  static func pace(of batch: BatchRecord, _ progress: BatchProgress, at now: Instant) -> (rate: Double, left: Double?) {
+  static func throughput(of batch: BatchRecord, _ progress: BatchProgress, at now: Instant) -> (
+    rate: Double, left: Double?
+  ) {
     let rate: Double
     if let outcome = batch.outcome {
       let span = Double(outcome.finishedAt.milliseconds - batch.createdAt.milliseconds) / 1_000
@@ -63,10 +65,10 @@ enum BatchDocument {
     } else {
       rate = batch.rate(at: now)
     }
-    let left = progress.counts.waiting + progress.counts.running
+    let remainingTasks = progress.counts.waiting + progress.counts.running
     // Under a rate limit, nothing is running for most of the time.
     let isAdvancing = progress.counts.running > 0 || progress.waitingFor == .limit
-    let time = left == 0 ? 0 : rate > 0 && isAdvancing ? Double(left) / rate : nil
+    let time = remainingTasks == 0 ? 0 : rate > 0 && isAdvancing ? Double(remainingTasks) / rate : nil
     return ((rate * 10).rounded() / 10, time.map { ($0 * 10).rounded() / 10 })
   }
 }

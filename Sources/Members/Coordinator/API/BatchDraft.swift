@@ -55,8 +55,8 @@ final class BatchDraft {
     var history = GrowthHistory()
     LogWalk(batch.journal.engine, batch.journal.tasks) { [journal] record, _ in
       if let inherited = history.consume(record) { journal.inherit(inherited) }
-    }.start { [journal] isWhole in
-      guard isWhole else { return done(.unreadable) }
+    }.start { [journal] isComplete in
+      guard isComplete else { return done(.unreadable) }
       for record in history.finish(amendment: amendment) { journal.inherit(record) }
       done(nil)
     }

@@ -10,14 +10,15 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class BatchEndpoints {
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let controller: BatchController
   private let renderer: BatchRenderer
   private let taskRenderer: TaskRenderer
   private let log: Log
 
-  init(registry: BatchBook, controller: BatchController, renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log)
-  {
+  init(
+    registry: BatchRegistry, controller: BatchController, renderer: BatchRenderer, taskRenderer: TaskRenderer, log: Log
+  ) {
     self.registry = registry
     self.controller = controller
     self.renderer = renderer
@@ -32,7 +33,7 @@ final class BatchEndpoints {
 
   func show(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
-    batch.journal.check { [renderer] in
+    batch.journal.checkForCorruption { [renderer] in
       exchange.respond(json: renderer.bytes(of: batch, isDetailed: true))
     }
   }
@@ -41,8 +42,8 @@ final class BatchEndpoints {
   func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
     let state = try query.choice("state", of: ["running", "done", "cancelled"])
-    let limit = try query.whole(
-      "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
+    let limit = try query.integer(
+      "limit", in: 1...CoordinatorLimits.maxPageSize, fallback: CoordinatorLimits.defaultPageSize)
     var after: UUIDv7?
     if let text = query["after"] {
       guard let id = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
@@ -50,7 +51,7 @@ final class BatchEndpoints {
     }
     // Segments are the batches that make up a queue.
     let segments = try query.choice("segments", of: ["true", "false"]) != "false"
-    BatchListing(exchange, registry, renderer, state: state, segments: segments, limit: limit, after: after).go()
+    BatchListing(exchange, registry, renderer, state: state, segments: segments, limit: limit, after: after).scan()
   }
 
   func index(_ text: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) -> Int {
@@ -77,7 +78,7 @@ final class BatchEndpoints {
   func delete(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let isPurge = try RequestQuery(exchange).flag("purge")
     // A batch that was evicted from memory is deleted without loading it, so this works even if it is unreadable.
-    if isPurge, let id, registry.isShelved(id) { return purge(id, exchange) }
+    if isPurge, let id, registry.isEvicted(id) { return purge(id, exchange) }
     let batch = try find(id, exchange)
     if isPurge {
       guard batch.outcome != nil else {
@@ -90,9 +91,9 @@ final class BatchEndpoints {
     }
     guard batch.outcome == nil else { return try show(id, exchange) }
     log.audit(.cancelBatch, batch.id.text, by: exchange)
-    let answer = CancelAnswer(batch, registry.journal, renderer, exchange)
-    controller.cancel(batch) { answer.isKept = true }
-    answer.wait()
+    let cancellation = PendingCancellation(batch, registry.journal, renderer, exchange)
+    controller.cancel(batch) { cancellation.isDurable = true }
+    cancellation.wait()
   }
 
   private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
@@ -108,7 +109,7 @@ final class BatchEndpoints {
 /// survive a restart.
 ///
 /// Guarded by: the loop's thread. The batch's list of observers (`follow`) and the timer keep this object alive.
-private final class CancelAnswer: BatchFollower {
+private final class PendingCancellation: BatchFollower {
   private let batch: BatchRecord
   private let journal: Journal
   private let renderer: BatchRenderer
@@ -116,7 +117,7 @@ private final class CancelAnswer: BatchFollower {
   private var exchange: HTTPExchange?
   private var timer: LoopTimer?
   /// Whether the cancellation is durable in the journal.
-  var isKept = false
+  var isDurable = false
 
   init(_ batch: BatchRecord, _ journal: Journal, _ renderer: BatchRenderer, _ exchange: HTTPExchange) {
     self.batch = batch
@@ -128,25 +129,25 @@ private final class CancelAnswer: BatchFollower {
 
   func wait() {
     batch.follow(self)
-    awaitKeeping()
-    batchMoved(batch)
+    scheduleTimeout()
+    batchDidChange(batch)
   }
 
-  private func awaitKeeping() {
-    timer = loop.schedule(after: CoordinatorLimits.cancelAnswer) { [self] in
-      if isKept { return give() }
-      guard let trouble = journal.engine.trouble else { return awaitKeeping() }
+  private func scheduleTimeout() {
+    timer = loop.schedule(after: CoordinatorLimits.cancelResponseTimeout) { [self] in
+      if isDurable { return respond() }
+      guard let failure = journal.engine.failure else { return scheduleTimeout() }
       batch.unfollow(self)
-      exchange?.respond(Problem.cancelNotKept(trouble))
+      exchange?.respond(Problem.cancelNotDurable(failure))
       exchange = nil
     }
   }
 
-  func batchMoved(_ batch: BatchRecord) {
-    if batch.outcome != nil { give() }
+  func batchDidChange(_ batch: BatchRecord) {
+    if batch.outcome != nil { respond() }
   }
 
-  private func give() {
+  private func respond() {
     batch.unfollow(self)
     timer?.cancel()
     exchange?.respond(json: renderer.bytes(of: batch))
@@ -155,11 +156,11 @@ private final class CancelAnswer: BatchFollower {
 }
 
 extension Problem {
-  fileprivate static func cancelNotKept(_ trouble: JournalTrouble) -> Problem {
+  fileprivate static func cancelNotDurable(_ failure: JournalFailure) -> Problem {
     Problem(
-      status: trouble == .full ? 507 : 503, code: trouble.code,
+      status: failure == .full ? 507 : 503, code: failure.code,
       title: "The cancellation is not durable yet",
       detail: "Its tasks are stopped. The cancellation is lost if Ignareo restarts before the journal is "
-        + "writable: \(trouble.text); then retry.", retryAfter: 10)
+        + "writable: \(failure.text); then retry.", retryAfter: 10)
   }
 }

@@ -10,65 +10,65 @@ import Net
 /// Guarded by: the loop's thread.
 final class BatchListing: @unchecked Sendable {
   private let exchange: HTTPExchange
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let renderer: BatchRenderer
   private let state: String?
   /// Whether to list segments, the batches that make up a queue.
   private let includesSegments: Bool
   private let limit: Int
   /// The scan continues with the batches that are older than this ID.
-  private var place: UUIDv7?
+  private var cursor: UUIDv7?
   private var ids: [UUIDv7] = []
   private var documents: [[UInt8]] = []
   private var hasMore = false
 
   init(
-    _ exchange: HTTPExchange, _ registry: BatchBook, _ renderer: BatchRenderer, state: String?, segments: Bool,
+    _ exchange: HTTPExchange, _ registry: BatchRegistry, _ renderer: BatchRenderer, state: String?, segments: Bool,
     limit: Int, after: UUIDv7?
   ) {
     includesSegments = segments
     self.exchange = exchange
     self.registry = registry
     self.renderer = renderer
-    (self.state, self.limit, place) = (state, limit, after)
+    (self.state, self.limit, cursor) = (state, limit, after)
   }
 
   /// Collects the IDs for the page, plus one more to find out whether another page follows.
-  func go() {
+  func scan() {
     guard exchange.isOpen else { return }
     let (found, last) = registry.list(
-      before: place, state: state, segments: includesSegments, upTo: limit + 1 - ids.count,
-      looks: CoordinatorLimits.batchesSwept)
+      before: cursor, state: state, segments: includesSegments, upTo: limit + 1 - ids.count,
+      maxScanned: CoordinatorLimits.batchesScannedPerTurn)
     ids += found
-    place = last
-    if ids.count <= limit, last != nil { return exchange.loop.execute { self.go() } }
+    cursor = last
+    if ids.count <= limit, last != nil { return exchange.loop.execute { self.scan() } }
     hasMore = ids.count > limit
-    describeNext()
+    renderNext()
   }
 
-  private func describeNext() {
+  private func renderNext() {
     guard exchange.isOpen else { return }
-    guard documents.count < min(limit, ids.count) else { return answer() }
+    guard documents.count < min(limit, ids.count) else { return respond() }
     registry.find(ids[documents.count]) { [self] batch in
       guard let batch else {
         // The batch was deleted after the scan, or currently cannot be read.
-        guard registry.isShelved(ids[documents.count]) else {
+        guard registry.isEvicted(ids[documents.count]) else {
           ids.remove(at: documents.count)
-          return later()
+          return scheduleRenderNext()
         }
         // Use a placeholder, so that one unreadable batch does not fail the page.
         documents.append(BatchDocument.unreadable(ids[documents.count]))
-        return later()
+        return scheduleRenderNext()
       }
       documents.append(renderer.bytes(of: batch))
-      later()
+      scheduleRenderNext()
     }
   }
 
   /// Continues in a later event loop iteration, because direct recursion could nest a thousand calls deep.
-  private func later() { exchange.loop.execute { self.describeNext() } }
+  private func scheduleRenderNext() { exchange.loop.execute { self.renderNext() } }
 
-  private func answer() {
+  private func respond() {
     var writer = JSONWriter()
     writer.object { page in
       page.array("batches") { array in for document in documents { array.value(JSONValue(trusted: document[...])) } }

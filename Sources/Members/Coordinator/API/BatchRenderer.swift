@@ -12,7 +12,7 @@ import Messages
 /// Guarded by: the loop's thread.
 final class BatchRenderer {
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let nodes: NodeRegistry
   private let fencing: Fencing
   private let leases: LeaseBroker
@@ -20,7 +20,7 @@ final class BatchRenderer {
   private let loop: EventLoop
 
   init(
-    dispatcher: Dispatcher, registry: BatchBook, nodes: NodeRegistry, fencing: Fencing, leases: LeaseBroker,
+    dispatcher: Dispatcher, registry: BatchRegistry, nodes: NodeRegistry, fencing: Fencing, leases: LeaseBroker,
     keyNames: KeyNames, loop: EventLoop
   ) {
     self.dispatcher = dispatcher
@@ -51,7 +51,7 @@ final class BatchRenderer {
   ) {
     let progress = dispatcher.progress(of: batch)
     let counts = progress.counts
-    assert(counts.total == batch.total || batch.damage != nil, "\(counts) of a batch of \(batch.total)")
+    assert(counts.total == batch.total || batch.corruption != nil, "\(counts) of a batch of \(batch.total)")
     writer.object {
       $0.member("id", batch.id.text)
       $0.member("name", ifPresent: batch.name)
@@ -75,13 +75,13 @@ final class BatchRenderer {
       receipt?.write(into: &$0)
       $0.member("retried", progress.retried)
       $0.member("hedged", progress.hedged)
-      if let damage = batch.damage {
+      if let corruption = batch.corruption {
         $0.member("damaged", true)
-        $0.member("damage", damage)
+        $0.member("damage", corruption)
       }
       if let joining = batch.manifest.poolJoin { $0.member("take", joining.sources.map(\.name)) }
       $0.member("results_to", ifPresent: batch.manifest.resultsTo?.name)
-      if let missing = batch.feeder?.missing, !missing.isEmpty { $0.member("missing_items", missing) }
+      if let missing = batch.feeder?.emptyPoolNames, !missing.isEmpty { $0.member("missing_items", missing) }
       writeWaiting(progress, batch, into: &$0)
       if let cause = batch.failingAttempts(progress, at: loop.now)?.largest {
         $0.object("failing") { cause.writeCause(into: &$0) }
@@ -89,29 +89,29 @@ final class BatchRenderer {
       if isDetailed { AwaitedHost(of: batch, dispatcher, keyNames, at: loop.now)?.write(into: &$0) }
       if isDetailed, batch.outcome == nil { writeSilentLease(of: batch, into: &$0) }
       if isDetailed, counts.waiting > 0 || batch.isOpen { writeFullStorage(into: &$0) }
-      if batch.outcome == nil { writeTrouble(batch, counts, into: &$0) }
+      if batch.outcome == nil { writeErrors(batch, counts, into: &$0) }
       writeTimes(batch, progress, loop.now, into: &$0)
       $0.object("nodes") { nodes in
-        for (name, count) in batch.figures.nodeCounts.sorted(by: { $0.key < $1.key }) { nodes.member(name, count) }
+        for (name, count) in batch.statistics.nodeCounts.sorted(by: { $0.key < $1.key }) { nodes.member(name, count) }
       }
       $0.object("duration_ms") { BatchDocument.writeDurations(batch.durations, into: &$0) }
       if let callback = batch.callback {
-        $0.member("callback_url", ifPresent: batch.manifest.callbackURL.map(CallbackRules.shown))
+        $0.member("callback_url", ifPresent: batch.manifest.callbackURL.map(CallbackRules.redacted))
         $0.object("callback") { callback.write(into: &$0) }
       }
     }
   }
 
-  private func writeTrouble(
+  private func writeErrors(
     _ batch: BatchRecord, _ counts: TaskCounts, into writer: inout JSONWriter
   ) {
     if counts.error + counts.unknown > 0, let cause = batch.errors?.largest {
       writer.object("leading_error") { cause.writeCause(into: &$0) }
     }
-    guard let trouble = registry.journal.engine.trouble else { return }
+    guard let failure = registry.journal.engine.failure else { return }
     writer.object("journal_error") {
-      $0.member("code", trouble.code)
-      $0.member("message", trouble.text)
+      $0.member("code", failure.code)
+      $0.member("message", failure.text)
     }
   }
 
@@ -138,8 +138,8 @@ final class BatchRenderer {
     if progress.waiting.byName["limit"] != nil, let last = dispatcher.scheduler.lastThrottledTask(of: batch.id) {
       writer.member("last_in_line", last)
     }
-    if let held = fencing.waitDetail ?? dispatcher.fullBecause {
-      writer.member("detail", held)
+    if let holdReason = fencing.waitDetail ?? dispatcher.backpressureReason {
+      writer.member("detail", holdReason)
     } else if let refusal = batch.refusal {
       writer.member("detail", refusal)
     } else if let remedy = progress.missingFeature {
@@ -154,7 +154,7 @@ final class BatchRenderer {
   /// Lists unreachable nodes. The scheduler does not know their task types and tags, so one of them may be the node
   /// that the waiting tasks need.
   private func writeUnreachableNodes(into writer: inout JSONWriter) {
-    let unreachable = nodes.findings.unreachable.prefix(CoordinatorLimits.nodesListed)
+    let unreachable = nodes.findings.unreachable.prefix(CoordinatorLimits.maxListedNodes)
     guard !unreachable.isEmpty else { return }
     writer.array("unreachable_nodes") { array in
       for node in unreachable {
@@ -169,10 +169,10 @@ final class BatchRenderer {
   private func writeTimes(
     _ batch: BatchRecord, _ progress: BatchProgress, _ now: Instant, into writer: inout JSONWriter
   ) {
-    let pace = BatchDocument.pace(of: batch, progress, at: now)
-    writer.member("rate_per_s", pace.rate)
+    let throughput = BatchDocument.throughput(of: batch, progress, at: now)
+    writer.member("rate_per_s", throughput.rate)
     writer.key("eta_s")
-    if let left = pace.left { writer.double(left) } else { writer.null() }
+    if let secondsLeft = throughput.left { writer.double(secondsLeft) } else { writer.null() }
     writer.member("created_at", batch.createdAt.rfc3339)
     writer.key("finished_at")
     if let outcome = batch.outcome { writer.string(outcome.finishedAt.rfc3339) } else { writer.null() }
@@ -184,7 +184,7 @@ final class BatchRenderer {
     guard !silent.isEmpty,
       let (index, key) = dispatcher.scheduler.exampleTask(of: batch.id, withKey: { silent[$0] != nil })
     else { return }
-    keyNames.learn([KeyNames.Example(key: key, batch: batch.id, index: index)])
+    keyNames.load([KeyNames.Example(key: key, batch: batch.id, index: index)])
     silent[key]?.write(name: keyNames[key]?.name, into: &document)
   }
 }

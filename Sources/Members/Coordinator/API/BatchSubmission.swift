@@ -6,29 +6,29 @@ import Net
 /// Receives the body of one `POST /batches` request. It applies the body's settings to the new batch, and then has the
 /// endpoint accept or reject the batch. `Draft` validates and collects the tasks.
 ///
-/// Guarded by: the loop's thread. The `TaskReading` that reads the body keeps this object alive.
-final class BatchSubmission<Draft: LineDraft>: TaskTaker {
+/// Guarded by: the loop's thread. The `SubmissionReader` that reads the body keeps this object alive.
+final class BatchSubmission<Draft: LineDraft>: SubmissionReceiver {
   let draft: Draft
   private let exchange: HTTPExchange
   private let options: SubmissionOptions
   private let batch: BatchDraft
   private let endpoint: SubmissionEndpoint
   private let journal: Journal
-  private let room: BatchBook
+  private let registry: BatchRegistry
 
   init(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchDraft, readBy draft: Draft,
     _ endpoint: SubmissionEndpoint,
-    _ journal: Journal, room: BatchBook
+    _ journal: Journal, registry: BatchRegistry
   ) {
     (self.exchange, self.options, self.batch, self.endpoint) = (exchange, options, batch, endpoint)
-    (self.draft, self.journal, self.room) = (draft, journal, room)
+    (self.draft, self.journal, self.registry) = (draft, journal, registry)
   }
 
-  var obstacle: Problem? { room.obstacle(journal) }
+  var rejection: Problem? { registry.rejection(journal) }
 
   /// Pauses the upload while tasks arrive faster than the journal can write them.
-  func taken(from reading: TaskReading<BatchSubmission>) {
+  func applyBackpressure(to reading: SubmissionReader<BatchSubmission>) {
     guard batch.journal.pendingBytes > JournalLimits.submissionBytes else { return }
     reading.pause()
     batch.journal.makeTasksDurable { reading.resume() }
@@ -36,7 +36,7 @@ final class BatchSubmission<Draft: LineDraft>: TaskTaker {
 
   var purpose: SubmissionDocument.Purpose { .batch(isOpen: batch.isOpen) }
 
-  func open(_ document: SubmissionDocument) throws(Problem) {
+  func applySettings(_ document: SubmissionDocument) throws(Problem) {
     batch.name = document.name ?? batch.name
     batch.callbackURL = document.callbackURL ?? batch.callbackURL
     batch.resultsTo = document.resultsTo ?? batch.resultsTo
@@ -60,7 +60,7 @@ final class BatchSubmission<Draft: LineDraft>: TaskTaker {
     }
   }
 
-  let smallerForm = "send the tasks as application/x-ndjson, which has no size limit."
+  let tooLargeHint = "send the tasks as application/x-ndjson, which has no size limit."
 
   func accept(_ digest: BodyDigest) {
     batch.inheritHistory(of: batch.ancestor) { [self] problem in

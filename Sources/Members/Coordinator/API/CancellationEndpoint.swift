@@ -9,8 +9,8 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class CancellationEndpoint {
-  private static let tasksPerRequest = 10_000
-  private static let longestPoll = Duration.milliseconds(20)
+  private static let maxTasksPerRequest = 10_000
+  private static let maxPollInterval = Duration.milliseconds(20)
 
   private let dispatcher: Dispatcher
   private let keeper: ResultKeeper
@@ -29,7 +29,7 @@ final class CancellationEndpoint {
   /// Cancels one task. Responds with the task once the outcome is known, or with status 202 after a timeout.
   func cancel(_ index: Int, of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     try cancel([index], listed: "\(index)", of: batch, exchange)
-    awaitOutcome(of: index, in: batch, exchange, until: exchange.loop.now + CoordinatorLimits.cancelAnswer)
+    awaitOutcome(of: index, in: batch, exchange, until: exchange.loop.now + CoordinatorLimits.cancelResponseTimeout)
   }
 
   /// Cancels the tasks in `?index=` and responds immediately. The tasks' results show the outcome.
@@ -60,7 +60,7 @@ final class CancellationEndpoint {
   ) {
     guard let progress = dispatcher.task(index, of: batch), !progress.state.hasEnded else {
       // The task has ended. Respond once its result is durable.
-      keeper.mark(batch) { [self] in respond(200, index, batch, exchange) }
+      keeper.whenDurable(batch) { [self] in respond(200, index, batch, exchange) }
       return keeper.flush(batch)
     }
     guard exchange.isOpen else { return }
@@ -74,7 +74,7 @@ final class CancellationEndpoint {
     // A task that was requeued has lost its pending cancellation, so cancel it again.
     if !progress.isBeingCancelled { try? cancel([index], listed: nil, of: batch, exchange) }
     exchange.loop.schedule(after: pause) { [self] in
-      awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 5 / 4, Self.longestPoll))
+      awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 5 / 4, Self.maxPollInterval))
     }
   }
 
@@ -90,9 +90,9 @@ final class CancellationEndpoint {
     for range in text.split(separator: ",", omittingEmptySubsequences: false) {
       let bounds = range.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map { UInt32($0) }
       guard let first = bounds[0], let last = bounds[bounds.count - 1], first <= last,
-        indexes.count + Int(last - first) < tasksPerRequest
+        indexes.count + Int(last - first) < maxTasksPerRequest
       else {
-        throw .badParameter("index", String(range), "a list such as 3,10-99, of at most \(tasksPerRequest) tasks")
+        throw .badParameter("index", String(range), "a list such as 3,10-99, of at most \(maxTasksPerRequest) tasks")
       }
       indexes += Int(first)...Int(last)
     }

@@ -63,9 +63,10 @@ struct ChangeDocument: Equatable {
     let common = ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
     let known = isForQueue ? common + QueueSettings.fields : common
     if let other = firstField(of: value, outside: known) {
-      let fault = QueueSettings.fields.contains(other) ? "applies only to PATCH /queues/{name}" : "is not a known field"
+      let reason =
+        QueueSettings.fields.contains(other) ? "applies only to PATCH /queues/{name}" : "is not a known field"
       throw .badRequest(
-        "\(other) \(fault); these can be changed: \(known.joined(separator: ", ")).",
+        "\(other) \(reason); these can be changed: \(known.joined(separator: ", ")).",
         pointer: JSONPointer(tokens: [other]).description)
     }
     if let other = firstField(of: value["defaults"], outside: QueueSettings.changeableDefaults) {
@@ -97,7 +98,7 @@ final class ChangeEndpoint {
   /// Changes a running batch, and responds once the change is durable.
   func change(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     try exchange.requireJSONBody()
-    exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { [self] result in
+    exchange.collectBody(upTo: CoordinatorLimits.maxChangeBytes) { [self] result in
       do throws(Problem) {
         switch result {
         case .success(let body): try change(batch, try ChangeDocument(body), exchange)

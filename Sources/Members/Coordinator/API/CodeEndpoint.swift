@@ -12,22 +12,22 @@ import Net
 /// Guarded by: the loop's thread.
 final class CodeEndpoint {
   /// The limit for the code of all running batches, which stays in memory.
-  private static let totalBytes = 256 << 20
+  private static let maxTotalBytes = 256 << 20
 
   private let dispatcher: Dispatcher
   private let journal: Journal
-  private let room: CallRoom
+  private let memoryBudget: RequestMemoryBudget
 
-  init(dispatcher: Dispatcher, journal: Journal, room: CallRoom) {
-    (self.dispatcher, self.journal, self.room) = (dispatcher, journal, room)
+  init(dispatcher: Dispatcher, journal: Journal, memoryBudget: RequestMemoryBudget) {
+    (self.dispatcher, self.journal, self.memoryBudget) = (dispatcher, journal, memoryBudget)
   }
 
   func store(_ hash: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
     guard dispatcher.authenticatesClients else { throw .unauthenticatedCode }
-    guard !room.isFull else { throw .callsHoldTooMuch }
-    room.held += ShippedCode.maxBytes
-    let finish = { [room] (problem: Problem?) in
-      room.held -= ShippedCode.maxBytes
+    guard !memoryBudget.isFull else { throw .requestMemoryExhausted }
+    memoryBudget.usedBytes += ShippedCode.maxBytes
+    let finish = { [memoryBudget] (problem: Problem?) in
+      memoryBudget.usedBytes -= ShippedCode.maxBytes
       if let problem { exchange.respond(problem) } else { exchange.respond(status: 204) }
     }
     exchange.collectBody(upTo: ShippedCode.maxBytes) { [self] body in
@@ -46,9 +46,11 @@ final class CodeEndpoint {
     let stored = journal.writer.machine.code(of: batch.id)
     guard stored[code.hash] == nil else { return finish(nil) }
     guard let intake = batch.intake else { return finish(.closedBatch(batch)) }
-    if let trouble = journal.engine.trouble { return finish(.noSpace(trouble)) }
+    if let failure = journal.engine.failure { return finish(.noSpace(failure)) }
     guard stored.hasCapacity(forBytes: code.bytes.count) else { return finish(.tooMuchCode) }
-    guard journal.writer.machine.codeBytes + code.bytes.count <= Self.totalBytes else { return finish(.codeMemoryFull) }
+    guard journal.writer.machine.codeBytes + code.bytes.count <= Self.maxTotalBytes else {
+      return finish(.codeMemoryFull)
+    }
     var offer = TaskOffer()
     offer.code = code
     intake.add(offer, finish)

@@ -14,7 +14,7 @@ import Net
 /// Guarded by: the loop's thread, on which the server calls it.
 final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   /// Callbacks through which the API reaches the rest of the process, such as cluster membership and metrics.
-  struct Surroundings {
+  struct Environment {
     /// The body of `GET /status`.
     let status: () -> [UInt8]
     /// Writes the body of `GET /metrics`.
@@ -28,25 +28,26 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     /// Returns the cluster's current members.
     var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
     /// Returns the reason that the coordinator is not ready for batches, or nil if it is ready.
-    var unready: () -> Problem? = { nil }
+    var readinessProblem: () -> Problem? = { nil }
     /// Whether the journal is in PostgreSQL.
     var hasDatabase = false
   }
 
   let endpoints: Endpoints
-  private let registry: BatchBook
-  private let pools: PoolBook
+  private let registry: BatchRegistry
+  private let pools: PoolRegistry
   private let fencing: Fencing
   private let renderer: BatchRenderer
   private let log: Log
   /// The body of `GET /openapi.json`. It is built on first use to keep startup fast.
   private lazy var description = CoordinatorDescription.json()
   /// Nil until the coordinator has joined the cluster.
-  private var surroundings: Surroundings?
+  private var environment: Environment?
   private(set) var isDraining = false
 
   init(
-    _ endpoints: Endpoints, registry: BatchBook, pools: PoolBook, fencing: Fencing, renderer: BatchRenderer, log: Log
+    _ endpoints: Endpoints, registry: BatchRegistry, pools: PoolRegistry, fencing: Fencing, renderer: BatchRenderer,
+    log: Log
   ) {
     self.endpoints = endpoints
     self.registry = registry
@@ -56,18 +57,18 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     self.log = log
   }
 
-  func serve(_ surroundings: Surroundings) {
-    self.surroundings = surroundings
-    endpoints.dashboard.begin(surroundings)
+  func serve(_ environment: Environment) {
+    self.environment = environment
+    endpoints.dashboard.begin(environment)
   }
 
-  /// Breaks a reference cycle: `surroundings` retains the coordinator service, which retains this API.
-  func close() { surroundings = nil }
+  /// Breaks a reference cycle: `environment` retains the coordinator service, which retains this API.
+  func close() { environment = nil }
 
   /// Called when the journal starts failing or recovers.
   func journalChanged() {
     let journal = registry.journal
-    if let trouble = journal.engine.trouble { journal.writer.refusePending(trouble) }
+    if let failure = journal.engine.failure { journal.writer.refusePending(failure) }
     pools.journalChanged()
     endpoints.backups.journalChanged()
   }
@@ -89,15 +90,15 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       return
     }
     guard let batch = registry[id] else {
-      if registry.isShelved(id) { throw .forbidden(caller, requiring: .operate) }
+      if registry.isEvicted(id) { throw .forbidden(caller, requiring: .operate) }
       return
     }
-    if batch.manifest.owner != caller.name { throw .others("batch", caller) }
+    if batch.manifest.owner != caller.name { throw .notOwner("batch", caller) }
   }
 
   /// While another coordinator is in charge, this one reports that it is not ready, and its batches and pools are
   /// read-only.
-  private func checkStanding(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
+  private func checkFencing(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
     guard let refusal = fencing.refusal else { return }
     switch (route, fencing.standing) {
     case (.ready, _): throw refusal
@@ -117,39 +118,39 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       let allow = methods.joined(separator: ", ")
       return exchange.respond(.methodNotAllowed(request.method, request.path, allow: allow))
     }
-    guard let surroundings else {
+    guard let environment else {
       guard route == .alive else { return exchange.respond(.starting) }
       return exchange.respond(json: Self.alive)
     }
-    if DashboardPage.isWanted(at: route, by: exchange) { return DashboardPage.respond(to: exchange) }
+    if DashboardPage.shouldServe(at: route, by: exchange) { return DashboardPage.respond(to: exchange) }
     // An ended batch that was evicted from memory must first be loaded from disk.
-    guard let id = route.batch, registry.isShelved(id) else { return serve(exchange, route, surroundings) }
+    guard let id = route.batch, registry.isEvicted(id) else { return serve(exchange, route, environment) }
     registry.find(id) { [self] batch in
       // An unreadable batch can still be deleted.
-      if batch == nil, registry.isShelved(id), exchange.request.method != "DELETE" {
+      if batch == nil, registry.isEvicted(id), exchange.request.method != "DELETE" {
         exchange.respond(.unreadable)
       } else {
-        serve(exchange, route, surroundings)
+        serve(exchange, route, environment)
       }
     }
   }
 
-  private func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, _ surroundings: Surroundings) {
+  private func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, _ environment: Environment) {
     do throws(Problem) {
       try checkOwner(exchange, route)
-      try checkStanding(exchange, route)
+      try checkFencing(exchange, route)
       try endpoints.queues.checkSegment(route, method: exchange.request.method)
-      try answer(exchange, route, surroundings)
+      try dispatch(exchange, route, environment)
     } catch { exchange.respond(error) }
   }
 
-  private func answer(
-    _ exchange: HTTPExchange, _ route: CoordinatorRoute, _ surroundings: Surroundings
+  private func dispatch(
+    _ exchange: HTTPExchange, _ route: CoordinatorRoute, _ environment: Environment
   ) throws(Problem) {
     switch (route, exchange.request.method) {
     case (.batches, "POST"):
       guard !isDraining else { throw .draining }
-      try endpoints.submissions.take(exchange)
+      try endpoints.submissions.submit(exchange)
     case (.batches, _):
       guard let key = RequestQuery(exchange)["idempotency_key"] else { return try endpoints.batches.list(exchange) }
       try endpoints.submissions.lookUp(key: key, exchange)
@@ -179,36 +180,36 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.task(let id, let index), _): try endpoints.batches.showTask(id, index: index, exchange)
     case (.tasks(let id), "DELETE"): try endpoints.cancellations.cancelMany(of: find(id, exchange), exchange)
     case (.code(let id, let hash), _):
-      guard !isDraining else { throw .drainingOpen }
+      guard !isDraining else { throw .drainingOpenBatch }
       try endpoints.code.store(hash, in: find(id, exchange), exchange)
-    case (.tasks(let id), "GET"), (.tasks(let id), "HEAD"): try TaskSearch(find(id, exchange), exchange).go()
+    case (.tasks(let id), "GET"), (.tasks(let id), "HEAD"): try TaskSearch(find(id, exchange), exchange).run()
     case (.tasks(let id), _):
-      guard !isDraining else { throw .drainingOpen }
-      try endpoints.additions.take(find(id, exchange), exchange)
+      guard !isDraining else { throw .drainingOpenBatch }
+      try endpoints.additions.addTasks(find(id, exchange), exchange)
     case (.close(let id), _): try endpoints.additions.close(find(id, exchange), exchange)
     case (.pools, _): try endpoints.pools.list(exchange)
     case (.pool(let name), "DELETE"): try endpoints.pools.delete(name, exchange)
     case (.pool(let name), _): try endpoints.pools.show(name, exchange)
     case (.poolItems(let name), _):
       guard !isDraining else { throw .drainingPool }
-      try endpoints.pools.take(name, exchange)
+      try endpoints.pools.addItems(name, exchange)
     case (.poolClose(let name), _): try endpoints.pools.close(name, exchange)
     case (.queues, _), (.queue, _), (.queueTasks, _), (.queueResults, _), (.queueAck, _), (.queueErrors, _),
       (.queueRetry, _), (.queueRetryable, _):
       try endpoints.queues.serve(exchange, route, isDraining: isDraining)
-    case (.nodes, _): surroundings.nodes(exchange)
-    case (.node(let name), _): surroundings.node(exchange, name)
-    case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)
-    case (.keys, _): surroundings.keys(exchange)
+    case (.nodes, _): environment.nodes(exchange)
+    case (.node(let name), _): environment.node(exchange, name)
+    case (.nodeDrain(let name), _): environment.nodeDrain(exchange, name)
+    case (.keys, _): environment.keys(exchange)
     case (.backup, _): try endpoints.backups.start(exchange)
     case (.takeover, _): try takeOver(exchange)
-    case (.taskTypes, _): surroundings.taskTypes(exchange)
-    case (.status, _): exchange.respond(json: surroundings.status())
-    case (.metrics, _): exchange.respondMetrics(surroundings.metrics)
+    case (.taskTypes, _): environment.taskTypes(exchange)
+    case (.status, _): exchange.respond(json: environment.status())
+    case (.metrics, _): exchange.respondMetrics(environment.metrics)
     case (.openAPI, _): exchange.respond(json: description)
     case (.login, _): LoginPage.handle(exchange)
     case (.alive, _): exchange.respond(json: Self.alive)
-    case (.ready, _): try reportReadiness(exchange, surroundings)
+    case (.ready, _): try reportReadiness(exchange, environment)
     }
   }
 
@@ -216,9 +217,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     try endpoints.batches.find(id, exchange)
   }
 
-  private func reportReadiness(_ exchange: HTTPExchange, _ surroundings: Surroundings) throws(Problem) {
+  private func reportReadiness(_ exchange: HTTPExchange, _ environment: Environment) throws(Problem) {
     guard !isDraining else { throw .draining }
-    if let problem = surroundings.unready() { throw problem }
+    if let problem = environment.readinessProblem() { throw problem }
     exchange.respond(json: Array(#"{"status":"ready"}"#.utf8))
   }
 
@@ -251,7 +252,7 @@ extension Problem {
   /// The error for a caller that does not own the resource.
   ///
   /// - Parameter kind: "batch" or "queue".
-  static func others(_ kind: String, _ caller: Caller) -> Problem {
+  static func notOwner(_ kind: String, _ caller: Caller) -> Problem {
     Problem(
       status: 403, code: "forbidden", title: "The \(kind) belongs to another token",
       detail: "'\(caller.name)' may change only a \(kind) that was created with the same token; a token with the role "
@@ -261,11 +262,12 @@ extension Problem {
   static func tooManyBatches(_ caller: Caller) -> Problem {
     Problem(
       status: 429, code: "too_many_batches", title: "Too many batches",
-      detail: "\(CoordinatorLimits.batchesByToken) batches of '\(caller.name)' are already running; retry when one has "
+      detail:
+        "\(CoordinatorLimits.maxBatchesPerToken) batches of '\(caller.name)' are already running; retry when one has "
         + "finished, or use fewer, larger batches.", retryAfter: 10)
   }
 
-  static let drainingOpen = Problem(
+  static let drainingOpenBatch = Problem(
     status: 503, code: "draining", title: "The coordinator is draining",
     detail: "It is shutting down and accepts no more tasks. The batch stays open; retry after it restarts.",
     retryAfter: 10)
@@ -275,18 +277,18 @@ extension Problem {
     detail: "It is shutting down and accepts no more items. The pool is kept; retry after it restarts.",
     retryAfter: 10)
 
-  static func noSpace(_ trouble: JournalTrouble) -> Problem {
+  static func noSpace(_ failure: JournalFailure) -> Problem {
     Problem(
-      status: trouble == .full ? 507 : 503, code: trouble.code,
-      title: trouble == .full ? "The disk is full" : "The journal cannot be written",
-      detail: "Nothing was stored: \(trouble.text). Running batches pause and resume automatically.", retryAfter: 10)
+      status: failure == .full ? 507 : 503, code: failure.code,
+      title: failure == .full ? "The disk is full" : "The journal cannot be written",
+      detail: "Nothing was stored: \(failure.text). Running batches pause and resume automatically.", retryAfter: 10)
   }
 
   /// The `/readyz` response while the journal is failing. Requests that do not write may still succeed.
-  static func unready(_ trouble: JournalTrouble) -> Problem {
+  static func unready(_ failure: JournalFailure) -> Problem {
     Problem(
-      status: 503, code: trouble.code, title: noSpace(trouble).title,
-      detail: "New batches are refused: \(trouble.text).", retryAfter: 10)
+      status: 503, code: failure.code, title: noSpace(failure).title,
+      detail: "New batches are refused: \(failure.text).", retryAfter: 10)
   }
 
   static let full = Problem(
@@ -301,8 +303,8 @@ extension Problem {
       errors: pointer.map { [ErrorDetail(pointer: $0, detail: detail)] } ?? [])
   }
 
-  static func badParameter(_ name: String, _ value: String, _ wanted: String) -> Problem {
-    badRequest("?\(name)= must be \(wanted), not '\(value)'.")
+  static func badParameter(_ name: String, _ value: String, _ expected: String) -> Problem {
+    badRequest("?\(name)= must be \(expected), not '\(value)'.")
   }
 
   static func noBatch(_ path: String) -> Problem {

@@ -5,18 +5,18 @@ import Net
 enum DashboardPage {
   /// Whether to serve the dashboard page at a URL where API clients get JSON. The page shows the view that matches its
   /// URL.
-  static func isWanted(at route: CoordinatorRoute, by exchange: HTTPExchange) -> Bool {
+  static func shouldServe(at route: CoordinatorRoute, by exchange: HTTPExchange) -> Bool {
     switch route {
     case .batches, .batch, .task, .nodes, .node, .hosts: prefersHTML(exchange.request)
     case .queues, .queue:
-      prefersHTML(exchange.request) && exchange.request.headers["Accept"]?.hasPrefix(javaDefault) != true
+      prefersHTML(exchange.request) && exchange.request.headers["Accept"]?.hasPrefix(javaDefaultAccept) != true
     default: false
     }
   }
 
   /// The start of the default `Accept` header of Java's `HttpURLConnection`. It prefers HTML, but release 0.6.0 serves
   /// such clients JSON at queue URLs, so they must still get JSON.
-  private static let javaDefault = "text/html, image/gif, image/jpeg,"
+  private static let javaDefaultAccept = "text/html, image/gif, image/jpeg,"
 
   private static func prefersHTML(_ request: HTTPRequestHead) -> Bool {
     ["GET", "HEAD"].contains(request.method) && request.headers.accept.best(of: [.json, .html]) == .html

@@ -21,7 +21,7 @@ struct Endpoints {
   /// - Parameters:
   ///   - memory: the coordinator's memory budget in bytes, which limits the request bodies that it buffers.
   ///   - directory: the journal's data directory, for backups. Nil for a journal in memory.
-  init(of service: CoordinatorService, memory: Int, folder: JournalFolder?) {
+  init(of service: CoordinatorService, memory: Int, directory: JournalDirectory?) {
     let dispatcher = service.dispatcher
     let registry = service.registry
     let journal = service.journal
@@ -30,9 +30,9 @@ struct Endpoints {
     let renderer = service.renderer
     let loop = service.loop
     let log = service.log
-    let room = CallRoom(memory: memory)
-    let quota = AdditionQuota(journal: journal, keep: registry.keep)
-    let admission = TaskAddition.Admission(book: registry, room: room, quota: quota)
+    let memoryBudget = RequestMemoryBudget(memory: memory)
+    let quota = AdditionQuota(journal: journal, retention: registry.retentionPolicy)
+    let admission = TaskAddition.Admission(registry: registry, memoryBudget: memoryBudget, quota: quota)
     let taskRenderer = TaskRenderer(dispatcher: dispatcher, keeper: keeper, leases: service.leases, loop: loop)
     let changer = BatchChanger(
       controller: service.controller, secrets: service.secrets, fencing: fencing, journal: journal, log: log)
@@ -48,16 +48,16 @@ struct Endpoints {
     changes = ChangeEndpoint(dispatcher: dispatcher, leases: service.leases, renderer: renderer, changer: changer)
     cancellations = CancellationEndpoint(
       dispatcher: dispatcher, keeper: keeper, renderer: renderer, taskRenderer: taskRenderer, log: log)
-    code = CodeEndpoint(dispatcher: dispatcher, journal: journal, room: room)
+    code = CodeEndpoint(dispatcher: dispatcher, journal: journal, memoryBudget: memoryBudget)
     reports = ReportEndpoints(
       dispatcher: dispatcher, nodes: service.nodes, results: results, renderer: renderer, taskRenderer: taskRenderer,
       loop: loop)
-    pools = PoolEndpoints(service.pools, registry: registry, journal: journal, room: room, quota: quota)
+    pools = PoolEndpoints(service.pools, registry: registry, journal: journal, memoryBudget: memoryBudget, quota: quota)
     queues = QueueEndpoints(
       queues: service.queues, registry: registry, dispatcher: dispatcher, keeper: keeper, fencing: fencing,
       changer: changer, admission: admission, log: log)
     hosts = HostListing(dispatcher: dispatcher, keeper: keeper, names: service.keyNames, loop: loop)
-    backups = BackupEndpoint(folder: folder, registry: registry, pools: service.pools, log: log)
+    backups = BackupEndpoint(directory: directory, registry: registry, pools: service.pools, log: log)
     problems = ProblemWatch(
       queues: QueueProblems(queues: service.queues, registry: registry, quota: quota),
       tasks: TaskProblems(dispatcher: dispatcher, registry: registry, keeper: keeper, secrets: service.secrets),

@@ -6,7 +6,7 @@ import Messages
 /// The JSON body of `GET /batches/{id}/errors`. It groups similar errors, both of failed tasks and of failing attempts
 /// (those whose tasks are still being retried). `NodeBlame` names a node that probably caused a group's errors.
 struct ErrorsDocument {
-  private static let mostFailing = 20
+  private static let maxFailingGroups = 20
 
   private let batch: BatchRecord
   private let errors: ErrorGroups
@@ -20,11 +20,12 @@ struct ErrorsDocument {
     let failing = batch.failingAttempts(progress, at: now)?.groups ?? []
     let suspended = dispatcher.scheduler.impairedNodes.map { ($0.name, $0.codes.map(\.rawValue)) }
     let blame = NodeBlame(
-      errors, ok: progress.counts.ok, resultsByNode: batch.figures.nodeCounts,
+      errors, ok: progress.counts.ok, resultsByNode: batch.statistics.nodeCounts,
       ejected: dispatcher.scheduler.ejectedNodes.map(\.name),
       suspended: Dictionary(uniqueKeysWithValues: suspended))
     let listed =
-      errors.groups.sorted { $0.count > $1.count } + failing.sorted { $0.count > $1.count }.prefix(Self.mostFailing)
+      errors.groups.sorted { $0.count > $1.count }
+      + failing.sorted { $0.count > $1.count }.prefix(Self.maxFailingGroups)
     groups = listed.map { Self.json($0, suspect: blame.suspect(of: $0)) }
   }
 

@@ -43,18 +43,18 @@ final class EventStream: BatchFollower, @unchecked Sendable {
     exchange.startStream(status: 200, headers: headers)
     exchange.onAbort { [self] in end() }
     batch.follow(self)
-    tell()
+    sendEvent()
   }
 
-  func batchMoved(_ batch: BatchRecord) {
+  func batchDidChange(_ batch: BatchRecord) {
     if batch.outcome != nil {
-      tell()
+      sendEvent()
     } else {
       wait(for: max(.zero, sentAt + Self.interval - exchange.loop.now), isHeartbeat: false)
     }
   }
 
-  private func tell() {
+  private func sendEvent() {
     let isLast = batch.outcome != nil
     // A slow client skips intermediate events.
     if isLast || !exchange.isCongested {
@@ -76,17 +76,17 @@ final class EventStream: BatchFollower, @unchecked Sendable {
   }
 
   private func wait(for delay: Duration, isHeartbeat: Bool) {
-    if let timer, timer.isPending, !isHeartbeat, isSoon { return }
+    if let timer, timer.isPending, !isHeartbeat, isUpdateScheduled { return }
     timer?.cancel()
-    isSoon = !isHeartbeat
+    isUpdateScheduled = !isHeartbeat
     timer = exchange.loop.schedule(after: delay) { [self] in
-      isSoon = false
-      tell()
+      isUpdateScheduled = false
+      sendEvent()
     }
   }
 
   /// Whether the pending timer is for a progress update rather than a heartbeat.
-  private var isSoon = false
+  private var isUpdateScheduled = false
 
   private func end() {
     batch.unfollow(self)

@@ -34,7 +34,7 @@ final class FileTasks: @unchecked Sendable {
   /// The memory to reserve for a file until its last task is converted. An archive counts as the maximum body size,
   /// because it may decompress to that much.
   static func heldBytes(for file: [UInt8]) -> Int {
-    ZipArchive.begins(file) ? CoordinatorLimits.jsonBodyBytes : file.count
+    ZipArchive.begins(file) ? CoordinatorLimits.maxJSONBodyBytes : file.count
   }
 
   /// Converts the next piece in the background, and calls `then` on the event loop.
@@ -83,11 +83,11 @@ final class FileTasks: @unchecked Sendable {
   private func open() throws(TableError) -> TaskMaker {
     var (name, origin) = (name, TextOrigin.file)
     if ZipArchive.begins(Array(text.prefix(4))) {
-      let archive = try ArchiveReader(Array(text), entryLimit: CoordinatorLimits.jsonBodyBytes)
+      let archive = try ArchiveReader(Array(text), entryLimit: CoordinatorLimits.maxJSONBodyBytes)
       (name, origin, text) = (archive.name ?? name, archive.origin, [])
       while let piece = try archive.next() {
         text += piece
-        guard text.count <= CoordinatorLimits.jsonBodyBytes else {
+        guard text.count <= CoordinatorLimits.maxJSONBodyBytes else {
           throw TableError(.content, "the archive's content is larger than 64 MiB; use `ignareo submit`")
         }
       }

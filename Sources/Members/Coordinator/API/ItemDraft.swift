@@ -13,45 +13,45 @@ final class ItemDraft: LineDraft {
   private(set) var bytes = 0
   /// The items' size in the journal, plus the space reserved for their future tasks and results.
   private(set) var footprint = Footprint.zero
-  private var faults: [Problem.ErrorDetail] = []
+  private var errors: [Problem.ErrorDetail] = []
   private var isTooLarge = false
   /// Called with the memory size of each item that is buffered.
-  private let hold: (_ bytes: Int) -> Void
+  private let reserveMemory: (_ bytes: Int) -> Void
 
-  init(_ hold: @escaping (_ bytes: Int) -> Void) { self.hold = hold }
+  init(_ reserveMemory: @escaping (_ bytes: Int) -> Void) { self.reserveMemory = reserveMemory }
 
-  var isHopeless: Bool { faults.count >= CoordinatorLimits.faultsTold }
+  var hasReachedErrorLimit: Bool { errors.count >= CoordinatorLimits.maxReportedErrors }
 
-  let reader: LineReading<JSONValue>.Reader = { line in
+  let reader: LineParser<JSONValue>.Reader = { line in
     do throws(JSONError) { return .success(try JSONValue.parse(line)) } catch {
       return .failure(TaskSpecError(.notJSON, at: JSONPointer(), "not JSON: \(error)"))
     }
   }
 
-  func add(_ item: JSONValue, line: Int) { take(item) }
+  func add(_ item: JSONValue, line: Int) { append(item) }
 
-  func add(_ value: JSONValue, at place: JSONPointer) {
+  func add(_ value: JSONValue, at pointer: JSONPointer) {
     guard value.bytes.count <= TaskLimits.maxBytes else {
-      return add(TaskSpecError.itemTooLarge(value.bytes.count).prefixed(place), line: nil)
+      return add(TaskSpecError.itemTooLarge(value.bytes.count).prefixed(pointer), line: nil)
     }
-    take(value)
+    append(value)
   }
 
   func add(_ error: TaskSpecError, line: Int?) {
     if error.code == .tooLarge { isTooLarge = true }
-    guard !isHopeless else { return }
-    faults.append(Problem.ErrorDetail(line: line, pointer: error.pointer.description, detail: error.detail))
+    guard !hasReachedErrorLimit else { return }
+    errors.append(Problem.ErrorDetail(line: line, pointer: error.pointer.description, detail: error.detail))
   }
 
-  private func take(_ value: JSONValue) {
+  private func append(_ value: JSONValue) {
     // A request with an error stores nothing.
-    guard faults.isEmpty else { return }
+    guard errors.isEmpty else { return }
     // Copy the bytes, because a slice would retain the entire network buffer.
     items.append(Array(value.bytes)[...])
-    let more = value.bytes.count + CoordinatorLimits.gatheredTaskBytes
-    bytes += more
+    let itemBytes = value.bytes.count + CoordinatorLimits.bufferedTaskOverheadBytes
+    bytes += itemBytes
     footprint += Footprint(item: value.bytes)
-    hold(more)
+    reserveMemory(itemBytes)
   }
 
   func takeItems() -> [ArraySlice<UInt8>] {
@@ -61,7 +61,7 @@ final class ItemDraft: LineDraft {
 
   var problem: Problem? {
     // An empty request is valid. It lets a producer without items create its pool and then close it.
-    faults.first.map { .faults(faults, $0, isTooLarge: isTooLarge, one: "An item") }
+    errors.first.map { .invalidBody(errors, $0, isTooLarge: isTooLarge, subject: "An item") }
   }
 }
 

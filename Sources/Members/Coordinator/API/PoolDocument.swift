@@ -5,22 +5,22 @@ import JSON
 /// The JSON body of `GET /pools/{name}`. A pool is a named collection of items, which are inputs that batches turn into
 /// tasks. Its items are either used once, or lent (reusable by a limited number of tasks at a time).
 enum PoolDocument {
-  static func bytes(of pool: PoolRecord, _ book: PoolBook) -> [UInt8] {
+  static func bytes(of pool: PoolRecord, _ pools: PoolRegistry) -> [UInt8] {
     var writer = JSONWriter()
-    write(pool, book, into: &writer)
+    write(pool, pools, into: &writer)
     return writer.bytes
   }
 
   /// For single-use items, `items = free + leased + used + failed`. For lent items, `free` counts the items that one
   /// more task can borrow, and `leased` counts the current loans.
-  static func write(_ pool: PoolRecord, _ book: PoolBook, into writer: inout JSONWriter) {
-    let state = book.state(of: pool)
+  static func write(_ pool: PoolRecord, _ pools: PoolRegistry, into writer: inout JSONWriter) {
+    let state = pools.state(of: pool)
     assert(
       state.isLent || state.count == state.free + state.leased + state.used + state.failed, "\(pool.name): \(state)")
     writer.object {
       $0.member("name", pool.name)
       $0.member("state", state.isClosed ? "closed" : "open")
-      if case .lent(let most) = pool.use { $0.member("reuse", most) }
+      if case .lent(let maxLoans) = pool.use { $0.member("reuse", maxLoans) }
       $0.member("items", state.count)
       $0.member("free", state.free)
       $0.member("leased", state.leased)
@@ -28,13 +28,13 @@ enum PoolDocument {
       $0.member("returned", state.returned)
       $0.member("failed", state.failed)
       $0.member("bytes", pool.journal.byteCount)
-      if let damage = pool.damage {
+      if let corruption = pool.corruption {
         $0.member("damaged", true)
-        $0.member("damage", damage)
+        $0.member("damage", corruption)
       }
       $0.member("created_at", pool.createdAt.rfc3339)
-      $0.member("batches", book.batches(of: pool).map(\.text))
-      let feeding = book.batches(feeding: pool)
+      $0.member("batches", pools.batches(of: pool).map(\.text))
+      let feeding = pools.batches(feeding: pool)
       if !feeding.isEmpty { $0.member("results_of", feeding.map(\.text)) }
     }
   }

@@ -12,101 +12,104 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class PoolEndpoints {
-  fileprivate let book: PoolBook
-  private let registry: BatchBook
+  fileprivate let pools: PoolRegistry
+  private let registry: BatchRegistry
   fileprivate let journal: Journal
-  fileprivate let room: CallRoom
+  fileprivate let memoryBudget: RequestMemoryBudget
   fileprivate let quota: AdditionQuota
 
-  init(_ book: PoolBook, registry: BatchBook, journal: Journal, room: CallRoom, quota: AdditionQuota) {
-    self.book = book
+  init(
+    _ pools: PoolRegistry, registry: BatchRegistry, journal: Journal, memoryBudget: RequestMemoryBudget,
+    quota: AdditionQuota
+  ) {
+    self.pools = pools
     self.registry = registry
     self.journal = journal
-    self.room = room
+    self.memoryBudget = memoryBudget
     self.quota = quota
   }
 
   private func find(_ name: String, _ exchange: HTTPExchange) throws(Problem) -> PoolRecord {
     guard PoolName.isValid(name) else { throw .badPoolName(name) }
-    guard let pool = book[name] else { throw .noPool(exchange.request.path) }
+    guard let pool = pools[name] else { throw .noPool(exchange.request.path) }
     return pool
   }
 
   func show(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
-    exchange.respond(json: PoolDocument.bytes(of: try find(name, exchange), book))
+    exchange.respond(json: PoolDocument.bytes(of: try find(name, exchange), pools))
   }
 
   /// Lists pools by name. The response's `next` field is the `?after=` value for the next page.
   func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
-    let limit = try query.whole(
-      "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
+    let limit = try query.integer(
+      "limit", in: 1...CoordinatorLimits.maxPageSize, fallback: CoordinatorLimits.defaultPageSize)
     let after = query["after"] ?? ""
     guard after.isEmpty || PoolName.isValid(after) else { throw .badParameter("after", after, "a pool name") }
-    let rest = book.all.drop { $0.name <= after }
+    let remaining = pools.all.drop { $0.name <= after }
     var writer = JSONWriter()
     writer.object { document in
       document.array("pools") { array in
-        for pool in rest.prefix(limit) { PoolDocument.write(pool, book, into: &array) }
+        for pool in remaining.prefix(limit) { PoolDocument.write(pool, pools, into: &array) }
       }
-      if rest.count > limit, let last = rest.prefix(limit).last { document.member("next", last.name) }
+      if remaining.count > limit, let last = remaining.prefix(limit).last { document.member("next", last.name) }
     }
     exchange.respond(json: writer.bytes)
   }
 
   func delete(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let pool = try find(name, exchange)
-    let batches = book.batches(of: pool) + book.batches(feeding: pool)
+    let batches = pools.batches(of: pool) + pools.batches(feeding: pool)
     guard batches.isEmpty, pool.claims == 0, pool.intake.isIdle else {
       throw .poolInUse(exchange.request.path, by: batches.map(\.text))
     }
-    book.log.audit(.dropPool, pool.name, by: exchange)
-    book.remove(pool) { exchange.respond(status: 204) }
+    pools.log.audit(.dropPool, pool.name, by: exchange)
+    pools.remove(pool) { exchange.respond(status: 204) }
   }
 
   func close(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     let pool = try find(name, exchange)
-    if let trouble { throw trouble }
-    if let batch = book.batches(feeding: pool).first { throw .poolIsFed(pool.name, by: batch) }
-    if pool.feedersToCome > 0 { throw .poolIsClaimed }
-    book.log.audit(.closePool, pool.name, by: exchange)
-    pool.intake.close { [book] problem in
+    if let failure { throw failure }
+    if let batch = pools.batches(feeding: pool).first { throw .poolIsFed(pool.name, by: batch) }
+    if pool.pendingProducerCount > 0 { throw .poolIsClaimed }
+    pools.log.audit(.closePool, pool.name, by: exchange)
+    pool.intake.close { [pools] problem in
       if let problem { return exchange.respond(problem) }
-      exchange.respond(json: PoolDocument.bytes(of: pool, book))
+      exchange.respond(json: PoolDocument.bytes(of: pool, pools))
     }
   }
 
   // MARK: Items
 
-  func take(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
+  func addItems(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     guard PoolName.isValid(name) else { throw .badPoolName(name) }
     let options = try SubmissionOptions(ofItems: exchange)
     if let key = options.scopedKey(of: exchange) {
-      switch book.use(ofKey: key, name) {
-      case .reading?: throw .keyInUse
-      case .taken(let earlier, _)?: return compare(exchange, options, with: earlier.digest, name)
+      switch pools.use(ofKey: key, name) {
+      case .inProgress?: throw .keyInUse
+      case .accepted(let earlier, _)?: return compare(exchange, options, with: earlier.digest, name)
       case nil: try registry.lostKeys.check(key.within(pool: name))
       }
     }
-    let call = ItemCall(exchange, options, to: name, self)
-    if let problem = call.obstacle { throw problem }
-    if let key = options.scopedKey(of: exchange) { book.reserve(key: key, name) }
-    TaskReading(exchange, options, for: call).start()
+    let addition = ItemAddition(exchange, options, to: name, self)
+    if let problem = addition.rejection { throw problem }
+    if let key = options.scopedKey(of: exchange) { pools.reserve(key: key, name) }
+    SubmissionReader(exchange, options, for: addition).start()
   }
 
   /// The error response while the journal cannot be written.
-  fileprivate var trouble: Problem? { journal.engine.trouble.map { .noSpace($0) } }
+  fileprivate var failure: Problem? { journal.engine.failure.map { .noSpace($0) } }
 
-  fileprivate var isFull: Bool { !registry.makeRoom() }
+  fileprivate var isFull: Bool { !registry.freeSpace() }
 
   /// Handles a reused idempotency key. An identical request gets the pool's status, and a different request is
   /// rejected.
   private func compare(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, _ name: String
   ) {
-    options.compareBody(of: exchange, with: digest) { [book] isSame in
-      guard isSame, let pool = book[name] else { return exchange.respond(.otherBody) }
-      exchange.respond(json: PoolDocument.bytes(of: pool, book))
+    options.compareBody(of: exchange, with: digest) { [pools] isSame in
+      guard isSame, let pool = pools[name] else { return exchange.respond(.keyReused) }
+      exchange.respond(json: PoolDocument.bytes(of: pool, pools))
     }
   }
 }
@@ -114,9 +117,9 @@ final class PoolEndpoints {
 /// One request that adds items to a pool. The items are buffered in memory, so an invalid request stores nothing and
 /// does not create the pool.
 ///
-/// Guarded by: the loop's thread. The `TaskReading` that reads the body keeps this object alive, and afterwards the
-/// pool's intake does.
-private final class ItemCall: TaskTaker {
+/// Guarded by: the loop's thread. The `SubmissionReader` that reads the body keeps this object alive, and afterwards
+/// the pool's intake does.
+private final class ItemAddition: SubmissionReceiver {
   let draft: ItemDraft
   private let exchange: HTTPExchange
   private let options: SubmissionOptions
@@ -125,41 +128,41 @@ private final class ItemCall: TaskTaker {
 
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, to name: String, _ endpoint: PoolEndpoints) {
     (self.exchange, self.options, self.name, self.endpoint) = (exchange, options, name, endpoint)
-    draft = ItemDraft { [endpoint] in endpoint.room.held += $0 }
+    draft = ItemDraft { [endpoint] in endpoint.memoryBudget.usedBytes += $0 }
   }
 
   private var use: Pool.Use? { options.reuse.map { .lent($0) } }
 
-  private var isReusable: Bool { use != nil || endpoint.book[name]?.isLent == true }
+  private var isReusable: Bool { use != nil || endpoint.pools[name]?.isLent == true }
 
   /// The journal space that the request needs. Reusable items do not create tasks by themselves, so no space is
   /// reserved for tasks and results.
   private var footprint: Footprint { isReusable ? Footprint(stored: draft.footprint.stored) : draft.footprint }
 
-  var obstacle: Problem? {
-    if let trouble = endpoint.trouble { return trouble }
+  var rejection: Problem? {
+    if let failure = endpoint.failure { return failure }
     if endpoint.isFull { return .full }
-    if endpoint.book[name]?.intake.isClosed == true { return .closedPool(name) }
-    if let problem = endpoint.book.obstacle(to: use, of: name) { return problem }
-    if draft.bytes > CoordinatorLimits.callBytes { return .itemsTooLarge }
-    guard endpoint.quota.admits(footprint, heldBytes: endpoint.book.storedBytes(of: name)) else {
+    if endpoint.pools[name]?.intake.isClosed == true { return .closedPool(name) }
+    if let problem = endpoint.pools.obstacle(to: use, of: name) { return problem }
+    if draft.bytes > CoordinatorLimits.maxAdditionBytes { return .itemsTooLarge }
+    guard endpoint.quota.admits(footprint, heldBytes: endpoint.pools.storedBytes(of: name)) else {
       return .overQuota(pool: name, isReusable: isReusable)
     }
-    return endpoint.room.isFull ? .callsHoldTooMuch : nil
+    return endpoint.memoryBudget.isFull ? .requestMemoryExhausted : nil
   }
 
-  func taken(from reading: TaskReading<ItemCall>) {}
+  func applyBackpressure(to reading: SubmissionReader<ItemAddition>) {}
 
-  let smallerForm = "send the items in several requests."
+  let tooLargeHint = "send the items in several requests."
 
   let purpose = SubmissionDocument.Purpose.items
 
-  func open(_ document: SubmissionDocument) {}
+  func applySettings(_ document: SubmissionDocument) {}
 
   func accept(_ digest: BodyDigest) {
-    if let problem = obstacle { return refuse(problem) }
+    if let problem = rejection { return refuse(problem) }
     let pool: PoolRecord
-    do throws(Problem) { pool = try endpoint.book.open(name) } catch { return refuse(error) }
+    do throws(Problem) { pool = try endpoint.pools.open(name) } catch { return refuse(error) }
     let origin = options.scopedKey(of: exchange).map {
       ItemOrigin.call(BatchManifest.Addition($0, digest: digest.value))
     }
@@ -170,15 +173,15 @@ private final class ItemCall: TaskTaker {
     pool.intake.add(ItemOffer(items, use, from: origin)) { [self, footprint] problem in
       endpoint.quota.release(footprint)
       if let problem { return refuse(problem) }
-      endpoint.room.held -= draft.bytes
+      endpoint.memoryBudget.usedBytes -= draft.bytes
       exchange.respond(
-        status: 202, headers: ["Location": "/pools/\(name)"], json: PoolDocument.bytes(of: pool, endpoint.book))
+        status: 202, headers: ["Location": "/pools/\(name)"], json: PoolDocument.bytes(of: pool, endpoint.pools))
     }
   }
 
   func refuse(_ problem: Problem) {
-    endpoint.room.held -= draft.bytes
-    if let key = options.scopedKey(of: exchange) { endpoint.book.release(key: key, name) }
+    endpoint.memoryBudget.usedBytes -= draft.bytes
+    if let key = options.scopedKey(of: exchange) { endpoint.pools.release(key: key, name) }
     exchange.respond(problem)
   }
 }
@@ -195,10 +198,10 @@ extension Problem {
   }
 
   fileprivate static func poolInUse(_ path: String, by batches: [String]) -> Problem {
-    let who = batches.isEmpty ? "A request to it is in progress" : "It is used by \(batches.joined(separator: ", "))"
+    let reason = batches.isEmpty ? "A request to it is in progress" : "It is used by \(batches.joined(separator: ", "))"
     return Problem(
       status: 409, code: "pool_in_use", title: "The pool is in use",
-      detail: "\(who). Wait for that to finish, or cancel it.", instance: path)
+      detail: "\(reason). Wait for that to finish, or cancel it.", instance: path)
   }
 
   /// A pool cannot be closed while a batch feeds it, because the batch's later results would be lost.
@@ -220,6 +223,6 @@ extension Problem {
 
   fileprivate static let itemsTooLarge = Problem(
     status: 413, code: "too_large", title: "The request is too large; nothing was stored",
-    detail: "One request can add at most \(CoordinatorLimits.callBytes) bytes of items (64 MiB), "
-      + "counting \(CoordinatorLimits.gatheredTaskBytes) extra bytes for each; send them in several requests.")
+    detail: "One request can add at most \(CoordinatorLimits.maxAdditionBytes) bytes of items (64 MiB), "
+      + "counting \(CoordinatorLimits.bufferedTaskOverheadBytes) extra bytes for each; send them in several requests.")
 }

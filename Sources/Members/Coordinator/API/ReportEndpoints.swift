@@ -11,7 +11,7 @@ import Net
 /// Guarded by: the loop's thread.
 final class ReportEndpoints {
   /// The number of failed tasks that a report shows in full: one for each of the most frequent kinds of error.
-  private static let mostExamples = 20
+  private static let maxExamples = 20
 
   private let dispatcher: Dispatcher
   private let nodes: NodeRegistry
@@ -39,7 +39,7 @@ final class ReportEndpoints {
   /// Responds with the batch's status, errors and activity as a self-contained HTML page.
   func report(_ batch: BatchRecord, _ exchange: HTTPExchange) {
     results.gatherErrors(of: batch, for: exchange, redacts: true) { [self] errors in
-      let kinds = (batch.errors?.groups ?? []).sorted { $0.count > $1.count }.prefix(Self.mostExamples)
+      let kinds = (batch.errors?.groups ?? []).sorted { $0.count > $1.count }.prefix(Self.maxExamples)
       gatherTasks(kinds.compactMap(\.examples.first), of: batch) { [self] examples in
         gatherActivity(of: batch) { [renderer] activity in
           var writer = JSONWriter()

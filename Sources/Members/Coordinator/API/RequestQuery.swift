@@ -20,18 +20,18 @@ struct RequestQuery {
     }
   }
 
-  func whole(_ name: String, in range: ClosedRange<Int>, otherwise: Int) throws(Problem) -> Int {
-    guard let text = query[name] else { return otherwise }
+  func integer(_ name: String, in range: ClosedRange<Int>, fallback: Int) throws(Problem) -> Int {
+    guard let text = query[name] else { return fallback }
     guard let number = Int(text), range.contains(number) else {
-      let most = range.upperBound == .max ? "" : " to \(range.upperBound)"
-      throw .badParameter(name, text, "an integer from \(range.lowerBound)\(most)")
+      let upperBoundText = range.upperBound == .max ? "" : " to \(range.upperBound)"
+      throw .badParameter(name, text, "an integer from \(range.lowerBound)\(upperBoundText)")
     }
     return number
   }
 
-  func choice(_ name: String, of words: [String]) throws(Problem) -> String? {
+  func choice(_ name: String, of allowed: [String]) throws(Problem) -> String? {
     guard let text = query[name] else { return nil }
-    guard words.contains(text) else { throw .badParameter(name, text, "one of \(words.joined(separator: ", "))") }
+    guard allowed.contains(text) else { throw .badParameter(name, text, "one of \(allowed.joined(separator: ", "))") }
     return text
   }
 }

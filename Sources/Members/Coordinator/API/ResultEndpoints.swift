@@ -13,12 +13,13 @@ import Net
 /// Guarded by: the loop's thread.
 final class ResultEndpoints {
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let fencing: Fencing
   private let renderer: BatchRenderer
 
-  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer) {
+  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer)
+  {
     self.dispatcher = dispatcher
     self.registry = registry
     self.keeper = keeper
@@ -30,13 +31,13 @@ final class ResultEndpoints {
     let query = RequestQuery(exchange)
     let follows = try query.flag("follow")
     let selection = try ResultSelection(query)
-    let after = try query.whole("after", in: 0...Int.max, otherwise: 0)
+    let after = try query.integer("after", in: 0...Int.max, fallback: 0)
     var order = ResultStream.Order.completion(after: after)
     if try query.choice("order", of: ["completion", "index"]) == "index" {
       guard query["after"] == nil else {
         throw .badRequest("?after= applies to completion order; omit it with ?order=index.")
       }
-      order = .index(from: try query.whole("from", in: 0...Int.max, otherwise: 0))
+      order = .index(from: try query.integer("from", in: 0...Int.max, fallback: 0))
     } else if query["from"] != nil {
       throw .badRequest("?from= is an index and requires ?order=index; for completion order, use ?after=.")
     }
@@ -76,10 +77,10 @@ final class ResultEndpoints {
       }
       exchange.respond(json: writer.bytes)
     }
-    guard by ?? "status" == "status", batch.summary.results == batch.resultCount, batch.damage == nil,
+    guard by ?? "status" == "status", batch.summary.results == batch.resultCount, batch.corruption == nil,
       !exchange.needsRedaction
     else {
-      return ResultWalk(batch, exchange, take: { summary.take($0) }, then: respond).go()
+      return ResultScan(batch, exchange, visit: { summary.addResult($0) }, then: respond).readNext()
     }
     summary = batch.summary
     respond()
@@ -109,12 +110,12 @@ final class ResultEndpoints {
     if let errors = batch.errors { return finish(errors) }
     var errors = ErrorGroups()
     let created = batch.createdAt
-    ResultWalk(batch, exchange) {
+    ResultScan(batch, exchange) {
       errors.add(result: $0, of: created)
     } then: {
       batch.errors = errors
       finish(errors)
-    }.go()
+    }.readNext()
   }
 
   static func write(_ batch: BatchRecord, into writer: inout JSONWriter) {
@@ -128,43 +129,44 @@ final class ResultEndpoints {
 /// chunks on a background thread.
 ///
 /// Guarded by: the loop's thread, except while a background thread processes a chunk. The two never run at once.
-private final class ResultWalk: @unchecked Sendable {
+private final class ResultScan: @unchecked Sendable {
   private let batch: BatchRecord
   private let exchange: HTTPExchange
-  private let take: (JSONValue) -> Void
-  private let answer: () -> Void
+  private let visit: (JSONValue) -> Void
+  private let completion: () -> Void
   private var seq = 0
 
-  /// - Parameter take: called for each result. It may run on a background thread, so it must not access event loop
+  /// - Parameter visit: called for each result. It may run on a background thread, so it must not access event loop
   ///   state.
   init(
-    _ batch: BatchRecord, _ exchange: HTTPExchange, take: @escaping (JSONValue) -> Void,
-    then answer: @escaping () -> Void
+    _ batch: BatchRecord, _ exchange: HTTPExchange, visit: @escaping (JSONValue) -> Void,
+    then completion: @escaping () -> Void
   ) {
-    (self.batch, self.exchange, self.take, self.answer) = (batch, exchange, take, answer)
+    (self.batch, self.exchange, self.visit, self.completion) = (batch, exchange, visit, completion)
   }
 
-  func go() {
+  func readNext() {
     guard exchange.isOpen else { return }
-    guard seq < batch.resultCount else { return answer() }
+    guard seq < batch.resultCount else { return completion() }
     let last = batch.resultCount
     batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
       // An empty read means that the remaining results are unreadable. The response then covers only those read so far.
       seq = lines.last?.seq ?? last
-      guard exchange.needsRedaction else { return look(at: lines) }
+      guard exchange.needsRedaction else { return process(at: lines) }
       ResultRedaction(lines: lines, of: batch, on: exchange.loop) { [self] redacted in
-        if let redacted { look(at: redacted) } else { exchange.respond(.unreadable) }
+        if let redacted { process(at: redacted) } else { exchange.respond(.unreadable) }
       }.run()
     }
   }
 
-  private func look(at lines: [ResultLine]) {
-    let look: @Sendable () -> Void = { [self] in
-      for line in lines { take(JSONValue(trusted: line.bytes.dropLast())) }
+  private func process(at lines: [ResultLine]) {
+    let visitAll: @Sendable () -> Void = { [self] in
+      for line in lines { visit(JSONValue(trusted: line.bytes.dropLast())) }
     }
-    BackgroundThread.offloadIfLarge(lines.reduce(0) { $0 + $1.bytes.count }, on: exchange.loop, look) { [exchange] in
-      exchange.loop.execute { self.go() }
+    BackgroundThread.offloadIfLarge(lines.reduce(0) { $0 + $1.bytes.count }, on: exchange.loop, visitAll) {
+      [exchange] in
+      exchange.loop.execute { self.readNext() }
     }
   }
 }

@@ -12,8 +12,8 @@ enum ResultRow {
   static func append(_ line: ArraySlice<UInt8>, to bytes: inout [UInt8]) {
     let result = JSONValue(trusted: line.last == 0x0a ? line.dropLast() : line).fields
     let error = result["error"]
-    for (place, column) in columns.enumerated() {
-      if place > 0 { bytes.append(UInt8(ascii: ",")) }
+    for (index, column) in columns.enumerated() {
+      if index > 0 { bytes.append(UInt8(ascii: ",")) }
       let value =
         switch column {
         case "error_code": error?["code"]

@@ -13,7 +13,7 @@ struct ResultSelection: Sendable {
 
   static let all = ResultSelection(statuses: nil, format: .lines)
 
-  private static let words: [String: TaskState] = [
+  private static let statusesByName: [String: TaskState] = [
     "ok": .ok, "error": .error, "cancelled": .cancelled, "unknown": .unknown,
   ]
 
@@ -24,7 +24,7 @@ struct ResultSelection: Sendable {
     var chosen: Set<TaskState>?
     for item in query.items where item.name == "status" {
       for word in item.value.split(separator: ",", omittingEmptySubsequences: false) {
-        guard let status = Self.words[String(word)] else {
+        guard let status = Self.statusesByName[String(word)] else {
           throw .badParameter("status", item.value, "ok, error, cancelled or unknown")
         }
         chosen = (chosen ?? []).union([status])

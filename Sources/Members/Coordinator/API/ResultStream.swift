@@ -41,7 +41,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private let exchange: HTTPExchange
   private let batch: BatchRecord
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let fencing: Fencing
   private let renderer: BatchRenderer
@@ -49,7 +49,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private let follows: Bool
   private let endsWithSummary: Bool
   private var position: Position
-  private var isOver = false
+  private var hasEnded = false
   private var isPumping = false
   private var awaitsDrain = false
   /// Whether the next chunk is being read or prepared.
@@ -58,7 +58,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private var heartbeat: LoopTimer?
 
   init(
-    _ exchange: HTTPExchange, _ batch: BatchRecord, _ options: Options, dispatcher: Dispatcher, registry: BatchBook,
+    _ exchange: HTTPExchange, _ batch: BatchRecord, _ options: Options, dispatcher: Dispatcher, registry: BatchRegistry,
     keeper: ResultKeeper, fencing: Fencing, renderer: BatchRenderer
   ) {
     self.exchange = exchange
@@ -97,19 +97,19 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   }
 
   private func scheduleHeartbeat() {
-    guard !isOver else { return }
+    guard !hasEnded else { return }
     heartbeat = exchange.loop.schedule(after: Self.heartbeatInterval) { [self] in
       if !exchange.isCongested { exchange.write([0x0a]) }
       scheduleHeartbeat()
     }
   }
 
-  func batchMoved(_ batch: BatchRecord) { pump() }
+  func batchDidChange(_ batch: BatchRecord) { pump() }
 
   /// Writes until the client's buffer is full. It yields after 16 chunks, so that a long stream does not block the
   /// event loop.
   private func pump() {
-    guard !isOver, !isPumping, !awaitsDrain, !isReading else { return }
+    guard !hasEnded, !isPumping, !awaitsDrain, !isReading else { return }
     isPumping = true
     defer { isPumping = false }
     for _ in 0..<16 {
@@ -136,7 +136,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private func step() -> Bool {
     // During shutdown, do not wait for tasks that might still be added to an idle batch. The client sees that the batch
     // has not ended, and reconnects.
-    let wasOver = batch.outcome != nil || dispatcher.isDraining && batch.isIdle
+    let shouldFinish = batch.outcome != nil || dispatcher.isDraining && batch.isIdle
     let hasNext =
       switch position {
       case .seq(let seq): readNext(after: seq)
@@ -146,7 +146,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     let read = if case .seq(let seq) = position { seq } else { Int.max }
     keeper.didRead(batch, through: read)
     guard !hasNext else { return true }
-    if wasOver || !follows {
+    if shouldFinish || !follows {
       finish()
     } else if fencing.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
       // The batch has not ended and cannot continue on this coordinator. Aborting the response signals that to the
@@ -163,14 +163,16 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     isReading = true
     if let lines = keeper.recent.lines(of: batch.id, after: seq, upTo: CoordinatorLimits.readBytes) {
       position = .seq(seq + lines.count)
-      take(lines)
+      filterAndSend(lines)
       return true
     }
-    let long = min(CoordinatorLimits.longRead.results * batch.journal.bytesPerResult, CoordinatorLimits.longRead.bytes)
-    batch.journal.readResults(after: seq, through: last, upTo: max(CoordinatorLimits.readBytes, long)) { [self] read in
-      guard case .success(let lines) = read else { return readLater() }
+    let largeReadBytes = min(
+      CoordinatorLimits.longRead.results * batch.journal.bytesPerResult, CoordinatorLimits.longRead.bytes)
+    batch.journal.readResults(after: seq, through: last, upTo: max(CoordinatorLimits.readBytes, largeReadBytes)) {
+      [self] read in
+      guard case .success(let lines) = read else { return retryRead() }
       position = .seq(lines.last?.seq ?? last)
-      take(lines)
+      filterAndSend(lines)
     }
     return true
   }
@@ -185,29 +187,29 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     guard !range.isEmpty else { return false }
     isReading = true
     batch.journal.readResults(of: range, upTo: CoordinatorLimits.readBytes) { [self] read in
-      guard case .success(let (lines, next)) = read else { return readLater() }
+      guard case .success(let (lines, next)) = read else { return retryRead() }
       position = .index(next)
       // Clients must not see results that are not durable yet.
-      take(lines.filter { $0.seq <= last })
+      filterAndSend(lines.filter { $0.seq <= last })
     }
     return true
   }
 
   /// Retries a failed journal read after a delay. After too many failures it aborts the response, so that the client
   /// knows that the results are incomplete.
-  private func readLater() {
+  private func retryRead() {
     failedReads += 1
-    guard failedReads < CoordinatorLimits.readTries else {
+    guard failedReads < CoordinatorLimits.maxReadAttempts else {
       end()
       return exchange.abort()
     }
-    exchange.loop.schedule(after: CoordinatorLimits.readRetry) { [self] in
+    exchange.loop.schedule(after: CoordinatorLimits.readRetryDelay) { [self] in
       isReading = false
       pump()
     }
   }
 
-  private func take(_ lines: [ResultLine]) {
+  private func filterAndSend(_ lines: [ResultLine]) {
     failedReads = 0
     batch.reads.latest = registry.worked.now
     let chosen = selection.statuses.map { statuses in lines.filter { statuses.contains($0.status) } } ?? lines
@@ -248,8 +250,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   }
 
   private func end() {
-    guard !isOver else { return }
-    isOver = true
+    guard !hasEnded else { return }
+    hasEnded = true
     heartbeat?.cancel()
     heartbeat = nil
     keeper.readers -= 1

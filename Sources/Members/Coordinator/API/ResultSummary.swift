@@ -21,8 +21,8 @@ struct ResultSummary {
       let status = error["http"]?["status"]?.int
       (count, example) = (1, status.flatMap { known?.statuses[$0]?.example } ?? result.detached)
       if let status { statuses[status] = (1, example) }
-      let mayPass = error["retryable"]?.bool == true || status == 401 || status == 402
-      worthRetrying = mayPass && error["may_have_executed"]?.bool != true ? 1 : 0
+      let maySucceedLater = error["retryable"]?.bool == true || status == 401 || status == 402
+      worthRetrying = maySucceedLater && error["may_have_executed"]?.bool != true ? 1 : 0
       notRepeatable = error["not_retried"]?.isString("not_repeatable") == true ? 1 : 0
     }
 
@@ -99,7 +99,7 @@ struct ResultSummary {
     self.init(by: [])
     results = lines.count { $0.status == .ok }
     if results > 0 { groups["ok"] = results }
-    for line in lines where line.status != .ok { take(JSONValue(trusted: line.bytes.dropLast())) }
+    for line in lines where line.status != .ok { addResult(JSONValue(trusted: line.bytes.dropLast())) }
     for end in ends where end.status == .ok {
       record(start: TaskResult.startOffset(of: end), late: end.lateMilliseconds.map(TaskResult.rounded))
       if let added = end.warnings { warnings.add(added) }
@@ -122,12 +122,13 @@ struct ResultSummary {
     late = ((late?.count ?? 0) + (lateness > StartTime.toleranceMilliseconds ? 1 : 0), max(late?.worst ?? 0, lateness))
   }
 
-  mutating func take(_ result: JSONValue) {
+  mutating func addResult(_ result: JSONValue) {
     results += 1
     let members = Members(result, grouping: path[0])
     let text =
-      (members.grouped.flatMap { Self.field(path.dropFirst(), of: $0) } ?? answered(result)).map(Self.text) ?? "(none)"
-    if groups[text] != nil || groups.count < CoordinatorLimits.summaryGroups {
+      (members.grouped.flatMap { Self.field(path.dropFirst(), of: $0) } ?? errorResponseField(result)).map(Self.text)
+      ?? "(none)"
+    if groups[text] != nil || groups.count < CoordinatorLimits.maxSummaryGroups {
       groups[text, default: 0] += 1
     } else {
       others += 1
@@ -145,7 +146,7 @@ struct ResultSummary {
 
   /// A task that failed because of its HTTP status has no `value`. For a path such as `value.status`, this finds the
   /// field in the error's HTTP response instead, so that the task is still counted.
-  private func answered(_ result: JSONValue) -> JSONValue? {
+  private func errorResponseField(_ result: JSONValue) -> JSONValue? {
     path.count == 2 && path[0] == "value" ? result["error"]?["http"]?[path[1]] : nil
   }
 
@@ -171,14 +172,14 @@ struct ResultSummary {
   /// The group name for a value, truncated to keep the summary small.
   private static func text(_ value: JSONValue) -> String {
     let text = value.string ?? value.text
-    guard text.utf8.count > CoordinatorLimits.groupBytes else { return text }
-    var (cut, room) = (String.UnicodeScalarView(), CoordinatorLimits.groupBytes)
+    guard text.utf8.count > CoordinatorLimits.maxGroupNameBytes else { return text }
+    var (truncated, remainingBytes) = (String.UnicodeScalarView(), CoordinatorLimits.maxGroupNameBytes)
     for scalar in text.unicodeScalars {
-      room -= scalar.utf8.count
-      if room < 0 { break }
-      cut.append(scalar)
+      remainingBytes -= scalar.utf8.count
+      if remainingBytes < 0 { break }
+      truncated.append(scalar)
     }
-    return String(cut) + "…"
+    return String(truncated) + "…"
   }
 
   /// Returns the value at `path`. A numeric path component indexes into an array.

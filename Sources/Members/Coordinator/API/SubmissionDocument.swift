@@ -35,15 +35,15 @@ struct SubmissionDocument: Sendable {
   private(set) var stopAfter: Int?
 
   /// Whether the body is a bare array instead of an object.
-  private(set) var isBare = false
+  private(set) var isBareArray = false
   private var isAddition = false
   private var isForItems = false
-  private var seen: Set<String> = []
+  private var seenKeys: Set<String> = []
 
   init(_ body: [UInt8], for purpose: Purpose) throws(Problem) {
-    var takesList = true
+    var allowsBareArray = true
     switch purpose {
-    case .batch(let isOpen): (self.isOpen, takesList) = (isOpen, false)
+    case .batch(let isOpen): (self.isOpen, allowsBareArray) = (isOpen, false)
     case .addition: isAddition = true
     case .items: isForItems = true
     }
@@ -53,8 +53,8 @@ struct SubmissionDocument: Sendable {
     } catch {
       throw .invalidJSON("\(error.message) (\(error.position(in: body)))")
     }
-    if takesList, value.kind == .array {
-      (tasks, isBare) = (elements(of: value), true)
+    if allowsBareArray, value.kind == .array {
+      (tasks, isBareArray) = (elements(of: value), true)
       return
     }
     if case .items = purpose {
@@ -65,9 +65,9 @@ struct SubmissionDocument: Sendable {
         "A submission must be an object such as {\"tasks\":[{\"task\":\"echo\"}]}, not \(value.kind.nameWithArticle).",
         pointer: "")
     }
-    try value.forEachMember { key, value throws(Problem) in try take(key, value) }
+    try value.forEachMember { key, value throws(Problem) in try parseMember(key, value) }
     if template != nil || take != nil {
-      try checkJoining(value)
+      try checkTemplateFields(value)
       return
     }
     guard value["tasks"] != nil || self.isOpen else {
@@ -75,7 +75,7 @@ struct SubmissionDocument: Sendable {
     }
   }
 
-  private func checkJoining(_ value: JSONValue) throws(Problem) {
+  private func checkTemplateFields(_ value: JSONValue) throws(Problem) {
     guard template != nil else {
       throw .badRequest(
         "template is missing: take requires a task template for the pools' items.", pointer: "/template")
@@ -84,7 +84,7 @@ struct SubmissionDocument: Sendable {
       throw .badRequest(
         "take is missing: template requires the names of the pools that supply its items.", pointer: "/take")
     }
-    for (name, isThere) in [("tasks", value["tasks"] != nil), ("open", isOpen)] where isThere {
+    for (name, isPresent) in [("tasks", value["tasks"] != nil), ("open", isOpen)] where isPresent {
       throw .badRequest(
         "\(name) cannot be combined with template: all tasks of the batch are created from pool items.",
         pointer: "/\(name)")
@@ -105,19 +105,19 @@ struct SubmissionDocument: Sendable {
   /// non-objects to fill the error report, or after more items than one request may add. This bounds the memory for an
   /// array of millions of tiny values.
   private func elements(of list: JSONValue) -> [JSONValue] {
-    var (found, senseless): ([JSONValue], Int) = ([], 0)
+    var (found, invalidCount): ([JSONValue], Int) = ([], 0)
     list.forEachElement { element in
-      guard senseless < CoordinatorLimits.faultsTold,
-        !isForItems || found.count <= CoordinatorLimits.callBytes / CoordinatorLimits.gatheredTaskBytes
+      guard invalidCount < CoordinatorLimits.maxReportedErrors,
+        !isForItems || found.count <= CoordinatorLimits.maxAdditionBytes / CoordinatorLimits.bufferedTaskOverheadBytes
       else { return }
       found.append(element)
-      if !isForItems, element.kind != .object { senseless += 1 }
+      if !isForItems, element.kind != .object { invalidCount += 1 }
     }
     return found
   }
 
-  private mutating func take(_ key: JSONKey, _ value: JSONValue) throws(Problem) {
-    guard seen.insert(key.truncated).inserted else {
+  private mutating func parseMember(_ key: JSONKey, _ value: JSONValue) throws(Problem) {
+    guard seenKeys.insert(key.truncated).inserted else {
       throw .badRequest(
         "\(key.truncated) appears twice; specify it once.", pointer: JSONPointer(tokens: [key.truncated]).description)
     }
@@ -177,9 +177,9 @@ struct SubmissionDocument: Sendable {
     }
   }
 
-  private static func checkSize(of value: JSONValue, _ what: String, at key: JSONKey) throws(Problem) {
+  private static func checkSize(of value: JSONValue, _ subject: String, at key: JSONKey) throws(Problem) {
     guard value.bytes.count > TaskLimits.maxBytes else { return }
-    let detail = "/\(key.string): \(what) must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task"
+    let detail = "/\(key.string): \(subject) must be at most \(TaskLimits.maxBytes) bytes (1 MiB), like a task"
     throw Problem(
       status: 413, code: "too_large", title: "A task is too large; nothing was stored", detail: detail,
       errors: [Problem.ErrorDetail(pointer: "/\(key.string)", detail: detail)])
@@ -190,9 +190,9 @@ struct SubmissionDocument: Sendable {
       throw .badRequest("take must be an array of 1 to \(PoolLimits.maxSources) pool names.", pointer: "/take")
     }
     var names: [String] = []
-    for (place, element) in elements.enumerated() {
+    for (index, element) in elements.enumerated() {
       guard let name = element.string, PoolName.isValid(name), !names.contains(name) else {
-        throw .badRequest("take must name each pool once: \(PoolName.rule).", pointer: "/take/\(place)")
+        throw .badRequest("take must name each pool once: \(PoolName.rule).", pointer: "/take/\(index)")
       }
       names.append(name)
     }

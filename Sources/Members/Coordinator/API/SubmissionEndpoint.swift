@@ -15,10 +15,10 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class SubmissionEndpoint {
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let journal: Journal
   private let creator: BatchCreator
-  private let pools: PoolBook
+  private let pools: PoolRegistry
   private let secrets: SecretStore
   private let fencing: Fencing
   private let renderer: BatchRenderer
@@ -26,7 +26,7 @@ final class SubmissionEndpoint {
   private let log: Log
 
   init(
-    registry: BatchBook, journal: Journal, creator: BatchCreator, pools: PoolBook, secrets: SecretStore,
+    registry: BatchRegistry, journal: Journal, creator: BatchCreator, pools: PoolRegistry, secrets: SecretStore,
     fencing: Fencing, renderer: BatchRenderer, results: ResultEndpoints, log: Log
   ) {
     self.registry = registry
@@ -58,9 +58,9 @@ final class SubmissionEndpoint {
     case nil:
       try registry.lostKeys.check(scoped)
       respond(nil)
-    case .reading?: throw .keyInUse
-    case .gone?: throw .batchGone(key)
-    case .taken(_, let id)?:
+    case .inProgress?: throw .keyInUse
+    case .deleted?: throw .batchGone(key)
+    case .accepted(_, let id)?:
       registry.find(id) { if $0 == nil { exchange.respond(.unreadable) } else { respond($0) } }
     }
   }
@@ -89,13 +89,13 @@ final class SubmissionEndpoint {
       detail: "Only a token with the name of the one that submitted a batch may inherit from it or amend its tasks.")
   }
 
-  func take(_ exchange: HTTPExchange) throws(Problem) {
-    try withAncestor(exchange) { [self] ancestor throws(Problem) in try take(exchange, ancestor) }
+  func submit(_ exchange: HTTPExchange) throws(Problem) {
+    try withAncestor(exchange) { [self] ancestor throws(Problem) in try submit(exchange, ancestor) }
   }
 
-  private func take(_ exchange: HTTPExchange, _ ancestor: BatchRecord?) throws(Problem) {
+  private func submit(_ exchange: HTTPExchange, _ ancestor: BatchRecord?) throws(Problem) {
     let hasLinks = try RequestQuery(exchange).flag("retries")
-    try open(exchange, SubmissionOptions(exchange)) { [self] options, draft in
+    try beginDraft(exchange, SubmissionOptions(exchange)) { [self] options, draft in
       draft.ancestor = ancestor
       (draft.name, draft.callbackURL, draft.isOpen) = (
         options.name ?? options.defaultName, options.callbackURL, options.isOpen
@@ -103,8 +103,8 @@ final class SubmissionEndpoint {
       (draft.resultsTo, draft.tasks.defaults) = (options.resultsTo, options.defaults)
       (draft.secrets, draft.change.stopAfter) = (options.secrets, options.stopAfter)
       func read(by lines: some LineDraft) {
-        let submission = BatchSubmission(exchange, options, draft, readBy: lines, self, journal, room: registry)
-        TaskReading(exchange, options, for: submission).start()
+        let submission = BatchSubmission(exchange, options, draft, readBy: lines, self, journal, registry: registry)
+        SubmissionReader(exchange, options, for: submission).start()
       }
       if hasLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
     }
@@ -117,7 +117,7 @@ final class SubmissionEndpoint {
   func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)
     -> Problem?
   {
-    if isExclusive, let rival = registry.retries.rival(of: draft.id, draft.retryLinks, for: owner) {
+    if isExclusive, let rival = registry.retries.overlappingRetry(of: draft.id, draft.retryLinks, for: owner) {
       return Problem(
         status: 409, code: "already_retried", title: "Another batch has retried some of these tasks",
         detail: "The batch \(rival.text) has taken them over, so nothing was sent. Try again for the others.")
@@ -134,7 +134,7 @@ final class SubmissionEndpoint {
     guard isListed || !batch.manifest.secretNames.isEmpty else {
       return try retry(batch, options, options.secrets, nil, exchange)
     }
-    exchange.collectBody(upTo: isListed ? RetryList.bodyBytes : CoordinatorLimits.changeBytes) { [self] result in
+    exchange.collectBody(upTo: isListed ? RetryList.maxBodyBytes : CoordinatorLimits.maxChangeBytes) { [self] result in
       do throws(Problem) {
         var (options, secrets) = (options, options.secrets)
         let body = try? JSONValue.parse(try result.get())
@@ -156,7 +156,7 @@ final class SubmissionEndpoint {
   ) throws(Problem) {
     try withAncestor(exchange) { [self] ancestor throws(Problem) in
       try registry.withRetryChoice(of: batch, exchange) { [self] choice throws(Problem) in
-        try open(exchange, options) { [self] options, draft in
+        try beginDraft(exchange, options) { [self] options, draft in
           draft.name = options.name ?? batch.name ?? options.defaultName
           draft.secrets = secrets
           draft.ancestor = ancestor
@@ -179,8 +179,8 @@ final class SubmissionEndpoint {
     }
     // Register the retry before reading its tasks, so that two concurrent requests do not both rerun them.
     registry.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
-    let obstacle = { [self] in registry.obstacle(journal) }
-    RetriedTasks(of: batch, choice, list, for: draft, exchange, obstacle: obstacle) { [self] problem in
+    let rejection = { [self] in registry.rejection(journal) }
+    RetriedTasks(of: batch, choice, list, for: draft, exchange, checkCapacity: rejection) { [self] problem in
       let problem =
         problem
         ?? claimRetriedTasks(of: draft, exchange, owner: batch.manifest.owner, isExclusive: choice.skipsRetried)
@@ -194,15 +194,15 @@ final class SubmissionEndpoint {
   }
 
   /// Creates a draft and passes it to `read`, unless the request's idempotency key was used before.
-  private func open(
+  private func beginDraft(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, _ read: (SubmissionOptions, BatchDraft) -> Void
   ) throws(Problem) {
-    if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
+    if let failure = journal.engine.failure { throw .noSpace(failure) }
     if let key = options.scopedKey(of: exchange) {
       switch registry.use(ofKey: key) {
-      case .reading?: throw .keyInUse
-      case .taken(let digest, let id)?: return compare(exchange, options, with: digest, of: id)
-      case .gone?: throw .batchGone(key.text)
+      case .inProgress?: throw .keyInUse
+      case .accepted(let digest, let id)?: return compare(exchange, options, with: digest, of: id)
+      case .deleted?: throw .batchGone(key.text)
       case nil: try registry.lostKeys.check(key)
       }
     }
@@ -253,7 +253,7 @@ final class SubmissionEndpoint {
     }
     /// All the pools that the batch takes items from or feeds.
     var claimed: [PoolRecord] = []
-    var fed: PoolRecord?
+    var resultPool: PoolRecord?
     do throws(Problem) {
       if let name = draft.resultsTo,
         let problem = pools.obstacle(toFeeding: name, takingFrom: draft.joining?.take ?? [])
@@ -269,20 +269,20 @@ final class SubmissionEndpoint {
         let pool = try pools.claim(resultsTo: name)
         manifest.resultsTo = BatchManifest.NamedPool(name: name, pool: pool.id)
         claimed.append(pool)
-        fed = pool
+        resultPool = pool
       }
     } catch {
       pools.release(claimed)
       return refuse(exchange, options, draft, error)
     }
-    creator.commit(draft, as: manifest) { [self, claimed, fed] created in
+    creator.commit(draft, as: manifest) { [self, claimed, resultPool] created in
       if case .success(let batch) = created { pools.begin(batch) }
       pools.release(claimed)
-      if let fed { pools.endClaim(toFeed: fed) }
+      if let resultPool { pools.endClaim(toFeed: resultPool) }
       switch created {
       case .success(let batch):
         settleDeadLetters(retriedBy: batch) { [self] in
-          answer(exchange, options, batch, status: 202, duplicates: draft.duplicates)
+          respondAccepted(exchange, options, batch, status: 202, duplicates: draft.duplicates)
         }
       case .failure(let problem):
         forget(draft)
@@ -301,7 +301,7 @@ final class SubmissionEndpoint {
     then()
   }
 
-  private func answer(
+  private func respondAccepted(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchRecord, status: Int, duplicates: Int = 0
   ) {
     let location = "/batches/\(batch.id.text)"
@@ -319,27 +319,27 @@ final class SubmissionEndpoint {
     _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, of id: UUIDv7
   ) {
     options.compareBody(of: exchange, with: digest) { [self] isSame in
-      guard isSame else { return exchange.respond(.otherBody) }
+      guard isSame else { return exchange.respond(.keyReused) }
       registry.find(id) { [self] batch in
         guard let batch else { return exchange.respond(.unreadable) }
-        answer(exchange, options, batch, status: 200)
+        respondAccepted(exchange, options, batch, status: 200)
       }
     }
   }
 }
 
 /// Admission checks for new batches and tasks.
-extension BatchBook {
+extension BatchRegistry {
   /// The reason that the coordinator cannot accept more tasks, or nil if it can. Deletes ended batches if space is
   /// needed.
-  func obstacle(_ journal: Journal) -> Problem? {
-    if let trouble = journal.engine.trouble { return .noSpace(trouble) }
-    return makeRoom() ? nil : .full
+  func rejection(_ journal: Journal) -> Problem? {
+    if let failure = journal.engine.failure { return .noSpace(failure) }
+    return freeSpace() ? nil : .full
   }
 
   func admitBatch(of caller: Caller?) throws(Problem) {
-    guard makeRoom() else { throw .full }
-    if let caller, caller.role < .operate, running(of: caller.name) >= CoordinatorLimits.batchesByToken {
+    guard freeSpace() else { throw .full }
+    if let caller, caller.role < .operate, running(of: caller.name) >= CoordinatorLimits.maxBatchesPerToken {
       throw .tooManyBatches(caller)
     }
   }

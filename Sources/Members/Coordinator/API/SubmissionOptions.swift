@@ -11,7 +11,7 @@ import Net
 /// collection of inputs for tasks).
 struct SubmissionOptions {
   /// The format of the request body.
-  enum Form: Equatable {
+  enum BodyFormat: Equatable {
     /// A single JSON document, or NDJSON.
     case document, lines
     /// A file in any format that `ignareo submit` reads. The name's extension selects the format if the content is
@@ -24,7 +24,7 @@ struct SubmissionOptions {
     "application/octet-stream": "input", "text/csv": "input.csv", "text/tab-separated-values": "input.tsv",
   ]
 
-  let form: Form
+  let form: BodyFormat
   let coding: ContentCoding
   /// Whether the response streams the batch's results (`?follow=`).
   let follows: Bool
@@ -52,7 +52,7 @@ struct SubmissionOptions {
   init(_ exchange: HTTPExchange) throws(Problem) {
     let headers = exchange.request.headers
     let (coding, fileName) = (try Self.coding(headers), Self.fileNames[headers.contentType?.essence ?? ""])
-    let form: Form = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
+    let form: BodyFormat = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
     try self.init(headers, RequestQuery(exchange), form, coding)
   }
 
@@ -72,7 +72,7 @@ struct SubmissionOptions {
   }
 
   private init(
-    _ headers: HTTPHeaders, _ query: RequestQuery, _ form: Form, _ coding: ContentCoding, ignoring: [String] = []
+    _ headers: HTTPHeaders, _ query: RequestQuery, _ form: BodyFormat, _ coding: ContentCoding, ignoring: [String] = []
   ) throws(Problem) {
     (self.form, self.coding, reuse) = (form, coding, nil)
     follows = try query.flag("follow")
@@ -82,7 +82,7 @@ struct SubmissionOptions {
     resultsTo = try query["results_to"].map { name throws(Problem) in try Self.checked(resultsTo: name) }
     defaults = try Self.defaults(query, ignoring: ignoring)
     stopAfter = try query["stop_after"].map { _ throws(Problem) in
-      try query.whole("stop_after", in: BatchChange.stopAfterRange, otherwise: 0)
+      try query.integer("stop_after", in: BatchChange.stopAfterRange, fallback: 0)
     }
     secrets = try Self.secrets(headers)
     defaultName = try Self.defaultName(headers)
@@ -98,7 +98,7 @@ struct SubmissionOptions {
     }
     coding = try Self.coding(headers)
     form = try Self.form(headers, of: "an item")
-    reuse = query["reuse"] == nil ? nil : try query.whole("reuse", in: PoolLimits.reuseRange, otherwise: 1)
+    reuse = query["reuse"] == nil ? nil : try query.integer("reuse", in: PoolLimits.reuseRange, fallback: 1)
     (follows, name, callbackURL, resultsTo, isOpen, defaults) = (false, nil, nil, nil, false, nil)
     idempotencyKey = try Self.key(headers)
     signature = Self.signature(form, query)
@@ -152,22 +152,22 @@ struct SubmissionOptions {
 
   private static func key(_ headers: HTTPHeaders) throws(Problem) -> String? {
     try headers["Idempotency-Key"].map { key throws(Problem) in
-      guard !key.isEmpty, key.utf8.count <= CoordinatorLimits.idempotencyKeyBytes else {
-        throw .badRequest("Idempotency-Key must be 1 to \(CoordinatorLimits.idempotencyKeyBytes) bytes.")
+      guard !key.isEmpty, key.utf8.count <= CoordinatorLimits.maxIdempotencyKeyBytes else {
+        throw .badRequest("Idempotency-Key must be 1 to \(CoordinatorLimits.maxIdempotencyKeyBytes) bytes.")
       }
       return key
     }
   }
 
-  private static func signature(_ form: Form, _ query: RequestQuery) -> String {
+  private static func signature(_ form: BodyFormat, _ query: RequestQuery) -> String {
     let items = query.items.filter { $0.name != "follow" }.map { "\($0.name)=\($0.value)" }.sorted()
     // Interpolating an enum loads its reflection metadata, which takes a millisecond.
     return "\(form == .lines ? "lines" : "\(form)")?\(items.joined(separator: "&"))\n"
   }
 
   static func checked(name: String) throws(Problem) -> String {
-    guard !name.isEmpty, name.utf8.count <= CoordinatorLimits.nameBytes else {
-      throw .badRequest("A batch name must be 1 to \(CoordinatorLimits.nameBytes) bytes.", pointer: "/name")
+    guard !name.isEmpty, name.utf8.count <= CoordinatorLimits.maxBatchNameBytes else {
+      throw .badRequest("A batch name must be 1 to \(CoordinatorLimits.maxBatchNameBytes) bytes.", pointer: "/name")
     }
     return name
   }
@@ -180,9 +180,9 @@ struct SubmissionOptions {
   }
 
   static func checked(callbackURL url: String) throws(Problem) -> String {
-    guard url.utf8.count <= CoordinatorLimits.callbackURLBytes else {
+    guard url.utf8.count <= CoordinatorLimits.maxCallbackURLBytes else {
       throw .badRequest(
-        "callback_url must be at most \(CoordinatorLimits.callbackURLBytes) bytes.", pointer: "/callback_url")
+        "callback_url must be at most \(CoordinatorLimits.maxCallbackURLBytes) bytes.", pointer: "/callback_url")
     }
     do throws(URLParseError) {
       return try WebURL(url).text
@@ -194,13 +194,13 @@ struct SubmissionOptions {
     }
   }
 
-  private static func form(_ headers: HTTPHeaders, of one: String = "a task") throws(Problem) -> Form {
+  private static func form(_ headers: HTTPHeaders, of lineContent: String = "a task") throws(Problem) -> BodyFormat {
     switch headers.contentType?.essence {
     case "application/json": return .document
     case "application/x-ndjson", "application/ndjson", "application/jsonl": return .lines
     default:
       throw .unsupportedMediaType(
-        headers["Content-Type"], expected: "application/json, or application/x-ndjson with \(one) per line")
+        headers["Content-Type"], expected: "application/json, or application/x-ndjson with \(lineContent) per line")
     }
   }
 
@@ -208,8 +208,9 @@ struct SubmissionOptions {
   /// JSON.
   private static func defaults(_ query: RequestQuery, ignoring: [String]) throws(Problem) -> TaskFields? {
     var members: [(String, JSONValue)] = []
-    let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit", "retries"] + ignoring
-    for item in query.items where !own.contains(item.name) {
+    let optionNames =
+      ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit", "retries"] + ignoring
+    for item in query.items where !optionNames.contains(item.name) {
       guard TaskFields.defaultable.contains(item.name) else {
         throw .badRequest(
           "?\(item.name)= is not a known parameter; a submission accepts name, callback_url, results_to, open, follow, "
@@ -247,12 +248,12 @@ extension SubmissionOptions {
   func compareBody(
     of exchange: HTTPExchange, with digest: BatchManifest.Digest, _ then: @escaping (_ isSame: Bool) -> Void
   ) {
-    var own = self.digest
+    var actual = self.digest
     DecodedBody(exchange, coding).read { event in
       switch event {
-      case .chunk(let bytes): own.update(bytes[...])
+      case .chunk(let bytes): actual.update(bytes[...])
       case .failed(let error): exchange.respond(error)
-      case .end: then(own.value == digest)
+      case .end: then(actual.value == digest)
       }
     }
   }
@@ -271,7 +272,7 @@ extension Problem {
         + "was run; to run these tasks once more, send them with another key.")
   }
 
-  static let otherBody = Problem(
+  static let keyReused = Problem(
     status: 422, code: "key_reused", title: "The Idempotency-Key was used for a different submission",
     detail: "This key was already used with a different body or query; use a new key for a new submission.")
 }

@@ -40,17 +40,17 @@ extension AdditionTarget {
 /// One request that adds tasks to an `AdditionTarget`. The tasks are buffered in memory, so an invalid request stores
 /// nothing.
 ///
-/// Guarded by: the loop's thread. The `TaskReading` that reads the body keeps this object alive, and afterwards the
-/// target does.
-final class TaskAddition: TaskTaker {
+/// Guarded by: the loop's thread. The `SubmissionReader` that reads the body keeps this object alive, and afterwards
+/// the target does.
+final class TaskAddition: SubmissionReceiver {
   /// The storage and memory checks that all additions share.
   struct Admission {
-    let book: BatchBook
-    let room: CallRoom
+    let registry: BatchRegistry
+    let memoryBudget: RequestMemoryBudget
     let quota: AdditionQuota
 
-    func obstacle(to request: Footprint, for target: some AdditionTarget) -> Problem? {
-      if let problem = target.refusal ?? book.obstacle(book.journal) { return problem }
+    func rejection(to request: Footprint, for target: some AdditionTarget) -> Problem? {
+      if let problem = target.refusal ?? registry.rejection(registry.journal) { return problem }
       return quota.admits(request, heldBytes: target.heldBytes) ? nil : target.overQuota
     }
   }
@@ -60,12 +60,12 @@ final class TaskAddition: TaskTaker {
   private let options: SubmissionOptions
   private let target: any AdditionTarget
   private let admission: Admission
-  private let gathering: Gathering
+  private let buffer: TaskBuffer
 
   /// The tasks received so far, and their size.
   ///
   /// Guarded by: the loop's thread.
-  private final class Gathering {
+  private final class TaskBuffer {
     var offer = TaskOffer()
     var bytes = 0
     var footprint = Footprint.zero
@@ -76,85 +76,86 @@ final class TaskAddition: TaskTaker {
     throws(Problem)
   {
     (self.exchange, self.options, self.target, self.admission) = (exchange, options, target, admission)
-    let gathering = Gathering()
-    self.gathering = gathering
+    let buffer = TaskBuffer()
+    self.buffer = buffer
     draft = TaskDraft { task throws(TaskSpecError) in
       try target.check(task)
-      let bytes = task.bytes.count + CoordinatorLimits.gatheredTaskBytes
-      gathering.offer.append(task)
-      gathering.bytes += bytes
-      gathering.footprint += Footprint(task: task.bytes)
-      admission.room.held += bytes
+      let bytes = task.bytes.count + CoordinatorLimits.bufferedTaskOverheadBytes
+      buffer.offer.append(task)
+      buffer.bytes += bytes
+      buffer.footprint += Footprint(task: task.bytes)
+      admission.memoryBudget.usedBytes += bytes
     }
     draft.defaults = try Self.defaults(options.defaults, over: target.defaults)
-    if let problem = obstacle {
+    if let problem = rejection {
       target.didRefuse(.zero, with: problem)
       throw problem
     }
   }
 
-  func start() { TaskReading(exchange, options, for: self).start() }
+  func start() { SubmissionReader(exchange, options, for: self).start() }
 
   private static func defaults(_ own: TaskFields?, over target: [UInt8]?) throws(Problem) -> TaskFields? {
     guard let target else { return own }
     do throws(TaskSpecError) {
-      let below = try TaskFields(JSONValue(trusted: target[...]))
-      return try own?.over(below) ?? below
+      let targetDefaults = try TaskFields(JSONValue(trusted: target[...]))
+      return try own?.over(targetDefaults) ?? targetDefaults
     } catch {
       throw .badRequest(error.detail, pointer: "/defaults")
     }
   }
 
-  var obstacle: Problem? {
-    guard gathering.bytes <= CoordinatorLimits.callBytes else { return .callTooLarge }
-    return admission.obstacle(to: gathering.footprint, for: target) ?? (admission.room.isFull ? .callsHoldTooMuch : nil)
+  var rejection: Problem? {
+    guard buffer.bytes <= CoordinatorLimits.maxAdditionBytes else { return .additionTooLarge }
+    return admission.rejection(to: buffer.footprint, for: target)
+      ?? (admission.memoryBudget.isFull ? .requestMemoryExhausted : nil)
   }
 
-  func taken(from reading: TaskReading<TaskAddition>) {}
+  func applyBackpressure(to reading: SubmissionReader<TaskAddition>) {}
 
-  let smallerForm = "send the tasks in several requests."
+  let tooLargeHint = "send the tasks in several requests."
 
   let purpose = SubmissionDocument.Purpose.addition
 
-  func open(_ document: SubmissionDocument) throws(Problem) {
+  func applySettings(_ document: SubmissionDocument) throws(Problem) {
     draft.defaults = try document.defaults(over: draft.defaults)
   }
 
   func accept(_ digest: BodyDigest) {
-    if let problem = obstacle { return refuse(problem) }
-    gathering.offer.addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.value) }
-    admission.quota.reserve(gathering.footprint)
-    target.add(Swift.exchange(&gathering.offer, with: TaskOffer())) { [self] result in
-      admission.quota.release(gathering.footprint)
+    if let problem = rejection { return refuse(problem) }
+    buffer.offer.addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.value) }
+    admission.quota.reserve(buffer.footprint)
+    target.add(Swift.exchange(&buffer.offer, with: TaskOffer())) { [self] result in
+      admission.quota.release(buffer.footprint)
       switch result {
       case .failure(let problem): refuse(problem)
       case .success(let (location, document)):
-        leave()
+        releaseBuffer()
         exchange.respond(status: 202, headers: ["Location": location], json: document)
       }
     }
   }
 
   func refuse(_ problem: Problem) {
-    leave()
-    target.didRefuse(gathering.footprint, with: problem)
+    releaseBuffer()
+    target.didRefuse(buffer.footprint, with: problem)
     if let key = options.scopedKey(of: exchange) { target.release(key: key) }
     exchange.respond(problem)
   }
 
-  private func leave() {
-    admission.room.held -= gathering.bytes
-    (gathering.offer, gathering.bytes) = (TaskOffer(), 0)
+  private func releaseBuffer() {
+    admission.memoryBudget.usedBytes -= buffer.bytes
+    (buffer.offer, buffer.bytes) = (TaskOffer(), 0)
   }
 }
 
 extension Problem {
-  fileprivate static let callTooLarge = Problem(
+  fileprivate static let additionTooLarge = Problem(
     status: 413, code: "too_large", title: "The request is too large; nothing was stored",
-    detail: "One request can add at most \(CoordinatorLimits.callBytes) bytes of tasks (64 MiB), "
-      + "counting \(CoordinatorLimits.gatheredTaskBytes) extra bytes for each; send them in several requests.")
+    detail: "One request can add at most \(CoordinatorLimits.maxAdditionBytes) bytes of tasks (64 MiB), "
+      + "counting \(CoordinatorLimits.bufferedTaskOverheadBytes) extra bytes for each; send them in several requests.")
 
-  static let callsHoldTooMuch = Problem(
+  static let requestMemoryExhausted = Problem(
     status: 503, code: "busy", title: "Too many tasks are being submitted",
     detail: "Requests in progress have reached the memory limit. Nothing was stored; retry shortly.", retryAfter: 1)
 }

@@ -51,7 +51,7 @@ final class TaskRenderer {
           let head = document.head
           let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
           BackgroundThread.offloadIfLarge(
-            .max, on: loop, { TaskDocument.whole(head, task, result, redactsValue: redactsValue) }, then: then)
+            .max, on: loop, { TaskDocument.render(head, task, result, redactsValue: redactsValue) }, then: then)
         }
       }
     }
@@ -75,7 +75,7 @@ private struct TaskDocument {
   let times: KeyTally
 
   /// Builds the complete, redacted document from `head`, the task and the result.
-  fileprivate static func whole(_ head: [UInt8], _ task: JSONValue?, _ result: JSONValue?, redactsValue: Bool)
+  fileprivate static func render(_ head: [UInt8], _ task: JSONValue?, _ result: JSONValue?, redactsValue: Bool)
     -> [UInt8]
   {
     let task = task.map(RedactedTask.init)
@@ -122,8 +122,10 @@ private struct TaskDocument {
     // Estimate the wait from the rate limit, and from the concurrency limit and the typical task duration. The longer
     // estimate applies.
     let byRate = position.limit.ratePerSecond.map { Double(position.ahead) / $0 }
-    let usual = spec?.key.flatMap { times.usualTime(of: TaskKey($0.utf8), at: MonotonicClock.now) }
-    let bySlots = position.limit.concurrency.map { slots in usual.map { Double(position.ahead) * $0 / Double(slots) } }
+    let typicalDuration = spec?.key.flatMap { times.medianDuration(of: TaskKey($0.utf8), at: MonotonicClock.now) }
+    let bySlots = position.limit.concurrency.map { slots in
+      typicalDuration.map { Double(position.ahead) * $0 / Double(slots) }
+    }
     // A concurrency limit allows no estimate until a task has ended, because the duration is unknown.
     guard bySlots != .some(nil), let longest = [byRate, bySlots ?? nil].compactMap(\.self).max() else { return }
     writer.member("eta_s", (longest * 10).rounded() / 10)
@@ -139,7 +141,7 @@ private struct TaskDocument {
         $0.member("error", attempt.error)
       }
     }
-    if let result { writeLast(result, into: &writer) } else { writeRunning(into: &writer) }
+    if let result { writeFinalAttempt(result, into: &writer) } else { writeRunning(into: &writer) }
   }
 
   private func writeRunning(into writer: inout JSONWriter) {
@@ -161,7 +163,7 @@ private struct TaskDocument {
     }
   }
 
-  private func writeLast(_ result: [String: JSONValue], into writer: inout JSONWriter) {
+  private func writeFinalAttempt(_ result: [String: JSONValue], into writer: inout JSONWriter) {
     guard let node = result["node"]?.string, let duration = result["duration_ms"]?.double,
       let offset = TaskResult.startOffset(arrival: result["arrival_ms"], queued: result["queued_ms"])
     else { return }

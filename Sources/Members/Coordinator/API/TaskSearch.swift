@@ -7,13 +7,13 @@ import Net
 /// Serves `GET /batches/{id}/tasks?id=mine-7`: finds the first task, from index `after` on, with that client-chosen ID.
 ///
 /// Task IDs are stored only in the journal. The search reads them in chunks and yields to the event loop between
-/// chunks. One request scans at most `tasksPerCall` tasks. If more remain, the response gives the index to continue
-/// from.
+/// chunks. One request scans at most `maxTasksPerRequest` tasks. If more remain, the response gives the index to
+/// continue from.
 ///
 /// Guarded by: the loop's thread, on which every step runs.
 final class TaskSearch: @unchecked Sendable {
-  private static let tasksPerTurn = 1_000
-  private static let tasksPerCall = 200_000
+  private static let maxTasksPerRead = 1_000
+  private static let maxTasksPerRequest = 200_000
 
   private let batch: BatchRecord
   private let exchange: HTTPExchange
@@ -34,35 +34,35 @@ final class TaskSearch: @unchecked Sendable {
     var writer = JSONWriter()
     writer.string(name)
     encoded = writer.bytes
-    next = try query.whole("after", in: 0...Int.max, otherwise: 0)
-    end = batch.hasIDs ? min(batch.total, next.addingReportingOverflow(Self.tasksPerCall).partialValue) : 0
+    next = try query.integer("after", in: 0...Int.max, fallback: 0)
+    end = batch.hasIDs ? min(batch.total, next.addingReportingOverflow(Self.maxTasksPerRequest).partialValue) : 0
   }
 
-  func go() {
-    guard next < end, exchange.isOpen else { return answer(nil) }
-    let range = next..<min(end, next + atOnce)
+  func run() {
+    guard next < end, exchange.isOpen else { return respond(nil) }
+    let range = next..<min(end, next + tasksPerRead)
     batch.journal.readTasks(Array(range)) { [self] read in
       guard case .success(let tasks) = read else { return exchange.respond(.unreadable) }
-      if let found = range.first(where: { tasks[$0]?.id.map(isMeant) ?? false }) {
+      if let found = range.first(where: { tasks[$0]?.id.map(matches) ?? false }) {
         next = found + 1
-        return answer(found)
+        return respond(found)
       }
       next = range.upperBound
-      exchange.loop.execute { self.go() }
+      exchange.loop.execute { self.run() }
     }
   }
 
   /// How many tasks to read at a time: fewer if the batch's tasks are large on average.
-  private var atOnce: Int {
-    let log = batch.journal.engine.end(of: batch.journal.tasks)
-    return max(1, min(Self.tasksPerTurn, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, log)))
+  private var tasksPerRead: Int {
+    let logBytes = batch.journal.engine.end(of: batch.journal.tasks)
+    return max(1, min(Self.maxTasksPerRead, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, logBytes)))
   }
 
-  private func isMeant(_ id: ArraySlice<UInt8>) -> Bool {
+  private func matches(_ id: ArraySlice<UInt8>) -> Bool {
     id.elementsEqual(encoded) || id.contains(UInt8(ascii: "\\")) && JSONValue(trusted: id).string == name
   }
 
-  private func answer(_ index: Int?) {
+  private func respond(_ index: Int?) {
     var writer = JSONWriter()
     writer.object {
       $0.key("index")

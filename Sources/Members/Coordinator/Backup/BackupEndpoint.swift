@@ -8,27 +8,29 @@ import Net
 /// Guarded by: the loop's thread.
 final class BackupEndpoint {
   /// Each running backup uses a thread and a few megabytes of memory.
-  private static let mostAtOnce = 4
+  private static let maxConcurrentBackups = 4
 
   /// Nil for a journal in memory.
-  private let folder: JournalFolder?
-  private let registry: BatchBook
+  private let directory: JournalDirectory?
+  private let registry: BatchRegistry
   /// The pools (named collections of input items for tasks), which the journal stores along with the batches.
-  private let pools: PoolBook
+  private let pools: PoolRegistry
   private let log: Log
   /// The requests whose backups are running.
   private var exchanges: [ObjectIdentifier: HTTPExchange] = [:]
 
-  init(folder: JournalFolder?, registry: BatchBook, pools: PoolBook, log: Log) {
-    self.folder = folder
+  init(directory: JournalDirectory?, registry: BatchRegistry, pools: PoolRegistry, log: Log) {
+    self.directory = directory
     self.registry = registry
     self.pools = pools
     self.log = log
   }
 
   func start(_ exchange: HTTPExchange) throws(Problem) {
-    guard let folder else { throw .nothingToBackUp }
-    guard exchanges.count < Self.mostAtOnce, let thread = try? BackgroundThread("backup") else { throw .manyBackups }
+    guard let directory else { throw .nothingToBackUp }
+    guard exchanges.count < Self.maxConcurrentBackups, let thread = try? BackgroundThread("backup") else {
+      throw .tooManyBackups
+    }
     let headers: HTTPHeaders = [
       "Content-Type": "application/x-tar", "Cache-Control": "no-store",
       "Content-Disposition": "attachment; filename=\"ignareo-backup.tar\"",
@@ -39,14 +41,14 @@ final class BackupEndpoint {
     exchanges[ObjectIdentifier(exchange)] = exchange
     exchange.onAbort { [self] in exchanges[ObjectIdentifier(exchange)] = nil }
     let snapshot = JournalSnapshot(registry, pools)
-    send(BackupSource(snapshot, in: folder, at: WallClock.now), to: exchange, on: thread)
+    send(BackupSource(snapshot, in: directory, at: WallClock.now), to: exchange, on: thread)
   }
 
   /// Aborts all running backups if journal writes are failing. The journal then truncates unacknowledged writes, and a
   /// backup's snapshot may include those bytes.
   func journalChanged() {
-    guard let trouble = registry.journal.engine.trouble else { return }
-    for exchange in Array(exchanges.values) { fail(exchange, trouble.text) }
+    guard let failure = registry.journal.engine.failure else { return }
+    for exchange in Array(exchanges.values) { fail(exchange, failure.text) }
   }
 
   private func send(_ source: BackupSource, to exchange: HTTPExchange, on thread: BackgroundThread, sent: Int = 0) {
@@ -61,7 +63,7 @@ final class BackupEndpoint {
         exchange.onDrain { [self] in send(source, to: exchange, on: thread, sent: sent + piece.count) }
       case .success(nil):
         thread.run(on: exchange.loop, { source.missingBatches }) { [self] missing in
-          let lost = missing.filter(registry.isThere)
+          let lost = missing.filter(registry.contains)
           thread.run(on: exchange.loop, { source.finish(lost: lost) }) { [self] end in
             finish(exchange, with: end.bytes, after: sent, omitted: end.omitted)
           }
@@ -94,7 +96,7 @@ extension Problem {
     detail:
       "This coordinator runs with --journal memory and stores nothing; start it without that flag to keep batches.")
 
-  fileprivate static let manyBackups = Problem(
+  fileprivate static let tooManyBackups = Problem(
     status: 503, code: "busy", title: "Too many backups are running", detail: "Try again when one has finished.",
     retryAfter: 10)
 }

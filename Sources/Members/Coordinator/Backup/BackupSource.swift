@@ -10,8 +10,8 @@ import Loop
 ///
 /// Guarded by: the backup's background thread, which is its only user after initialization.
 final class BackupSource: @unchecked Sendable {
-  private static let pieceBytes = 1 << 20
-  private static let metadataBytes = 1 << 20
+  private static let chunkBytes = 1 << 20
+  private static let maxMetadataBytes = 1 << 20
 
   /// An open descriptor keeps its bytes readable when retention deletes the file.
   private struct OpenLog {
@@ -28,32 +28,32 @@ final class BackupSource: @unchecked Sendable {
     }
   }
 
-  private let folder: JournalFolder
+  private let directory: JournalDirectory
   private let snapshot: JournalSnapshot
   private var writer: BackupWriter
   private var entries: ArraySlice<JournalSnapshot.Entry>
   /// Batches still to copy that are on disk but not in `entries`, such as those evicted from memory. Nil until the
   /// directory has been listed.
-  private var shelved: [UUIDv7]?
+  private var evicted: [UUIDv7]?
   /// The remaining logs of the batch or pool that is being copied. The first one is the writer's current member.
   private var logs: [OpenLog] = []
   /// Batches whose tasks are in the archive.
   private var copied: Set<UUIDv7> = []
 
-  init(_ snapshot: JournalSnapshot, in folder: JournalFolder, at time: Timestamp) {
-    (self.folder, self.snapshot, entries) = (folder, snapshot, snapshot.entries[...])
+  init(_ snapshot: JournalSnapshot, in directory: JournalDirectory, at time: Timestamp) {
+    (self.directory, self.snapshot, entries) = (directory, snapshot, snapshot.entries[...])
     writer = BackupWriter(time: Int(time.milliseconds / 1_000))
   }
 
   /// Returns the next chunk of the archive, or nil once all logs are copied.
   func next() throws(FileError) -> [UInt8]? {
-    if shelved == nil { try begin() }
-    while writer.pendingBytes < Self.pieceBytes {
+    if evicted == nil { try begin() }
+    while writer.pendingBytes < Self.chunkBytes {
       if let log = logs.first {
-        try copyPiece(of: log)
+        try copyChunk(of: log)
       } else if let entry = entries.popFirst() {
         enqueue(try openLogs(of: entry), of: entry.id)
-      } else if let id = shelved?.popLast() {
+      } else if let id = evicted?.popLast() {
         enqueue(try openEndedLogs(of: id), of: id)
       } else {
         break
@@ -64,19 +64,20 @@ final class BackupSource: @unchecked Sendable {
 
   /// Batches of the snapshot that were not found on disk. Only the event loop knows whether retention has deleted them.
   var missingBatches: [UUIDv7] {
-    (snapshot.entries.filter { $0.lengths[.tasks] != nil }.map(\.id) + snapshot.shelved).filter { !copied.contains($0) }
+    (snapshot.entries.filter { $0.lengths[.tasks] != nil }.map(\.id) + snapshot.evicted).filter { !copied.contains($0) }
   }
 
   /// Returns the final bytes of the archive, which include a list of the paths that had to be omitted.
   ///
   /// - Parameter lost: the batches in `missingBatches` that the coordinator still lists.
   func finish(lost: [UUIDv7]) -> (bytes: [UInt8], omitted: [String]) {
-    let unserved = (snapshot.unreadablePaths + snapshot.withheldPools.map { folder.path(ofPool: $0) }).filter { path in
+    let unserved = (snapshot.unreadablePaths + snapshot.withheldPools.map { directory.path(ofPool: $0) }).filter {
+      path in
       let id = path.split(separator: "/").last.flatMap { UUIDv7(String($0)) }
       // A directory that an operator has deleted was discarded on purpose, so it does not count as omitted.
-      return path != folder.path && id.map(copied.contains) != true && Directory.exists(path)
+      return path != directory.path && id.map(copied.contains) != true && Directory.exists(path)
     }
-    let omitted = Set(unserved + lost.map { folder.path(of: $0) }).map(memberName).sorted()
+    let omitted = Set(unserved + lost.map { directory.path(of: $0) }).map(memberName).sorted()
     if !omitted.isEmpty { writer.addMember(BackupFormat.omittedName, omitted.flatMap { Array("\($0)\n".utf8) }) }
     writer.finish()
     return (writer.takeOutput(), omitted)
@@ -84,27 +85,27 @@ final class BackupSource: @unchecked Sendable {
 
   private func enqueue(_ logs: [OpenLog], of id: UUIDv7) {
     self.logs = logs
-    if logs.first?.path == folder.path(of: LogID(id, .tasks)) { copied.insert(id) }
+    if logs.first?.path == directory.path(of: LogID(id, .tasks)) { copied.insert(id) }
   }
 
   private func memberName(_ path: String) -> String {
-    String(decoding: path.utf8.dropFirst(folder.path.utf8.count + 1), as: UTF8.self)
+    String(decoding: path.utf8.dropFirst(directory.path.utf8.count + 1), as: UTF8.self)
   }
 
   private func begin() throws(FileError) {
     let known = Set(entries.map(\.id))
-    shelved = try Directory.names(in: folder.batches).compactMap { UUIDv7($0) }.filter { !known.contains($0) }
+    evicted = try Directory.names(in: directory.batches).compactMap { UUIDv7($0) }.filter { !known.contains($0) }
     writer.addMember(BackupFormat.markerName, [])
     for name in BackupFormat.metadataNames {
-      let path = "\(folder.path)/\(name)"
+      let path = "\(directory.path)/\(name)"
       guard let file = try name == "format" ? File(path) : File.openIfExists(path) else { continue }
-      writer.addMember(name, try file.readToEnd(limit: Self.metadataBytes))
+      writer.addMember(name, try file.readToEnd(limit: Self.maxMetadataBytes))
     }
   }
 
-  private func copyPiece(of log: OpenLog) throws(FileError) {
+  private func copyChunk(of log: OpenLog) throws(FileError) {
     if writer.missingBytes == 0 { writer.beginMember(memberName(log.path), size: log.length) }
-    let count = min(writer.missingBytes, Self.pieceBytes)
+    let count = min(writer.missingBytes, Self.chunkBytes)
     let bytes = try log.file.read(count, at: log.length - writer.missingBytes)
     guard bytes.count == count else { throw FileError("read \(log.length) bytes of \(log.path)", code: ENODATA) }
     writer.append(bytes)
@@ -115,13 +116,15 @@ final class BackupSource: @unchecked Sendable {
     var logs: [OpenLog] = []
     for kind in LogID.Kind.allCases {
       guard let length = entry.lengths[kind] else { continue }
-      let path = folder.path(of: LogID(entry.id, kind))
+      let path = directory.path(of: LogID(entry.id, kind))
       guard var log = try OpenLog(path) else {
         // Retention has deleted the batch, which is only allowed once it has ended. Back up the log that remains to
         // record its idempotency key.
-        let rest = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
-        if entry.isRequired || rest.isEmpty && exists(entry.id) { throw FileError("open \(path)", code: ENOENT) }
-        return rest
+        let remainingLogs = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
+        if entry.isRequired || remainingLogs.isEmpty && exists(entry.id) {
+          throw FileError("open \(path)", code: ENOENT)
+        }
+        return remainingLogs
       }
       log.length = length
       logs.append(log)
@@ -132,7 +135,7 @@ final class BackupSource: @unchecked Sendable {
   /// Returns no logs for a batch that has not ended, because it was submitted after the snapshot or was never accepted.
   private func openEndedLogs(of id: UUIDv7) throws(FileError) -> [OpenLog] {
     func open(_ kind: LogID.Kind) throws(FileError) -> OpenLog? {
-      try OpenLog(folder.path(of: LogID(id, kind)))
+      try OpenLog(directory.path(of: LogID(id, kind)))
     }
     // Check the `ended` log first, because the other logs are complete only once it exists.
     guard try open(.ended)?.length ?? 0 > 0 else { return [] }
@@ -143,5 +146,5 @@ final class BackupSource: @unchecked Sendable {
     return logs.compactMap(\.self) + [ended]
   }
 
-  private func exists(_ id: UUIDv7) -> Bool { Directory.exists(folder.path(of: id)) }
+  private func exists(_ id: UUIDv7) -> Bool { Directory.exists(directory.path(of: id)) }
 }

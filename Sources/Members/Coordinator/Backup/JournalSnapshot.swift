@@ -18,14 +18,14 @@ struct JournalSnapshot: Sendable {
   /// Required entries come first, so that retention has the least time to delete them before they are copied.
   let entries: [Entry]
   /// Ended batches that were evicted from memory and are only on disk.
-  let shelved: [UUIDv7: ShelvedBatch].Keys
+  let evicted: [UUIDv7: EvictedBatch].Keys
   /// Directories that recovery could not read.
   let unreadablePaths: [String]
   /// Pools that are not served because a batch that may use them is unreadable.
   let withheldPools: [UUIDv7]
 
-  init(_ book: BatchBook, _ pools: PoolBook) {
-    let engine = book.journal.engine
+  init(_ registry: BatchRegistry, _ pools: PoolRegistry) {
+    let engine = registry.journal.engine
     func entry(_ id: UUIDv7, _ kinds: [LogID.Kind], isRequired: Bool) -> Entry {
       var lengths: [LogID.Kind: Int] = [:]
       for kind in kinds {
@@ -35,15 +35,15 @@ struct JournalSnapshot: Sendable {
       }
       return Entry(id: id, lengths: lengths, isRequired: isRequired)
     }
-    let batches = book.all.map { batch in
+    let batches = registry.all.map { batch in
       entry(batch.id, [.tasks, .results, .ended], isRequired: batch.outcome == nil && !batch.manifest.pools.isEmpty)
     }
     // Copy a queue's dead letter logs (its failed tasks) before its batches. Such a log is deleted after its batch, and
     // restoring the batch without the log would bring back failures that were already retried.
-    let deadLetters = book.queues?.deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) } ?? []
+    let deadLetters = registry.queues?.deadLetters.all.map { entry($0.id, [.items, .uses], isRequired: false) } ?? []
     entries =
       pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)
       + deadLetters + batches.filter { !$0.isRequired }
-    (shelved, unreadablePaths, withheldPools) = (book.shelvedIDs, book.unreadablePaths, book.withheldPools)
+    (evicted, unreadablePaths, withheldPools) = (registry.evictedIDs, registry.unreadablePaths, registry.withheldPools)
   }
 }

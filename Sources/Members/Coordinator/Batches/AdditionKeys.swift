@@ -6,11 +6,11 @@ import Clockwork
 struct AdditionKeys {
   enum Use {
     /// A request with this key is in progress.
-    case reading
+    case inProgress
     /// The request was accepted.
     ///
     /// - Parameter segment: for a queue, the batch that received the tasks.
-    case taken(BatchManifest.Addition, segment: UUIDv7?)
+    case accepted(BatchManifest.Addition, segment: UUIDv7?)
   }
 
   private var uses: [ScopedKey: Use] = [:]
@@ -26,20 +26,20 @@ struct AdditionKeys {
   /// Looks up a client's key. A stored key without an owner matches every client.
   subscript(key: ScopedKey) -> Use? { uses[key] ?? uses[key.unowned] }
 
-  mutating func reserve(_ key: ScopedKey) { uses[key] = .reading }
+  mutating func reserve(_ key: ScopedKey) { uses[key] = .inProgress }
 
   /// Releases the key of a request that stored nothing.
   mutating func release(_ key: ScopedKey) {
-    if case .reading? = uses[key] { uses[key] = nil }
+    if case .inProgress? = uses[key] { uses[key] = nil }
   }
 
   /// Records an accepted request, and forgets the oldest keys if there are too many.
   mutating func bind(_ addition: BatchManifest.Addition, to segment: UUIDv7? = nil) {
-    uses[addition.scopedKey] = .taken(addition, segment: segment)
+    uses[addition.scopedKey] = .accepted(addition, segment: segment)
     order.append(addition.scopedKey)
-    guard order.count > CoordinatorLimits.additionKeys else { return }
+    guard order.count > CoordinatorLimits.maxAdditionKeys else { return }
     // Remove a tenth at once, because removing from the front of an array is O(n).
-    for key in order.prefix(CoordinatorLimits.additionKeys / 10) { uses[key] = nil }
-    order.removeFirst(CoordinatorLimits.additionKeys / 10)
+    for key in order.prefix(CoordinatorLimits.maxAdditionKeys / 10) { uses[key] = nil }
+    order.removeFirst(CoordinatorLimits.maxAdditionKeys / 10)
   }
 }

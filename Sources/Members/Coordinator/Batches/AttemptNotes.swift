@@ -7,7 +7,7 @@ struct AttemptNotes {
   private var count = 0
 
   mutating func add(_ attempt: AttemptNote, of index: Int) {
-    guard count < CoordinatorLimits.attemptsNoted else { return }
+    guard count < CoordinatorLimits.maxRecordedAttempts else { return }
     count += 1
     byIndex[index, default: []].append(attempt)
   }

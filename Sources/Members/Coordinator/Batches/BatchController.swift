@@ -8,7 +8,7 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 final class BatchController {
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   /// Has a channel to each node that enforces rate limits, over which changed priorities and limits (overrides) are
   /// sent.
   private let leases: LeaseBroker
@@ -18,7 +18,7 @@ final class BatchController {
   private var changeCount = 0
   private var writer: JournalWriter { registry.journal.writer }
 
-  init(registry: BatchBook, leases: LeaseBroker, loop: EventLoop, log: Log) {
+  init(registry: BatchRegistry, leases: LeaseBroker, loop: EventLoop, log: Log) {
     self.registry = registry
     self.leases = leases
     self.loop = loop
@@ -30,10 +30,10 @@ final class BatchController {
     let reason = Redactor().text(reason)
     log.warning("batch_stopped", ["batch": batch.id.text, "reason": reason])
     batch.journal.append(.suspended(true, reason: reason), commits: true)
-    batch.last.isPaused = true
+    batch.lastKnownProgress.isPaused = true
     batch.stopReason = reason
     batch.marks.add(Mark(at: loop.now, kind: .paused))
-    batch.tellFollowers()
+    batch.notifyFollowers()
     registry.queues?.batchStopped(batch.id)
   }
 
@@ -57,13 +57,13 @@ final class BatchController {
       if let override = override(of: batch.id) { leases.send(override) }
     }
     if let isPaused {
-      batch.last.isPaused = isPaused
+      batch.lastKnownProgress.isPaused = isPaused
       batch.stopReason = nil
       batch.restoredStopReason = nil
       batch.marks.add(Mark(at: loop.now, kind: isPaused ? .paused : .resumed))
     }
     writer.feed(.change(batch.id, change, isPaused: isPaused, writer.request { _ in then() }))
-    batch.tellFollowers()
+    batch.notifyFollowers()
   }
 
   /// The batch's changed priority and rate limits, which nodes must apply. Nil if neither was changed.

@@ -9,7 +9,7 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class BatchCreator {
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let journal: Journal
   private let callbacks: Callbacks
   private let loop: EventLoop
@@ -20,7 +20,7 @@ final class BatchCreator {
   /// The most recently issued ID and its timestamp.
   private var latest: (time: Timestamp, id: UUIDv7)?
 
-  init(registry: BatchBook, callbacks: Callbacks, loop: EventLoop, log: Log) {
+  init(registry: BatchRegistry, callbacks: Callbacks, loop: EventLoop, log: Log) {
     self.registry = registry
     self.callbacks = callbacks
     self.loop = loop
@@ -44,7 +44,7 @@ final class BatchCreator {
     let request = journal.writer.request { [self] refusal in
       drafts[draft.id] = nil
       guard refusal == nil, let batch = registry[draft.id] else {
-        return completion(.failure(.noSpace(journal.writer.lastTrouble)))
+        return completion(.failure(.noSpace(journal.writer.lastFailure)))
       }
       completion(.success(batch))
     }

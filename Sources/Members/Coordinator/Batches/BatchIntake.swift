@@ -40,25 +40,25 @@ final class BatchIntake: @unchecked Sendable {
     if let addition, batch.manifest.queue == nil { keys.bind(addition) }
   }
 
-  /// Adds a group of tasks atomically. Calls `answer` with nil once they are durable, or with an error if none was
+  /// Adds a group of tasks atomically. Calls `completion` with nil once they are durable, or with an error if none was
   /// stored.
-  func add(_ offer: consuming TaskOffer, _ answer: @escaping (Problem?) -> Void) {
+  func add(_ offer: consuming TaskOffer, _ completion: @escaping (Problem?) -> Void) {
     // Derive the timestamp from the batch's creation time, because the system clock may have been changed since.
-    writer.feed(.addTasks(id, offer, at: batch.timestamp(of: loop.now), request(answer)))
+    writer.feed(.addTasks(id, offer, at: batch.timestamp(of: loop.now), request(completion)))
   }
 
-  /// Closes the batch permanently, and calls `answer` once that is durable.
-  func close(_ answer: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(answer))) }
+  /// Closes the batch permanently, and calls `completion` once that is durable.
+  func close(_ completion: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(completion))) }
 
-  private func request(_ answer: @escaping (Problem?) -> Void) -> JournalMachine.Request {
+  private func request(_ completion: @escaping (Problem?) -> Void) -> JournalMachine.Request {
     writer.request { [batch, unowned writer] refusal in
       switch refusal {
       case nil:
-        batch.tellFollowers()
-        answer(nil)
-      case .closed?: answer(.closedBatch(batch))
-      case .full?: answer(.batchFull)
-      case .storeFailed?: answer(.noSpace(writer.lastTrouble))
+        batch.notifyFollowers()
+        completion(nil)
+      case .closed?: completion(.closedBatch(batch))
+      case .full?: completion(.batchFull)
+      case .storeFailed?: completion(.noSpace(writer.lastFailure))
       }
     }
   }
@@ -67,7 +67,7 @@ final class BatchIntake: @unchecked Sendable {
 extension Problem {
   /// The error for a batch that accepts no more tasks, with the reason and advice for the client.
   static func closedBatch(_ batch: BatchRecord) -> Problem {
-    let why =
+    let reason =
       if !batch.manifest.isOpen {
         "It was not submitted as an open batch (\"open\":true or ?open=true)."
       } else if batch.intake?.state == .cancelled || batch.outcome?.progress.isCancelled == true {
@@ -77,7 +77,7 @@ extension Problem {
       }
     return Problem(
       status: 409, code: "batch_closed", title: "The batch accepts no more tasks",
-      detail: "\(why) Nothing was added; submit these tasks as a new batch with POST /batches.")
+      detail: "\(reason) Nothing was added; submit these tasks as a new batch with POST /batches.")
   }
 
   static let batchFull = Problem(

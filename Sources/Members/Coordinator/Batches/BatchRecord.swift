@@ -32,7 +32,7 @@ final class BatchRecord {
   /// A summary, by status, of the durable results that this process wrote.
   var summary = ResultSummary(by: [])
   /// The summary of each group of results that is encoded but not durable yet, oldest first.
-  private var unseenSummaries = FIFO<ResultSummary>()
+  private var unpublishedSummaries = FIFO<ResultSummary>()
   /// When the newest task in the latest group of results was added, relative to the batch's creation.
   var latestArrival = Duration.zero
   /// Nil while the batch is running.
@@ -41,7 +41,7 @@ final class BatchRecord {
   private var failing = FailingAttempts()
   /// The times until which the batch's hosts or rate limit keys must wait, for example after a `Retry-After` header.
   private var pauses = StoredPauses()
-  private(set) var figures = BatchFigures()
+  private(set) var statistics = BatchStatistics()
   /// The batch's failures, grouped by cause. If the batch ended under a coordinator that did not store the groups, this
   /// is nil until its results have been read.
   var errors: ErrorGroups? = ErrorGroups()
@@ -54,7 +54,7 @@ final class BatchRecord {
   /// The number of retry attempts that earlier coordinators made.
   private(set) var retriedBefore = 0
   /// A human-readable description of the data lost from the batch's logs. Nil if nothing was lost.
-  private(set) var damage: String?
+  private(set) var corruption: String?
   /// Why the latest shard could not be delivered or was rejected by its node. Reset when a shard finishes.
   var refusal: String?
   /// Why this coordinator paused the batch.
@@ -69,11 +69,11 @@ final class BatchRecord {
   private var followers: [ObjectIdentifier: any BatchFollower] = [:]
 
   /// Tasks that have ended but whose results are not durable yet. Clients still see them as running.
-  private(set) var unseen = TaskCounts()
+  private(set) var unpublished = TaskCounts()
 
   /// The progress to report while the scheduler does not have the batch: before it receives the batch, and after its
   /// final report.
-  var last = BatchProgress()
+  var lastKnownProgress = BatchProgress()
 
   struct Outcome {
     let progress: BatchProgress
@@ -88,11 +88,11 @@ final class BatchRecord {
   /// Creates the record of a new batch.
   init(_ manifest: BatchManifest, journal: BatchJournal, instant: Instant) {
     (self.manifest, self.journal, createdInstant) = (manifest, journal, instant)
-    (total, damage) = (journal.taskCount, journal.missing)
+    (total, corruption) = (journal.taskCount, journal.missingTasksMessage)
     resultCount = journal.resultCount
     rate = RateMeter(since: instant)
     callback = manifest.callbackURL.map { _ in .pending(calls: 0, error: nil) }
-    last.counts = TaskCounts(queued: journal.taskCount)
+    lastKnownProgress.counts = TaskCounts(queued: journal.taskCount)
   }
 
   /// Restores a running batch that an earlier coordinator started. That process had a different monotonic clock, so the
@@ -102,32 +102,32 @@ final class BatchRecord {
   ) {
     let age = Duration.milliseconds(max(0, time.milliseconds - manifest.createdAt.milliseconds))
     self.init(manifest, journal: journal, instant: Instant(nanoseconds: now.nanoseconds - age.inNanoseconds))
-    figures = BatchFigures(durations: recovered.durations, nodeCounts: recovered.nodeCounts)
+    statistics = BatchStatistics(durations: recovered.durations, nodeCounts: recovered.nodeCounts)
     (retriedBefore, warnings, responses) = (recovered.retried, recovered.warnings, recovered.responses)
     (errors, change, pauses) = (recovered.errors, recovered.change, recovered.keyPauses)
     rate = RateMeter(since: now)
-    damage = recovered.corruptionReports.isEmpty ? nil : recovered.corruptionReports.joined(separator: "; ")
+    corruption = recovered.corruptionReports.isEmpty ? nil : recovered.corruptionReports.joined(separator: "; ")
     for note in recovered.notes {
       if let attempt = AttemptNote(note.detail) { attempts.add(attempt, of: note.index) }
     }
   }
 
   /// Restores an ended batch.
-  convenience init(_ batch: KeptBatch, journal: BatchJournal, now: Instant) {
-    let kept = batch.outcome
+  convenience init(_ batch: StoredEndedBatch, journal: BatchJournal, now: Instant) {
+    let stored = batch.outcome
     self.init(batch.manifest, journal: journal, instant: now)
-    figures = BatchFigures(durations: kept.durations, nodeCounts: kept.nodeCounts)
-    damage = kept.corruptionReport
-    (errors, warnings, responses, change) = (kept.errors, kept.warnings, kept.responses, kept.change)
+    statistics = BatchStatistics(durations: stored.durations, nodeCounts: stored.nodeCounts)
+    corruption = stored.corruptionReport
+    (errors, warnings, responses, change) = (stored.errors, stored.warnings, stored.responses, stored.change)
     outcome = Outcome(
-      progress: kept.progress, finishedAt: kept.finishedAt, workedAt: kept.workedAt, growth: kept.growth)
-    figures.forgetActivity()
+      progress: stored.progress, finishedAt: stored.finishedAt, workedAt: stored.workedAt, growth: stored.growth)
+    statistics.forgetActivity()
     callback = batch.callback ?? callback
   }
 
   var id: UUIDv7 { manifest.id }
   /// How long the tasks took, in microseconds.
-  var durations: Histogram { figures.durations }
+  var durations: Histogram { statistics.durations }
   var name: String? { manifest.name }
   /// Whether the batch accepts more tasks.
   var isOpen: Bool { intake?.state == .open }
@@ -136,7 +136,7 @@ final class BatchRecord {
   /// Set if another coordinator may already have run some of the tasks, which pauses the batch. Nil once an operator
   /// has decided how to proceed.
   var pendingDoubt: BatchDoubt? { change.doubt.flatMap { $0.decision == .pending ? $0 : nil } }
-  var isPaused: Bool { last.isPaused || pendingDoubt != nil }
+  var isPaused: Bool { lastKnownProgress.isPaused || pendingDoubt != nil }
   /// Why the coordinator paused the batch, including because of `pendingDoubt`.
   var shownStopReason: String? { pendingDoubt?.stopReason(of: manifest) ?? stopReason }
   /// The counts of child tasks that the batch's results added or skipped.
@@ -160,7 +160,7 @@ final class BatchRecord {
   func note(
     _ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant, onFailure: (TaskEnd, ErrorSource) -> Void
   ) {
-    figures.note(ends, counts, at: now)
+    statistics.note(ends, counts, at: now)
     for end in ends { responses.add(end) }
     guard counts.ok < ends.count else { return }
     for end in ends where end.status != .ok {
@@ -168,7 +168,7 @@ final class BatchRecord {
         let source = errors?.add(error, of: end.index, on: end.node, at: time)
       else { continue }
       // A task that never ran says nothing about its host.
-      if end.node != nil, end.attempts > 0 { figures.noteFailure(of: end) }
+      if end.node != nil, end.attempts > 0 { statistics.noteFailure(of: end) }
       onFailure(end, source)
     }
   }
@@ -176,10 +176,10 @@ final class BatchRecord {
   /// Records a failed attempt that will be retried.
   ///
   /// - Returns: the code and host of the error.
-  func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?) -> ErrorSource {
+  func note(_ failed: FailedAttempt, reportedBy shard: UUIDv7?) -> ErrorSource {
     let note = AttemptNote(failed, reportedBy: shard, timestamp(of:))
     let source = failing.add(note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
-    figures.note(failed, source)
+    statistics.note(failed, source)
     attempts.add(note, of: failed.index)
     // No commit is needed. If the coordinator is killed before the next one, it only repeats the attempt and reports
     // one attempt fewer.
@@ -205,28 +205,29 @@ final class BatchRecord {
   }
 
   /// Converts a node loss that an earlier coordinator recorded back into a report.
-  func noted(_ loss: JournalRecord.LossRecord) -> NodeLossReport {
-    let sinceBirth = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
+  func lossReport(_ loss: JournalRecord.LossRecord) -> NodeLossReport {
+    let sinceCreation = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
     return NodeLossReport(
-      batch: id, node: loss.node, life: loss.life, at: createdInstant + sinceBirth, trialSize: Int(loss.trialSize),
+      batch: id, node: loss.node, life: loss.life, at: createdInstant + sinceCreation, trialSize: Int(loss.trialSize),
       indexes: loss.indexes, survived: loss.survivedSeconds)
   }
 
   /// The batch's final state in the form that the journal stores.
-  func kept(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
+  func storedOutcome(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
     var outcome = BatchOutcome(
-      progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: figures.nodeCounts,
-      durations: durations, workedAt: worked, corruptionReport: damage, errors: errors, change: change, pauses: pauses)
+      progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: statistics.nodeCounts,
+      durations: durations, workedAt: worked, corruptionReport: corruption, errors: errors, change: change,
+      pauses: pauses)
     (outcome.warnings, outcome.responses) = (warnings, responses)
     return outcome
   }
 
   /// Records tasks that have ended but whose results are not durable yet.
-  func hide(_ counts: TaskCounts) { unseen.add(counts) }
+  func addUnpublished(_ counts: TaskCounts) { unpublished.add(counts) }
 
   /// A group of results is encoded, and will be published after the earlier ones.
-  func hide(_ summary: ResultSummary) {
-    unseenSummaries.append(summary)
+  func addUnpublished(_ summary: ResultSummary) {
+    unpublishedSummaries.append(summary)
     warnings.add(summary.warnings)
   }
 
@@ -234,47 +235,47 @@ final class BatchRecord {
   ///
   /// - Parameters:
   ///   - count: the new total number of results.
-  ///   - hidden: the group's counts, which were passed to `hide` earlier.
-  func publish(_ count: Int, _ hidden: TaskCounts, at now: Instant) {
-    unseen.subtract(hidden)
-    if let group = unseenSummaries.popFirst() { summary.add(group) }
+  ///   - groupCounts: the group's counts, which were passed to `addUnpublished` earlier.
+  func publish(_ count: Int, _ groupCounts: TaskCounts, at now: Instant) {
+    unpublished.subtract(groupCounts)
+    if let group = unpublishedSummaries.popFirst() { summary.add(group) }
     rate.count(count - resultCount, at: now)
     resultCount = count
-    tellFollowers()
+    notifyFollowers()
   }
 
   /// Records that more tasks have become durable.
   func grow(by count: Int) {
     total += count
-    last.counts.grow(by: count)
+    lastKnownProgress.counts.grow(by: count)
   }
 
   /// Records that the journal records of some accepted tasks are corrupt.
   func noteLost(_ count: Int, first: Int) {
     let text = "\(count) tasks are lost, the first of them \(first)"
     // Only the first loss is described here. The result of each lost task reports its own loss.
-    if damage?.contains("tasks are lost") != true { damage = damage.map { "\($0); \(text)" } ?? text }
+    if corruption?.contains("tasks are lost") != true { corruption = corruption.map { "\($0); \(text)" } ?? text }
   }
 
   /// Records that some result records have become corrupt since the batch ended.
   func noteLostResults(_ count: Int) {
     let text = "\(count) results are lost: their records are damaged"
-    if damage?.contains(text) != true { damage = damage.map { "\($0); \(text)" } ?? text }
+    if corruption?.contains(text) != true { corruption = corruption.map { "\($0); \(text)" } ?? text }
   }
 
   /// Discards the activity charts of an ended batch to free memory.
-  func forgetActivity() { figures.forgetActivity() }
+  func forgetActivity() { statistics.forgetActivity() }
 
   func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64, growth: BatchGrowth? = nil) {
     feeder?.end()
     (intake, feeder, pauses) = (nil, nil, StoredPauses())
     // A retry inherits `change`, but must not inherit the doubt.
     change.doubt = nil
-    figures.end()
+    statistics.end()
     errors?.seal()
     failing = FailingAttempts()
     outcome = Outcome(progress: progress, finishedAt: time, workedAt: worked, growth: growth)
-    tellFollowers()
+    notifyFollowers()
   }
 
   /// Breaks reference cycles at shutdown. Each of these objects retains the batch, directly or through the registry.
@@ -286,14 +287,14 @@ final class BatchRecord {
   func follow(_ follower: some BatchFollower) { followers[ObjectIdentifier(follower)] = follower }
   func unfollow(_ follower: some BatchFollower) { followers[ObjectIdentifier(follower)] = nil }
 
-  func tellFollowers() {
-    for follower in Array(followers.values) { follower.batchMoved(self) }
+  func notifyFollowers() {
+    for follower in Array(followers.values) { follower.batchDidChange(self) }
   }
 }
 
 /// An observer that is notified when a batch changes, for example when it has more results or has ended.
 protocol BatchFollower: AnyObject {
-  func batchMoved(_ batch: BatchRecord)
+  func batchDidChange(_ batch: BatchRecord)
 }
 
 extension BatchRecord {

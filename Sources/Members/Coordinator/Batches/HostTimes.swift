@@ -9,9 +9,9 @@ struct HostTimes {
   static let columns = 90
   static let columnLength: Duration = .seconds(10)
   /// The maximum number of hosts with their own row. Attempts at other hosts are only counted.
-  private static let most = 32
+  private static let maxRows = 32
   /// The maximum number of rows that the dashboard shows.
-  static let shown = 20
+  static let maxShownRows = 20
 
   /// The statistics of one host in one column, packed into 16 bytes because a batch may have thousands of cells.
   struct Cell {
@@ -24,8 +24,8 @@ struct HostTimes {
     var column: Int { Int(columnNumber) }
     var count: Int { Int(attempts) }
     var failures: Int { Int(failed) }
-    var median: Double { RoughTimes.middle(of: Int(medianBucket)) }
-    var p90: Double { RoughTimes.middle(of: Int(p90Bucket)) }
+    var median: Double { CoarseHistogram.midpoint(of: Int(medianBucket)) }
+    var p90: Double { CoarseHistogram.midpoint(of: Int(p90Bucket)) }
   }
 
   struct Row {
@@ -47,68 +47,68 @@ struct HostTimes {
   /// The `host` of each row, in a separate array for fast searching.
   private var hosts: [UInt64] = []
   /// A lookup table from eight bits of a host's hash to the first row with those bits. `.max` means that there is none.
-  private var guesses = Self.noGuesses
-  /// The histograms of the current column: the `RoughTimes` buckets of each row, concatenated.
-  private var filling: [UInt32] = []
+  private var rowHints = Self.emptyRowHints
+  /// The histograms of the current column: the `CoarseHistogram` buckets of each row, concatenated.
+  private var currentBuckets: [UInt32] = []
   private(set) var column = 0
   /// Attempts at hosts without a row.
   private(set) var others = 0
   /// Attempts at hosts without a row in the current column.
-  private var othersNow = 0
+  private var othersInCurrentColumn = 0
 
   /// Makes `column` the current column. Call it before recording the attempts of that column.
-  mutating func turn(to column: Int) {
+  mutating func advance(to column: Int) {
     guard column > self.column else { return }
     let old = self.column
     self.column = column
     guard !rows.isEmpty else { return }
     for row in rows.indices { close(row, old) }
-    if othersNow > 0 { makeRoom() }
-    othersNow = 0
+    if othersInCurrentColumn > 0 { dropLeastBusyRows() }
+    othersInCurrentColumn = 0
   }
 
-  private static let noGuesses = [UInt8](repeating: .max, count: 256)
+  private static let emptyRowHints = [UInt8](repeating: .max, count: 256)
 
   private static func bits(of host: UInt64) -> Int { Int(host >> 8 & 255) }
 
   /// This is a hot path, because it runs for every result in the cluster.
   private func row(of host: UInt64) -> Int? {
-    let guess = Int(guesses[Self.bits(of: host)])
-    guard guess < hosts.count else { return nil }
-    return hosts[guess] == host ? guess : hosts.firstIndex(of: host)
+    let hint = Int(rowHints[Self.bits(of: host)])
+    guard hint < hosts.count else { return nil }
+    return hosts[hint] == host ? hint : hosts.firstIndex(of: host)
   }
 
   /// - Parameters:
-  ///   - bucket: the `RoughTimes` bucket of the attempt's duration.
+  ///   - bucket: the `CoarseHistogram` bucket of the attempt's duration.
   ///   - index: the task's index.
   mutating func record(inBucket bucket: Int, at host: UInt64, by index: Int) {
-    guard let row = row(of: host) ?? begin(host, index) else {
-      othersNow += 1
+    guard let row = row(of: host) ?? addRow(host, index) else {
+      othersInCurrentColumn += 1
       others += 1
       return
     }
-    filling[row * RoughTimes.bucketCount + bucket] += 1
+    currentBuckets[row * CoarseHistogram.bucketCount + bucket] += 1
   }
 
   mutating func noteFailure(at host: UInt64) {
     if let row = row(of: host) { rows[row].failures += 1 }
   }
 
-  private mutating func begin(_ host: UInt64, _ index: Int) -> Int? {
-    guard rows.count < Self.most else { return nil }
-    noteGuess(host, rows.count)
+  private mutating func addRow(_ host: UInt64, _ index: Int) -> Int? {
+    guard rows.count < Self.maxRows else { return nil }
+    addRowHint(host, rows.count)
     rows.append(Row(host: host, example: index))
     hosts.append(host)
-    filling += Array(repeating: 0, count: RoughTimes.bucketCount)
+    currentBuckets += Array(repeating: 0, count: CoarseHistogram.bucketCount)
     return rows.count - 1
   }
 
   /// Called when the batch has ended. Frees everything but the rows that are shown.
   mutating func end() {
-    let shown = busiest.prefix(Self.shown)
-    others = others(besides: shown)
+    let shown = busiest.prefix(Self.maxShownRows)
+    others = others(excluding: shown)
     rows = Array(shown)
-    (hosts, filling, guesses) = ([], [], Self.noGuesses)
+    (hosts, currentBuckets, rowHints) = ([], [], Self.emptyRowHints)
   }
 
   /// The memory that the rows of an ended batch use.
@@ -118,25 +118,25 @@ struct HostTimes {
 
   /// Discards the rows of an ended batch. Their attempts are still counted in `others`.
   mutating func forget() {
-    others = others(besides: [])
+    others = others(excluding: [])
     rows = []
   }
 
-  private mutating func noteGuess(_ host: UInt64, _ row: Int) {
-    if guesses[Self.bits(of: host)] == .max { guesses[Self.bits(of: host)] = UInt8(row) }
+  private mutating func addRowHint(_ host: UInt64, _ row: Int) {
+    if rowHints[Self.bits(of: host)] == .max { rowHints[Self.bits(of: host)] = UInt8(row) }
   }
 
   // MARK: Finished columns
 
   private func buckets(of row: Int) -> Range<Int> {
-    row * RoughTimes.bucketCount..<(row + 1) * RoughTimes.bucketCount
+    row * CoarseHistogram.bucketCount..<(row + 1) * CoarseHistogram.bucketCount
   }
 
   private mutating func close(_ row: Int, _ old: Int) {
     if let cell = cell(of: row, old) {
       rows[row].cells.append(cell)
       rows[row].count += cell.count
-      for bucket in buckets(of: row) { filling[bucket] = 0 }
+      for bucket in buckets(of: row) { currentBuckets[bucket] = 0 }
       rows[row].failures = 0
     }
     rows[row].cells.removeAll { $0.column <= column - Self.columns }
@@ -144,9 +144,9 @@ struct HostTimes {
 
   /// Summarizes the row's current histogram. Returns nil if it has no attempts.
   private func cell(of row: Int, _ column: Int) -> Cell? {
-    guard !filling.isEmpty else { return nil }
-    var times = RoughTimes()
-    times.add(filling[buckets(of: row)])
+    guard !currentBuckets.isEmpty else { return nil }
+    var times = CoarseHistogram()
+    times.add(currentBuckets[buckets(of: row)])
     guard let median = times.bucket(at: 0.5), let p90 = times.bucket(at: 0.9) else { return nil }
     return Cell(
       columnNumber: UInt32(clamping: column), attempts: UInt32(clamping: times.count),
@@ -154,14 +154,14 @@ struct HostTimes {
   }
 
   /// Drops the less busy half of the rows, so that hosts that had no row can get one.
-  private mutating func makeRoom() {
-    let kept = rows.sorted { $0.count > $1.count }.prefix(Self.most / 2)
+  private mutating func dropLeastBusyRows() {
+    let kept = rows.sorted { $0.count > $1.count }.prefix(Self.maxRows / 2)
     others += rows.reduce(0) { $0 + $1.count } - kept.reduce(0) { $0 + $1.count }
     rows = Array(kept)
     hosts = rows.map(\.host)
-    guesses = Self.noGuesses
-    for (row, host) in hosts.enumerated() { noteGuess(host, row) }
-    filling = Array(repeating: 0, count: rows.count * RoughTimes.bucketCount)
+    rowHints = Self.emptyRowHints
+    for (row, host) in hosts.enumerated() { addRowHint(host, row) }
+    currentBuckets = Array(repeating: 0, count: rows.count * CoarseHistogram.bucketCount)
   }
 
   // MARK: Display
@@ -178,7 +178,7 @@ struct HostTimes {
   }
 
   /// The number of attempts at all hosts except those in `shown`.
-  func others(besides shown: ArraySlice<Row>) -> Int {
+  func others(excluding shown: ArraySlice<Row>) -> Int {
     others + busiest.reduce(0) { $0 + $1.count } - shown.reduce(0) { $0 + $1.count }
   }
 }

@@ -7,7 +7,7 @@ import Net
 struct LostKeys {
   /// The marker that distinguishes the stored record of a lost key from that of a deleted batch, which has the same
   /// format.
-  static let damage = "lost in a database failover"
+  static let corruptionMarker = "lost in a database failover"
 
   private var recordCounts: [ScopedKey: Int] = [:]
   /// The stored records of the keys, roughly in the order in which they were lost.

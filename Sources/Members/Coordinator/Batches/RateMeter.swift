@@ -11,19 +11,19 @@ struct RateMeter {
   init(since: Instant) { windowStart = since }
 
   mutating func count(_ number: Int, at now: Instant) {
-    turn(at: now)
+    advanceWindow(at: now)
     inWindow += number
   }
 
   /// Results per second, or zero if there were none recently.
   mutating func rate(at now: Instant) -> Double {
-    turn(at: now)
+    advanceWindow(at: now)
     let length = (now - windowStart) + (previous?.length ?? .zero)
     let number = inWindow + (previous?.count ?? 0)
     return number == 0 ? 0 : Double(number) / max(length.inSeconds, 0.001)
   }
 
-  private mutating func turn(at now: Instant) {
+  private mutating func advanceWindow(at now: Instant) {
     let age = now - windowStart
     guard age >= Self.window else { return }
     previous = (inWindow, age)

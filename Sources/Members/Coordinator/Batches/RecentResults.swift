@@ -11,20 +11,20 @@ struct RecentResults {
     let bytes: Int
   }
 
-  private static let mostGroups = 256
+  private static let maxGroups = 256
 
-  private let limit: Int
+  private let maxBytes: Int
   private var groups: [Group] = []
   private var byteCount = 0
 
-  init(limit: Int = CoordinatorLimits.recentResultBytes) { self.limit = limit }
+  init(maxBytes: Int = CoordinatorLimits.recentResultBytes) { self.maxBytes = maxBytes }
 
   /// - Parameter bytes: the memory that the lines keep alive.
   mutating func add(_ lines: [ResultLine], bytes: Int, of batch: UUIDv7) {
-    guard !lines.isEmpty, bytes <= limit else { return }
+    guard !lines.isEmpty, bytes <= maxBytes else { return }
     groups.append(Group(batch: batch, lines: lines, bytes: bytes))
     byteCount += bytes
-    while byteCount > limit || groups.count > Self.mostGroups { byteCount -= groups.removeFirst().bytes }
+    while byteCount > maxBytes || groups.count > Self.maxGroups { byteCount -= groups.removeFirst().bytes }
   }
 
   /// Returns the results after `seq`, ending with the one that brings their size to `bytes`. Returns nil if the first

@@ -23,8 +23,8 @@ package struct Retention: Sendable, Equatable {
   /// promptly.
   var interval: Duration { min(CoordinatorLimits.retentionInterval, age) }
 
-  private static let ages: [String: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
-  private static let sizes: [String: Int] = [
+  private static let secondsPerUnit: [String: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
+  private static let bytesPerUnit: [String: Int] = [
     "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "MB": 1_000_000, "GB": 1_000_000_000,
   ]
 
@@ -34,19 +34,19 @@ package struct Retention: Sendable, Equatable {
     for word in text.split(separator: ",", omittingEmptySubsequences: false) {
       let digits = word.prefix { $0.isASCII && $0.isNumber }
       let unit = String(word[digits.endIndex...])
-      guard let number = Int(digits), number > 0, number <= 1 << 20 else { throw Self.wrong(text) }
+      guard let number = Int(digits), number > 0, number <= 1 << 20 else { throw Self.usageError(text) }
       // If there are several ages or several sizes, the last one wins, for compatibility with the first release.
-      if let seconds = Self.ages[unit] {
+      if let seconds = Self.secondsPerUnit[unit] {
         age = .seconds(number * seconds)
-      } else if let size = Self.sizes[unit] {
+      } else if let size = Self.bytesPerUnit[unit] {
         bytes = number * size
       } else {
-        throw Self.wrong(text)
+        throw Self.usageError(text)
       }
     }
   }
 
-  private static func wrong(_ text: String) -> UsageError {
+  private static func usageError(_ text: String) -> UsageError {
     UsageError(
       "--keep '\(text)': expected an age (s, m, h, d), a size (MB, GB, MiB, GiB, TiB), or both, such as 7d,20GiB")
   }

@@ -10,9 +10,9 @@ struct StorageUsage {
   private let running: Int
   private let finished: Int
 
-  init(_ book: BatchBook) {
-    (limit, running) = (book.keep.bytes, book.journal.running.stored)
-    finished = book.journal.byteCount - running
+  init(_ registry: BatchRegistry) {
+    (limit, running) = (registry.retentionPolicy.bytes, registry.journal.running.stored)
+    finished = registry.journal.byteCount - running
   }
 
   var runningShare: Double { Double(running) / Double(max(1, limit)) }

@@ -9,7 +9,7 @@ import Loop
 final class WorkedTime {
   /// A batch whose end time is further ahead than this (10 minutes) was copied from another journal. It must not
   /// advance the clock, which would age the other batches.
-  private static let longestLag: Int64 = 600_000
+  private static let maxLagMilliseconds: Int64 = 600_000
 
   /// The clock's value at the instant `since`.
   private var before: Int64
@@ -25,6 +25,6 @@ final class WorkedTime {
   /// clock is saved only once a minute, so after a crash it may lag that end time.
   func advance(past time: Int64) {
     let now = now
-    if (now..<now + Self.longestLag).contains(time) { before += time - now + 1 }
+    if (now..<now + Self.maxLagMilliseconds).contains(time) { before += time - now + 1 }
   }
 }

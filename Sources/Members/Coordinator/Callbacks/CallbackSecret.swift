@@ -4,7 +4,7 @@ import Loop
 
 /// The HMAC key for signing callbacks (webhooks), so that a receiver can verify that the coordinator sent them.
 package struct CallbackSecret: Sendable, Equatable {
-  private static let fileBytes = 4 << 10
+  private static let maxFileBytes = 4 << 10
 
   private let bytes: [UInt8]
 
@@ -18,16 +18,18 @@ package struct CallbackSecret: Sendable, Equatable {
   ///
   /// - Throws: a usage error, which never contains the secret.
   static func reading(file path: String, flag: String) throws(UsageError) -> CallbackSecret {
-    func complaint(_ why: String) -> UsageError { UsageError(origin: "flag --\(flag)", reason: "\(path) \(why)") }
+    func usageError(_ reason: String) -> UsageError {
+      UsageError(origin: "flag --\(flag)", reason: "\(path) \(reason)")
+    }
     let bytes: [UInt8]
-    do { bytes = try File.contents(at: path, limit: fileBytes) } catch {
-      throw complaint("cannot be read: \(error.systemMessage)")
+    do { bytes = try File.contents(at: path, limit: maxFileBytes) } catch {
+      throw usageError("cannot be read: \(error.systemMessage)")
     }
     var line = bytes.prefix { $0 != 0x0a }
-    guard line.count < fileBytes else { throw complaint("has a first line of more than \(fileBytes - 1) bytes") }
+    guard line.count < maxFileBytes else { throw usageError("has a first line of more than \(maxFileBytes - 1) bytes") }
     if line.last == 0x0d { line.removeLast() }
     guard let secret = CallbackSecret(Array(line)) else {
-      throw complaint("has no secret on its first line; `openssl rand -hex 32` generates one")
+      throw usageError("has no secret on its first line; `openssl rand -hex 32` generates one")
     }
     return secret
   }

@@ -17,7 +17,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     let batch: BatchRecord
     let url: WebURL
     var calls = 0
-    var place = Place.queued
+    var phase = Phase.queued
 
     init(_ batch: BatchRecord, _ url: WebURL) {
       (self.batch, self.url) = (batch, url)
@@ -25,10 +25,10 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     }
   }
 
-  private enum Place {
+  private enum Phase {
     case queued
     case calling(HTTPTransfer)
-    case pausing(LoopTimer)
+    case backingOff(LoopTimer)
     /// The outcome is being written to the journal, or the callback was dropped.
     case ending
   }
@@ -45,8 +45,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   private var callbacks: [UUIDv7: Callback] = [:]
   private var queue: [Callback] = []
   /// The number of calls in flight to each server.
-  private var calling: [String: Int] = [:]
-  private(set) var callsUnderWay = 0
+  private var callsInFlightByServer: [String: Int] = [:]
+  private(set) var callsInFlight = 0
   private var isClosed = false
   /// While this is false, no calls start, because another coordinator may be in charge of the batches.
   var mayCall = false {
@@ -86,7 +86,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     if batch.outcome == nil { batch.follow(self) } else { begin(batch) }
   }
 
-  func batchMoved(_ batch: BatchRecord) {
+  func batchDidChange(_ batch: BatchRecord) {
     guard batch.outcome != nil else { return }
     batch.unfollow(self)
     begin(batch)
@@ -98,11 +98,11 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     guard let callback = callbacks.removeValue(forKey: batch.id) else { return }
     log.warning("callback_dropped", ["batch": batch.id.text, "why": "the batch is no longer kept"])
     queue.removeAll { $0 === callback }
-    let place = callback.place
-    callback.place = .ending
-    switch place {
+    let phase = callback.phase
+    callback.phase = .ending
+    switch phase {
     case .calling(let transfer): transfer.cancel()
-    case .pausing(let timer): timer.cancel()
+    case .backingOff(let timer): timer.cancel()
     case .queued, .ending: break
     }
   }
@@ -114,7 +114,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
       let effect = journal.engine.isDurable ? "they resume at the next start" : "they are lost"
       log.warning("callbacks_cut_off", ["callbacks": "\(callbacks.count)", "effect": effect])
     }
-    for callback in callbacks.values { if case .pausing(let timer) = callback.place { timer.cancel() } }
+    for callback in callbacks.values { if case .backingOff(let timer) = callback.phase { timer.cancel() } }
     (callbacks, queue) = ([:], [])
     client.close()
   }
@@ -134,37 +134,38 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   // MARK: Calls
 
   private func enqueue(_ callback: Callback) {
-    callback.place = .queued
+    callback.phase = .queued
     queue.append(callback)
     callNext()
   }
 
   private func callNext() {
     let doubt = fencing.dataDoubt
-    while mayCall, callsUnderWay < rules.atOnce,
-      let place = queue.firstIndex(where: {
-        !doubt.covers(batch: $0.batch.id) && calling[$0.url.authority, default: 0] < rules.atOnceToOne
+    while mayCall, callsInFlight < rules.maxConcurrentCalls,
+      let index = queue.firstIndex(where: {
+        !doubt.covers(batch: $0.batch.id)
+          && callsInFlightByServer[$0.url.authority, default: 0] < rules.maxConcurrentCallsPerServer
       })
     {
-      call(queue.remove(at: place))
+      call(queue.remove(at: index))
     }
   }
 
   private func call(_ callback: Callback) {
-    callsUnderWay += 1
-    calling[callback.url.authority, default: 0] += 1
+    callsInFlight += 1
+    callsInFlightByServer[callback.url.authority, default: 0] += 1
     callback.calls += 1
-    var (status, rest) = (0, Duration.zero)
+    var (status, retryAfter) = (0, Duration.zero)
     let transfer = client.start(
       request(callback),
       onHead: { head in
         status = head.status
-        rest = RetryAfter.delay(head.headers, now: WallClock.now) ?? .zero
+        retryAfter = RetryAfter.delay(head.headers, now: WallClock.now) ?? .zero
       }, onBody: { _ in },
       onEnd: { [weak self] result in
-        self?.called(callback, status: status, rest: rest, result)
+        self?.callDidEnd(callback, status: status, retryAfter: retryAfter, result)
       })
-    callback.place = .calling(transfer)
+    callback.phase = .calling(transfer)
   }
 
   private func request(_ callback: Callback) -> HTTPClientRequest {
@@ -178,20 +179,20 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     }
     request.timeout = rules.timeout
     request.followsRedirects = false
-    request.maxBodyBytes = CoordinatorLimits.callbackAnswerBytes
+    request.maxBodyBytes = CoordinatorLimits.maxCallbackResponseBytes
     request.isIdempotent = true
     return request
   }
 
   /// Handles the end of a call. A 2xx status counts as delivered, even if reading the response body failed.
   ///
-  /// - Parameter rest: the delay that the receiver requested with `Retry-After`.
-  private func called(
-    _ callback: Callback, status: Int, rest: Duration, _ result: Result<HTTPClientTiming, HTTPClientError>
+  /// - Parameter retryAfter: the delay that the receiver requested with `Retry-After`.
+  private func callDidEnd(
+    _ callback: Callback, status: Int, retryAfter: Duration, _ result: Result<HTTPClientTiming, HTTPClientError>
   ) {
-    callsUnderWay -= 1
-    let left = calling[callback.url.authority, default: 1] - 1
-    calling[callback.url.authority] = left == 0 ? nil : left
+    callsInFlight -= 1
+    let left = callsInFlightByServer[callback.url.authority, default: 1] - 1
+    callsInFlightByServer[callback.url.authority] = left == 0 ? nil : left
     defer { callNext() }
     // The callback was dropped during the call, or the coordinator is shutting down.
     guard !isClosed, callbacks[callback.batch.id] === callback else { return }
@@ -206,14 +207,14 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     case .failure(let failure):
       error = "it responded with \(status) \(HTTPStatus.reason(of: status)); \(failure.message)"
     }
-    retry(callback, error: error, rest: rest)
+    retry(callback, error: error, retryAfter: retryAfter)
   }
 
-  private func retry(_ callback: Callback, error: String, rest: Duration) {
-    let pause = max(rules.pause(after: callback.calls, using: &random), min(rest, rules.longestPause))
+  private func retry(_ callback: Callback, error: String, retryAfter: Duration) {
+    let delay = max(rules.backoff(after: callback.calls, using: &random), min(retryAfter, rules.maxBackoff))
     let ended = callback.batch.outcome?.finishedAt ?? WallClock.now
     let age = Duration.milliseconds(WallClock.now.milliseconds - ended.milliseconds)
-    guard age + pause < rules.givesUpAfter else { return end(callback, error: error) }
+    guard age + delay < rules.givesUpAfter else { return end(callback, error: error) }
     let state = CallbackState.pending(calls: callback.calls, error: error)
     callback.batch.callback = state
     callback.batch.journal.append(state) {}
@@ -221,12 +222,12 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
       log.warning(
         "callback_failed", ["batch": callback.batch.id.text, "to": callback.url.authority, "cause": error])
     }
-    callback.place = .pausing(
-      loop.schedule(after: pause) { [weak self] in self?.enqueue(callback) })
+    callback.phase = .backingOff(
+      loop.schedule(after: delay) { [weak self] in self?.enqueue(callback) })
   }
 
   private func end(_ callback: Callback, error: String?) {
-    callback.place = .ending
+    callback.phase = .ending
     end(callback.batch, calls: callback.calls, error: error)
   }
 

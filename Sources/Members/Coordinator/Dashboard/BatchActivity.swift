@@ -7,8 +7,8 @@ import Messages
 /// The response of `GET /batches/{id}/activity`, which the dashboard charts. It covers a batch's last 15 minutes in
 /// columns of 10 seconds, and lists the longest-running tasks and the nodes that deviate most from the average.
 struct BatchActivity {
-  private static let mostRunning = 20
-  private static let mostNodes = 20
+  private static let maxRunningTasks = 20
+  private static let maxNodes = 20
 
   private let batch: BatchRecord
   private let now: Instant
@@ -20,8 +20,8 @@ struct BatchActivity {
   init(_ batch: BatchRecord, _ scheduler: Scheduler, nodeMarks: Marks, at now: Instant) {
     self.batch = batch
     self.now = now
-    hosts = batch.figures.hosts.busiest.prefix(HostTimes.shown)
-    running = scheduler.oldestRunning(of: batch.id, upTo: Self.mostRunning)
+    hosts = batch.statistics.hosts.busiest.prefix(HostTimes.maxShownRows)
+    running = scheduler.oldestRunning(of: batch.id, upTo: Self.maxRunningTasks)
     marks = (nodeMarks.all + batch.marks.all).sorted { $0.at < $1.at }
   }
 
@@ -29,12 +29,12 @@ struct BatchActivity {
   var tasks: [Int] { hosts.map(\.example) + running.map(\.index) }
 
   /// The number of the last column that is shown.
-  private var last: Int {
-    batch.outcome == nil ? HostTimes.column(at: now) : max(batch.figures.hosts.column, 0)
+  private var lastColumn: Int {
+    batch.outcome == nil ? HostTimes.column(at: now) : max(batch.statistics.hosts.column, 0)
   }
 
-  private var end: Instant { HostTimes.end(ofColumn: last) }
-  private var start: Instant { HostTimes.end(ofColumn: last - HostTimes.columns) }
+  private var end: Instant { HostTimes.end(ofColumn: lastColumn) }
+  private var start: Instant { HostTimes.end(ofColumn: lastColumn - HostTimes.columns) }
 
   // MARK: As JSON
 
@@ -47,7 +47,7 @@ struct BatchActivity {
       object.member("columns", HostTimes.columns)
       object.member("until", batch.timestamp(of: end).rfc3339)
       object.array("hosts") { array in for host in hosts { write(host, specs[host.example], into: &array) } }
-      object.member("other_hosts", batch.figures.hosts.others(besides: hosts))
+      object.member("other_hosts", batch.statistics.hosts.others(excluding: hosts))
       object.array("outcomes") { writeOutcomes(into: &$0) }
       object.array("marks") { array in
         for mark in marks where mark.at >= max(start, batch.createdInstant) && mark.at <= end {
@@ -61,7 +61,7 @@ struct BatchActivity {
   }
 
   /// Converts an absolute column number to its position in the chart, which is negative if the column is too old.
-  private func place(of column: Int) -> Int { column - last + HostTimes.columns - 1 }
+  private func position(of column: Int) -> Int { column - lastColumn + HostTimes.columns - 1 }
 
   private func write(_ host: HostTimes.Row, _ example: TaskSpec?, into array: inout JSONWriter) {
     array.object {
@@ -70,9 +70,9 @@ struct BatchActivity {
       if host.host != 0, let name = example?.destinationName { $0.string(name) } else { $0.null() }
       $0.member("tasks", host.count)
       $0.array("cells") { cells in
-        for cell in host.cells where place(of: cell.column) >= 0 {
+        for cell in host.cells where position(of: cell.column) >= 0 {
           cells.array {
-            $0.int(place(of: cell.column))
+            $0.int(position(of: cell.column))
             $0.double(cell.median)
             $0.double(cell.p90)
             $0.int(cell.count)
@@ -84,10 +84,10 @@ struct BatchActivity {
   }
 
   private func writeOutcomes(into array: inout JSONWriter) {
-    let moment = HostTimes.end(ofColumn: last - 1)
-    for (place, counts) in batch.figures.outcomes.list(at: moment).enumerated() where counts.ended > 0 {
+    let moment = HostTimes.end(ofColumn: lastColumn - 1)
+    for (position, counts) in batch.statistics.outcomes.list(at: moment).enumerated() where counts.ended > 0 {
       array.array {
-        for number in [place, counts.ok, counts.error, counts.cancelled, counts.unknown] { $0.int(number) }
+        for number in [position, counts.ok, counts.error, counts.cancelled, counts.unknown] { $0.int(number) }
       }
     }
   }
@@ -114,10 +114,10 @@ struct BatchActivity {
 
   /// Writes the nodes, starting with those whose durations or failure rates deviate most from the batch's average.
   private func writeNodes(into array: inout JSONWriter) {
-    let work = batch.figures.work.filter { $0.value.count > 0 }
-    let all = work.values.reduce(into: BatchFigures.Work()) { $0.add($1) }
+    let work = batch.statistics.work.filter { $0.value.count > 0 }
+    let all = work.values.reduce(into: BatchStatistics.Work()) { $0.add($1) }
     let nodes = work.map { (name: $0.key, work: $0.value, distance: $0.value.distance(from: all)) }
-    for node in nodes.sorted(by: { ($1.distance, $0.name) < ($0.distance, $1.name) }).prefix(Self.mostNodes) {
+    for node in nodes.sorted(by: { ($1.distance, $0.name) < ($0.distance, $1.name) }).prefix(Self.maxNodes) {
       array.object {
         $0.member("node", node.name)
         $0.member("tasks", node.work.count)
@@ -128,7 +128,7 @@ struct BatchActivity {
   }
 }
 
-extension BatchFigures.Work {
+extension BatchStatistics.Work {
   mutating func add(_ other: Self) {
     count += other.count
     failures += other.failures
@@ -141,8 +141,8 @@ extension BatchFigures.Work {
 
   /// Scores the deviation from the average. Taking twice as long weighs as much as a failure rate that differs by 10
   /// percentage points.
-  fileprivate func distance(from usual: Self) -> Double {
-    let ratio = max(mean, 1) / max(usual.mean, 1)
-    return max(ratio, 1 / ratio) - 1 + (failureShare - usual.failureShare).magnitude * 10
+  fileprivate func distance(from average: Self) -> Double {
+    let ratio = max(mean, 1) / max(average.mean, 1)
+    return max(ratio, 1 / ratio) - 1 + (failureShare - average.failureShare).magnitude * 10
   }
 }

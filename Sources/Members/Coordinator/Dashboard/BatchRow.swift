@@ -8,16 +8,16 @@ import Messages
 /// update may contain twenty rows. A segment is a batch that belongs to a queue.
 enum BatchRow {
   /// Batch names and host names are truncated to this many characters.
-  private static let nameLetters = 80
+  private static let maxNameLength = 80
 
   static func make(of batch: BatchRecord, _ progress: BatchProgress, isSegment: Bool, at now: Instant) -> (
-    key: UUIDv7, row: ToldRows<UUIDv7>.Row
+    key: UUIDv7, row: DeltaRows<UUIDv7>.Row
   ) {
-    let pace = BatchDocument.pace(of: batch, progress, at: now)
+    let pace = BatchDocument.throughput(of: batch, progress, at: now)
     var writer = JSONWriter()
     writer.object {
       $0.member("id", batch.id.text)
-      $0.member("name", ifPresent: batch.name.map { String($0.prefix(nameLetters)) })
+      $0.member("name", ifPresent: batch.name.map { String($0.prefix(maxNameLength)) })
       $0.member("owner", ifPresent: batch.manifest.owner)
       if isSegment { $0.member("queue", ifPresent: batch.manifest.queue?.name) }
       $0.member("state", BatchDocument.state(of: batch))
@@ -33,10 +33,10 @@ enum BatchRow {
       let causes = [batch.errors, batch.failingAttempts(progress, at: now)].compactMap { $0?.largest }
       $0.member("errors_top", ifPresent: causes.max { $0.count < $1.count }.map(text))
     }
-    return (batch.id, ToldRows.Row(state: batch.outcome == nil ? 0 : 1, json: writer.bytes))
+    return (batch.id, DeltaRows.Row(state: batch.outcome == nil ? 0 : 1, json: writer.bytes))
   }
 
   private static func text(of group: ErrorGroups.Group) -> String {
-    group.host.map { "\(group.code) at \($0.prefix(nameLetters))" } ?? group.code
+    group.host.map { "\(group.code) at \($0.prefix(maxNameLength))" } ?? group.code
   }
 }

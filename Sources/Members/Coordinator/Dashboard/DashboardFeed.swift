@@ -16,7 +16,7 @@ final class DashboardFeed: @unchecked Sendable {
   private struct Viewer {
     let exchange: HTTPExchange
     /// Whether the viewer missed the previous frame, and so needs the full state instead of changes.
-    var lacksFrame = true
+    var needsFullFrame = true
   }
 
   /// The interval between frames.
@@ -33,8 +33,8 @@ final class DashboardFeed: @unchecked Sendable {
   private var report: () -> NodesReport = { NodesReport(members: [], loads: [:]) }
   private var viewers: [ObjectIdentifier: Viewer] = [:]
   private var frame: DashboardFrame
-  private var number = 0
-  /// The `number` at which the state of the cluster's members is next sampled.
+  private var frameNumber = 0
+  /// The `frameNumber` at which the state of the cluster's members is next sampled.
   private var nextReport = 0
   private var timer: LoopTimer?
 
@@ -44,7 +44,7 @@ final class DashboardFeed: @unchecked Sendable {
     self.watch = watch
   }
 
-  func begin(_ surroundings: CoordinatorAPI.Surroundings) {
+  func begin(_ surroundings: CoordinatorAPI.Environment) {
     report = surroundings.report
     watch.hasDatabase = surroundings.hasDatabase
     tick()
@@ -61,47 +61,50 @@ final class DashboardFeed: @unchecked Sendable {
   func add(_ exchange: HTTPExchange) {
     let headers: HTTPHeaders = ["Content-Type": "text/event-stream", "Cache-Control": "no-store"]
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
-    guard viewers.count < CoordinatorLimits.viewers else { return exchange.respond(.manyViewers) }
+    guard viewers.count < CoordinatorLimits.maxDashboardViewers else { return exchange.respond(.tooManyViewers) }
     exchange.startStream(status: 200, headers: headers)
     let id = ObjectIdentifier(exchange)
     exchange.onAbort { [self] in viewers[id] = nil }
     let isFirst = viewers.isEmpty
-    viewers[id] = Viewer(exchange: exchange, lacksFrame: isFirst)
-    if isFirst { tick() } else { exchange.write(event(frame.everything)) }
+    viewers[id] = Viewer(exchange: exchange, needsFullFrame: isFirst)
+    if isFirst { tick() } else { exchange.write(event(frame.fullState)) }
   }
 
   private func tick() {
-    let isDue = number >= nextReport || viewers.values.allSatisfy(\.lacksFrame)
-    let report = watch.look(at: loop.now, members: isDue ? self.report : nil)
-    if let report { nextReport = number + 1 + report.members.count / Self.nodesPerFrame }
+    let isDue = frameNumber >= nextReport || viewers.values.allSatisfy(\.needsFullFrame)
+    let report = watch.refresh(at: loop.now, members: isDue ? self.report : nil)
+    if let report { nextReport = frameNumber + 1 + report.members.count / Self.nodesPerFrame }
     timer?.cancel()
     timer = loop.schedule(after: viewers.isEmpty ? idlePeriod : period) { [weak self] in self?.tick() }
     guard !viewers.isEmpty else { return }
-    number += 1
-    frame.take(report, problems: watch.summary, at: loop.now)
-    tell()
+    frameNumber += 1
+    frame.update(report, problems: watch.summary, at: loop.now)
+    broadcast()
   }
 
-  private func tell() {
-    let areNew = viewers.values.allSatisfy(\.lacksFrame)
-    if areNew { frame.noteAllTold() }
-    let changes = areNew ? [] : event(frame.takeChanges())
+  private func broadcast() {
+    let allNeedFullFrame = viewers.values.allSatisfy(\.needsFullFrame)
+    if allNeedFullFrame { frame.markAllSent() }
+    let changes = allNeedFullFrame ? [] : event(frame.takeChanges())
     var everything: [UInt8]?
     for (id, viewer) in viewers {
       let isSlow = viewer.exchange.isCongested
-      viewers[id]?.lacksFrame = isSlow
+      viewers[id]?.needsFullFrame = isSlow
       if isSlow { continue }
-      if viewer.lacksFrame { everything = everything ?? event(frame.everything) }
-      viewer.exchange.write(viewer.lacksFrame ? everything ?? [] : changes)
+      if viewer.needsFullFrame { everything = everything ?? event(frame.fullState) }
+      viewer.exchange.write(viewer.needsFullFrame ? everything ?? [] : changes)
     }
   }
 
-  private func event(_ data: [UInt8]) -> [UInt8] { Array("id: \(number)\ndata: ".utf8) + data + Array("\n\n".utf8) }
+  private func event(_ data: [UInt8]) -> [UInt8] {
+    Array("id: \(frameNumber)\ndata: ".utf8) + data + Array("\n\n".utf8)
+  }
 }
 
 extension Problem {
-  fileprivate static let manyViewers = Problem(
+  fileprivate static let tooManyViewers = Problem(
     status: 503, code: "busy", title: "Too many event streams",
-    detail: "At most \(CoordinatorLimits.viewers) event streams can be open at once; close one, or retry later.",
+    detail:
+      "At most \(CoordinatorLimits.maxDashboardViewers) event streams can be open at once; close one, or retry later.",
     retryAfter: 10)
 }

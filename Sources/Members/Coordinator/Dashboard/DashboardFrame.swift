@@ -18,21 +18,21 @@ struct DashboardFrame {
   }
 
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let fencing: Fencing
   /// The top-level JSON members that are sent in full whenever they change.
   private var parts: [(name: String, json: [UInt8])] = []
-  private var toldParts: [String: [UInt8]] = [:]
-  private var batches = ToldRows<UUIDv7>()
+  private var sentParts: [String: [UInt8]] = [:]
+  private var batches = DeltaRows<UUIDv7>()
   private var batchCount = 0
-  private var toldBatchCount = 0
+  private var sentBatchCount = 0
   private var cluster: [UInt8] = []
   private var nodes = NodeCells()
   private var rates: [Double] = []
   private var time = ""
 
-  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, fencing: Fencing) {
+  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, fencing: Fencing) {
     self.dispatcher = dispatcher
     self.registry = registry
     self.keeper = keeper
@@ -42,20 +42,20 @@ struct DashboardFrame {
   /// Captures the cluster's current state.
   ///
   /// - Parameter report: the state of the cluster's members, or nil to leave it unchanged.
-  mutating func take(_ report: NodesReport?, problems: Problems, at now: Instant) {
+  mutating func update(_ report: NodesReport?, problems: Problems, at now: Instant) {
     if let report {
       cluster = cluster(report)
-      nodes.take(report)
+      nodes.update(report)
     }
     time = WallClock.now.rfc3339
     rates = keeper.tally.rates(at: now)
     parts = [
       ("cluster", cluster), ("problems", problems.json), ("problems_omitted", Self.json { $0.int(problems.omitted) }),
       ("segments", Self.json { $0.int(registry.queues?.segmentCount ?? 0) }),
-      ("rate_per_s", Self.json { $0.double(Self.tenths(keeper.tally.rate(at: now))) }),
+      ("rate_per_s", Self.json { $0.double(Self.roundedToTenths(keeper.tally.rate(at: now))) }),
       ("storage", Self.json { $0.object { StorageUsage(registry).write(into: &$0) } }),
     ]
-    parts += sums(at: now)
+    parts += totals(at: now)
     batchCount = registry.count
     let rows = Self.shown(in: registry).map {
       BatchRow.make(of: $0, dispatcher.progress(of: $0), isSegment: registry.isSegment($0.id), at: now)
@@ -65,10 +65,10 @@ struct DashboardFrame {
 
   /// Returns the batches to list. The `top` command shows segments but the web dashboard hides them, so additional
   /// batches are included to fill the dashboard's list.
-  private static func shown(in book: BatchBook) -> [BatchRecord] {
-    let newest = book.shortList(of: CoordinatorLimits.shownBatches)
-    guard newest.contains(where: { book.isSegment($0.id) }) else { return newest }
-    let others = book.shortList(of: CoordinatorLimits.shownBatches, segments: false)
+  private static func shown(in registry: BatchRegistry) -> [BatchRecord] {
+    let newest = registry.shortList(of: CoordinatorLimits.shownBatches)
+    guard newest.contains(where: { registry.isSegment($0.id) }) else { return newest }
+    let others = registry.shortList(of: CoordinatorLimits.shownBatches, segments: false)
     return newest + others.filter { batch in !newest.contains { $0 === batch } }
   }
 
@@ -79,11 +79,11 @@ struct DashboardFrame {
         $0.member("version", Release.version)
         $0.member("draining", dispatcher.isDraining)
         $0.key("journal")
-        if let trouble = registry.journal.engine.trouble { $0.string(trouble.text) } else { $0.null() }
+        if let failure = registry.journal.engine.failure { $0.string(failure.text) } else { $0.null() }
         if case let outdated = report.outdated, !outdated.isEmpty {
           $0.object("outdated") {
             $0.member("count", outdated.count)
-            $0.member("names", outdated.prefix(CoordinatorLimits.nodesListed).map(\.name))
+            $0.member("names", outdated.prefix(CoordinatorLimits.maxListedNodes).map(\.name))
           }
         }
         guard let (member, expiry) = report.firstExpiry else { return }
@@ -96,9 +96,9 @@ struct DashboardFrame {
     }
   }
 
-  private func sums(at now: Instant) -> [(name: String, json: [UInt8])] {
+  private func totals(at now: Instant) -> [(name: String, json: [UInt8])] {
     let running = RunningTotals(of: registry.running, dispatcher)
-    var counts = keeper.tally.endedLately(at: now)
+    var counts = keeper.tally.recentlyEnded(at: now)
     counts.add(running.counts)
     let tasks = Self.json {
       $0.object {
@@ -115,7 +115,7 @@ struct DashboardFrame {
   // MARK: As JSON
 
   /// The full state, for a viewer that is new or missed the previous frame.
-  var everything: [UInt8] {
+  var fullState: [UInt8] {
     Self.json {
       $0.object { object in
         object.member("at", time)
@@ -132,11 +132,11 @@ struct DashboardFrame {
   }
 
   /// Records that all viewers have just received the full state.
-  mutating func noteAllTold() {
-    toldParts = Dictionary(uniqueKeysWithValues: parts.map { ($0.name, $0.json) })
-    toldBatchCount = batchCount
-    batches.noteAllTold()
-    nodes.noteAllTold()
+  mutating func markAllSent() {
+    sentParts = Dictionary(uniqueKeysWithValues: parts.map { ($0.name, $0.json) })
+    sentBatchCount = batchCount
+    batches.markAllSent()
+    nodes.markAllSent()
   }
 
   /// Returns the changes since the previous frame, and marks them as sent.
@@ -144,7 +144,7 @@ struct DashboardFrame {
     var writer = JSONWriter()
     writer.object { object in
       object.member("at", time)
-      for part in parts where toldParts.updateValue(part.json, forKey: part.name) != part.json {
+      for part in parts where sentParts.updateValue(part.json, forKey: part.name) != part.json {
         object.member(part.name, raw: part.json[...])
       }
       writeBatchChanges(into: &object)
@@ -157,8 +157,8 @@ struct DashboardFrame {
 
   private mutating func writeBatchChanges(into object: inout JSONWriter) {
     let (rows, gone) = batches.takeChanges(upTo: CoordinatorLimits.frameBytes * 3 / 4)
-    guard !rows.isEmpty || !gone.isEmpty || batchCount != toldBatchCount else { return }
-    toldBatchCount = batchCount
+    guard !rows.isEmpty || !gone.isEmpty || batchCount != sentBatchCount else { return }
+    sentBatchCount = batchCount
     object.object("batches") {
       $0.member("count", batchCount)
       $0.array("rows") { array in for row in rows { array.raw(row[...]) } }
@@ -172,5 +172,5 @@ struct DashboardFrame {
     return writer.bytes
   }
 
-  static func tenths(_ number: Double) -> Double { (number * 10).rounded() / 10 }
+  static func roundedToTenths(_ number: Double) -> Double { (number * 10).rounded() / 10 }
 }

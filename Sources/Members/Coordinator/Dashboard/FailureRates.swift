@@ -40,8 +40,8 @@ struct FailureRates {
     }
   }
 
-  private static let mostCauses = 200
-  private static let sweepEvery: Duration = .seconds(5)
+  private static let maxCauses = 200
+  private static let sweepInterval: Duration = .seconds(5)
 
   private var causes: [ErrorSource: RecentSlots<Votes>] = [:]
   private var sweptAt = Instant.zero
@@ -49,11 +49,11 @@ struct FailureRates {
   mutating func note(_ source: ErrorSource, of batch: BatchLabel?, at now: Instant) {
     let cause = source.withoutHost
     if causes[cause] == nil {
-      if causes.count >= Self.mostCauses, now - sweptAt >= Self.sweepEvery {
+      if causes.count >= Self.maxCauses, now - sweptAt >= Self.sweepInterval {
         causes = causes.filter { Self.sum($0.value, at: now).count > 0 }
         sweptAt = now
       }
-      guard causes.count < Self.mostCauses else { return }
+      guard causes.count < Self.maxCauses else { return }
       // Twelve time slots of five seconds cover one minute.
       causes[cause] = RecentSlots(12, of: Votes())
     }

@@ -20,9 +20,9 @@ final class HostListing {
   }
 
   /// The sort order is cached for at least this long, and is shared by all requests.
-  private static let orderKept: Duration = .seconds(1)
+  private static let minOrderLifetime: Duration = .seconds(1)
   /// A long list stays cached for longer: one second for this many keys.
-  private static let orderedInSecond = 20_000
+  private static let keysSortedPerSecond = 20_000
 
   private let dispatcher: Dispatcher
   private let keeper: ResultKeeper
@@ -40,19 +40,19 @@ final class HostListing {
 
   func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
-    let limit = try query.whole(
-      "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
-    let after = try query.whole("after", in: 0...Int.max, otherwise: 0)
+    let limit = try query.integer(
+      "limit", in: 1...CoordinatorLimits.maxPageSize, fallback: CoordinatorLimits.defaultPageSize)
+    let after = try query.integer("after", in: 0...Int.max, fallback: 0)
     let now = loop.now
-    putInOrder(at: now) { [self] in answer(exchange, after: after, limit: limit) }
+    refreshOrder(at: now) { [self] in respond(exchange, after: after, limit: limit) }
   }
 
-  private func answer(_ exchange: HTTPExchange, after: Int, limit: Int) {
+  private func respond(_ exchange: HTTPExchange, after: Int, limit: Int) {
     let now = loop.now
     let (count, page) = (order.count, order.dropFirst(after).prefix(limit))
     let (next, isLast) = (page.endIndex, page.endIndex >= count)
     let hosts = page.compactMap { HostRow($0, dispatcher.scheduler, keeper.keys, at: now) }
-    names.learn(hosts.map(\.example)) { [names] in
+    names.load(hosts.map(\.example)) { [names] in
       var writer = JSONWriter()
       writer.object { object in
         object.member("count", count)
@@ -63,9 +63,9 @@ final class HostListing {
     }
   }
 
-  private func putInOrder(at now: Instant, _ then: @escaping () -> Void) {
-    let pause = max(Self.orderKept, .milliseconds(order.count * 1_000 / Self.orderedInSecond))
-    if let orderedAt, now - orderedAt < pause { return then() }
+  private func refreshOrder(at now: Instant, _ then: @escaping () -> Void) {
+    let lifetime = max(Self.minOrderLifetime, .milliseconds(order.count * 1_000 / Self.keysSortedPerSecond))
+    if let orderedAt, now - orderedAt < lifetime { return then() }
     orderedAt = now
     let activity = dispatcher.scheduler.keyActivity
     let known = Array(keeper.keys.keys(at: now))
@@ -90,37 +90,41 @@ private struct HostRow {
   /// A sample task with this key. The key's name is read from that task, because a `TaskKey` is only a hash.
   let example: KeyNames.Example
   /// The scheduler's current state for the key; nil if no running batch uses the key.
-  private let use: KeyStatus?
-  private let lately: HostLately
+  private let status: KeyStatus?
+  private let recent: RecentHostStatistics
 
   /// Returns nil if neither the scheduler nor the tally still knows a task with this key.
   init?(_ key: TaskKey, _ scheduler: Scheduler, _ tally: KeyTally, at now: Instant) {
     let row = tally[key]
     let last = row.map { KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }
-    use = scheduler.status(of: key) ?? last.flatMap { scheduler.status(ofTask: $0.index, in: $0.batch) }
-    guard let example = use.map({ KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }) ?? last else {
+    status = scheduler.status(of: key) ?? last.flatMap { scheduler.status(ofTask: $0.index, in: $0.batch) }
+    guard let example = status.map({ KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }) ?? last else {
       return nil
     }
     self.example = example
-    lately = row?.lately(at: now) ?? HostLately()
+    recent = row?.recentStatistics(at: now) ?? RecentHostStatistics()
   }
 
-  func write(_ name: KeyNames.Known?, into array: inout JSONWriter) {
+  func write(_ name: KeyNames.Entry?, into array: inout JSONWriter) {
     array.object {
       $0.member("key", name?.name ?? "?")
       $0.key("allowed")
       // If the key's batches have ended, report the limit that the sample task declared.
-      if let limit = use == nil ? name?.limit : use?.limit { $0.object { limit.write(into: &$0) } } else { $0.null() }
-      $0.member("started_per_s", DashboardFrame.tenths(lately.rate))
-      $0.member("running", use?.running ?? 0)
-      $0.member("waiting", use?.waiting ?? 0)
-      for (name, part) in [("p50_ms", 0.5), ("p99_ms", 0.99)] {
-        $0.key(name)
-        if let time = lately.times.quantile(part) { $0.double(time) } else { $0.null() }
+      if let limit = status == nil ? name?.limit : status?.limit {
+        $0.object { limit.write(into: &$0) }
+      } else {
+        $0.null()
       }
-      $0.member("failures_per_min", lately.failures)
-      $0.member("status_429_per_min", lately.tooMany)
-      $0.member("status_503_per_min", lately.unavailable)
+      $0.member("started_per_s", DashboardFrame.roundedToTenths(recent.rate))
+      $0.member("running", status?.running ?? 0)
+      $0.member("waiting", status?.waiting ?? 0)
+      for (name, quantile) in [("p50_ms", 0.5), ("p99_ms", 0.99)] {
+        $0.key(name)
+        if let time = recent.times.quantile(quantile) { $0.double(time) } else { $0.null() }
+      }
+      $0.member("failures_per_min", recent.failures)
+      $0.member("status_429_per_min", recent.tooManyRequests)
+      $0.member("status_503_per_min", recent.unavailable)
       $0.member("batch", example.batch.text)
     }
   }

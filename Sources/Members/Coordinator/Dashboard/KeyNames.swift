@@ -8,7 +8,7 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 final class KeyNames {
-  struct Known {
+  struct Entry {
     let name: String
     /// The limit that the sample task declares.
     let limit: TaskLimit?
@@ -21,41 +21,41 @@ final class KeyNames {
     let index: Int
   }
 
-  private static let most = 10_000
+  private static let maxNames = 10_000
 
-  private let book: BatchBook
-  private var names: [TaskKey: Known] = [:]
+  private let registry: BatchRegistry
+  private var names: [TaskKey: Entry] = [:]
 
-  init(_ book: BatchBook) { self.book = book }
+  init(_ registry: BatchRegistry) { self.registry = registry }
 
-  /// Returns nil until `learn` has loaded the key's name.
-  subscript(key: TaskKey) -> Known? { names[key] }
+  /// Returns nil until `load` has loaded the key's name.
+  subscript(key: TaskKey) -> Entry? { names[key] }
 
   /// Loads the names that are not cached yet by reading their sample tasks, and then calls `then`. A name stays unknown
   /// if its task cannot be read.
-  func learn(_ examples: [Example], _ then: @escaping () -> Void = {}) {
+  func load(_ examples: [Example], _ then: @escaping () -> Void = {}) {
     // Evict before loading, so that no name that this call requests is evicted.
-    if names.count >= Self.most { names = [:] }
+    if names.count >= Self.maxNames { names = [:] }
     let unknown = Dictionary(grouping: examples.filter { names[$0.key] == nil }, by: \.batch)
-    var left = 1
+    var pendingReads = 1
     let done = {
-      left -= 1
-      if left == 0 { then() }
+      pendingReads -= 1
+      if pendingReads == 0 { then() }
     }
     for (batch, examples) in unknown {
-      guard let journal = book[batch]?.journal else { continue }
-      left += 1
+      guard let journal = registry[batch]?.journal else { continue }
+      pendingReads += 1
       journal.readTasks(examples.map(\.index)) { [self] read in
-        if case .success(let tasks) = read { for example in examples { take(example, tasks[example.index]) } }
+        if case .success(let tasks) = read { for example in examples { cacheName(example, tasks[example.index]) } }
         done()
       }
     }
     done()
   }
 
-  private func take(_ example: Example, _ task: JournalTask?) {
+  private func cacheName(_ example: Example, _ task: JournalTask?) {
     guard let task, let spec = try? TaskSpec(JSONValue(trusted: task.bytes)) else { return }
     let name = spec.key ?? spec.destinationName
-    names[example.key] = name.map { Known(name: $0, limit: spec.limit) }
+    names[example.key] = name.map { Entry(name: $0, limit: spec.limit) }
   }
 }

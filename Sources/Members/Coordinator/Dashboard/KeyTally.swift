@@ -7,8 +7,8 @@ import Messages
 /// columns after the dashboard's charts.
 struct KeyTally {
   /// The maximum number of tracked keys. Each takes about 1.5 KB. Attempts with other keys are not counted.
-  private static let most = 4_096
-  private static let sweepEvery: Duration = .seconds(5)
+  private static let maxKeys = 4_096
+  private static let minSweepInterval: Duration = .seconds(5)
 
   private var rows: [TaskKey: Row] = [:]
   private var sweptAt = Instant.zero
@@ -17,12 +17,12 @@ struct KeyTally {
     /// The batch and the index of the task whose attempt ended most recently. That task is a sample for the key.
     fileprivate(set) var batch: UUIDv7
     fileprivate(set) var example: Int
-    fileprivate let born: Instant
+    fileprivate let createdAt: Instant
     /// The number of the current ten-second column.
     fileprivate var column: Int
     /// Latency histograms of the current half minute and of the previous one.
-    fileprivate var late = RoughTimes()
-    fileprivate var earlier = RoughTimes()
+    fileprivate var currentTimes = CoarseHistogram()
+    fileprivate var previousTimes = CoarseHistogram()
     /// A ring buffer indexed by column. Each element counts all failures, 429 responses and 503 responses. The buffer
     /// is empty until the first failure.
     fileprivate var failures: [SIMD4<UInt32>] = []
@@ -33,7 +33,7 @@ struct KeyTally {
   mutating func note(_ ends: [TaskEnd], at now: Instant) {
     for end in ends {
       guard let key = end.target.subject, end.node != nil, end.attempts > 0 else { continue }
-      let bucket = RoughTimes.bucket(ofFine: Histogram.bucket(of: end.durationMicroseconds))
+      let bucket = CoarseHistogram.bucket(ofFine: Histogram.bucket(of: end.durationMicroseconds))
       record(inBucket: bucket, at: key, by: end.index, of: end.batch, now)
     }
   }
@@ -42,7 +42,7 @@ struct KeyTally {
   mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
     // An attempt that was lost with its node is no evidence about the host.
     guard let key = failed.target.subject, source.code != "lost" else { return }
-    let bucket = RoughTimes.bucket(of: failed.endedAt - failed.startedAt)
+    let bucket = CoarseHistogram.bucket(of: failed.endedAt - failed.startedAt)
     record(inBucket: bucket, at: key, by: failed.index, of: failed.batch, failed.endedAt)
     noteFailure(at: key, status: source.httpStatus, failed.endedAt)
   }
@@ -53,8 +53,8 @@ struct KeyTally {
   }
 
   /// The median duration in seconds of recent attempts with the key; nil if there are none.
-  func usualTime(of key: TaskKey, at now: Instant) -> Double? {
-    self[key]?.lately(at: now).times.quantile(0.5).map { $0 / 1_000 }
+  func medianDuration(of key: TaskKey, at now: Instant) -> Double? {
+    self[key]?.recentStatistics(at: now).times.quantile(0.5).map { $0 / 1_000 }
   }
 
   private mutating func record(
@@ -64,21 +64,21 @@ struct KeyTally {
     if let known = rows.index(forKey: key) {
       return rows.values[known].record(inBucket: bucket, inColumn: column, by: index, of: batch)
     }
-    guard makeRoom(at: now) else { return }
-    var row = Row(batch: batch, example: index, born: now, column: column)
+    guard evictIfFull(at: now) else { return }
+    var row = Row(batch: batch, example: index, createdAt: now, column: column)
     row.record(inBucket: bucket, inColumn: column, by: index, of: batch)
     rows[key] = row
   }
 
   /// Returns whether another key can be tracked, and evicts keys if the table is full (every task of a large batch may
   /// have a different host). Eviction retains only recently active keys, the busiest first, up to half the capacity.
-  private mutating func makeRoom(at now: Instant) -> Bool {
-    guard rows.count >= Self.most else { return true }
-    guard now - sweptAt >= Self.sweepEvery else { return false }
+  private mutating func evictIfFull(at now: Instant) -> Bool {
+    guard rows.count >= Self.maxKeys else { return true }
+    guard now - sweptAt >= Self.minSweepInterval else { return false }
     sweptAt = now
-    let counts = rows.mapValues { $0.lately(at: now).times.count }
-    let kept = counts.filter { $0.value > 0 }.sorted { $0.value > $1.value }.prefix(Self.most / 2).map(\.key)
-    rows = Dictionary(uniqueKeysWithValues: kept.compactMap { key in rows[key].map { (key, $0) } })
+    let counts = rows.mapValues { $0.recentStatistics(at: now).times.count }
+    let retained = counts.filter { $0.value > 0 }.sorted { $0.value > $1.value }.prefix(Self.maxKeys / 2).map(\.key)
+    rows = Dictionary(uniqueKeysWithValues: retained.compactMap { key in rows[key].map { (key, $0) } })
     return true
   }
 
@@ -93,11 +93,11 @@ struct KeyTally {
 }
 
 /// The statistics of one host or key over roughly the last minute.
-struct HostLately {
-  fileprivate(set) var times = RoughTimes()
+struct RecentHostStatistics {
+  fileprivate(set) var times = CoarseHistogram()
   fileprivate(set) var failures = 0
   /// The numbers of 429 and 503 responses, with which a host signals overload.
-  fileprivate(set) var tooMany = 0
+  fileprivate(set) var tooManyRequests = 0
   fileprivate(set) var unavailable = 0
   /// The length of the period that `times` covers.
   fileprivate(set) var span: Duration = .zero
@@ -108,51 +108,51 @@ struct HostLately {
 
 extension KeyTally.Row {
   /// The size of the `failures` ring buffer.
-  private static let columnsKept = 8
+  private static let retainedColumns = 8
 
   fileprivate mutating func record(inBucket bucket: Int, inColumn column: Int, by index: Int, of batch: UUIDv7) {
-    turn(to: column)
+    advance(to: column)
     (self.batch, example) = (batch, index)
-    late.record(inBucket: bucket)
+    currentTimes.record(inBucket: bucket)
   }
 
   fileprivate mutating func noteFailure(_ status: Int?, inColumn column: Int) {
-    turn(to: column)
-    if failures.isEmpty { failures = Array(repeating: .zero, count: Self.columnsKept) }
-    failures[column % Self.columnsKept] &+= [1, status == 429 ? 1 : 0, status == 503 ? 1 : 0, 0]
+    advance(to: column)
+    if failures.isEmpty { failures = Array(repeating: .zero, count: Self.retainedColumns) }
+    failures[column % Self.retainedColumns] &+= [1, status == 429 ? 1 : 0, status == 503 ? 1 : 0, 0]
   }
 
   /// Advances to `column` and discards expired data. Three columns make a half minute.
-  private mutating func turn(to column: Int) {
+  private mutating func advance(to column: Int) {
     guard column > self.column else { return }
     if !failures.isEmpty {
-      for passed in max(self.column + 1, column - Self.columnsKept + 1)...column {
-        failures[passed % Self.columnsKept] = .zero
+      for passed in max(self.column + 1, column - Self.retainedColumns + 1)...column {
+        failures[passed % Self.retainedColumns] = .zero
       }
     }
-    let halves = column / 3 - self.column / 3
+    let elapsedHalfMinutes = column / 3 - self.column / 3
     self.column = column
-    guard halves > 0 else { return }
-    earlier = halves == 1 ? late : RoughTimes()
-    late = RoughTimes()
+    guard elapsedHalfMinutes > 0 else { return }
+    previousTimes = elapsedHalfMinutes == 1 ? currentTimes : CoarseHistogram()
+    currentTimes = CoarseHistogram()
   }
 
   fileprivate func isRecent(at now: Instant) -> Bool { HostTimes.column(at: now) / 3 - column / 3 <= 1 }
 
-  func lately(at now: Instant) -> HostLately {
+  func recentStatistics(at now: Instant) -> RecentHostStatistics {
     var row = self
-    row.turn(to: HostTimes.column(at: now))
-    var lately = HostLately()
-    lately.times = row.late
-    lately.times.add(row.earlier)
+    row.advance(to: HostTimes.column(at: now))
+    var statistics = RecentHostStatistics()
+    statistics.times = row.currentTimes
+    statistics.times.add(row.previousTimes)
     // The period starts at the beginning of the previous half minute.
-    lately.span = now - max(born, HostTimes.end(ofColumn: (row.column / 3 - 1) * 3 - 1))
-    guard !row.failures.isEmpty else { return lately }
+    statistics.span = now - max(createdAt, HostTimes.end(ofColumn: (row.column / 3 - 1) * 3 - 1))
+    guard !row.failures.isEmpty else { return statistics }
     // Six columns make one minute.
     let sum = (0..<6).reduce(into: SIMD4<UInt32>.zero) {
-      $0 &+= row.failures[(row.column + Self.columnsKept - $1) % Self.columnsKept]
+      $0 &+= row.failures[(row.column + Self.retainedColumns - $1) % Self.retainedColumns]
     }
-    (lately.failures, lately.tooMany, lately.unavailable) = (Int(sum[0]), Int(sum[1]), Int(sum[2]))
-    return lately
+    (statistics.failures, statistics.tooManyRequests, statistics.unavailable) = (Int(sum[0]), Int(sum[1]), Int(sum[2]))
+    return statistics
   }
 }

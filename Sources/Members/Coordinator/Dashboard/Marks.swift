@@ -18,12 +18,12 @@ struct Mark {
 /// The most recent marks, oldest first.
 struct Marks {
   /// Old marks are removed in bulk: once there are twice this many, the oldest half is dropped.
-  private static let most = 100
+  private static let trimCount = 100
 
   private(set) var all: [Mark] = []
 
   mutating func add(_ mark: Mark) {
-    if all.count >= Self.most * 2 { all.removeFirst(Self.most) }
+    if all.count >= Self.trimCount * 2 { all.removeFirst(Self.trimCount) }
     all.append(mark)
   }
 }

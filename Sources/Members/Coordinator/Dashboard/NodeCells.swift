@@ -7,29 +7,29 @@ import Messages
 /// the changes.
 struct NodeCells {
   /// The maximum number of changed names per frame. The full snapshot has no limit.
-  private static let mostNewNames = 100
+  private static let maxNamesPerFrame = 100
 
   private var slots: [String: Int] = [:]
   /// The node name in each slot; nil for a free slot.
   private var names: [String?] = []
   /// The state of `names` that viewers have received.
-  private var toldNames: [String?] = []
-  private var rows = ToldRows<Int>()
+  private var sentNames: [String?] = []
+  private var rows = DeltaRows<Int>()
   /// Separate from `rows`, because a released `ignareo top` ignores a row of more than four numbers.
-  private var usage = ToldRows<Int>()
+  private var usage = DeltaRows<Int>()
 
-  mutating func take(_ report: NodesReport) {
+  mutating func update(_ report: NodesReport) {
     let nodes = report.members.filter { $0.meta.role == .node }
     forgetAll(but: Set(nodes.map(\.name)))
     rows.replace(
       by: nodes.map { node in
         let (slot, state) = (slot(of: node.name), report.condition(of: node))
-        return (slot, ToldRows.Row(state: state.rawValue, json: Self.row(slot, state, report.load(of: node))))
+        return (slot, DeltaRows.Row(state: state.rawValue, json: Self.row(slot, state, report.load(of: node))))
       })
     usage.replace(
       by: nodes.map { node in
         let (slot, severity) = (slot(of: node.name), Self.number(of: report.problem(of: node)?.severity))
-        return (slot, ToldRows.Row(state: severity, json: Self.usageRow(slot, severity, report.load(of: node))))
+        return (slot, DeltaRows.Row(state: severity, json: Self.usageRow(slot, severity, report.load(of: node))))
       })
   }
 
@@ -72,7 +72,8 @@ struct NodeCells {
       row.int(slot)
       row.int(severity)
       guard let load else { return }
-      row.double(load.ratePerSecond < 100 ? DashboardFrame.tenths(load.ratePerSecond) : load.ratePerSecond.rounded())
+      row.double(
+        load.ratePerSecond < 100 ? DashboardFrame.roundedToTenths(load.ratePerSecond) : load.ratePerSecond.rounded())
       guard let resources = load.resources else { return }
       row.int(Int((resources.cpu * 100).rounded()))
       row.double(megabytes(resources.memoryBytes))
@@ -99,16 +100,16 @@ struct NodeCells {
   }
 
   /// Records that all viewers have received the full snapshot.
-  mutating func noteAllTold() {
-    rows.noteAllTold()
-    usage.noteAllTold()
-    toldNames = names
+  mutating func markAllSent() {
+    rows.markAllSent()
+    usage.markAllSent()
+    sentNames = names
   }
 
   /// - Parameter end: the maximum size of `object`, in bytes.
   mutating func writeChanges(upTo end: Int, into object: inout JSONWriter) {
-    let changed = names.indices.filter { $0 >= toldNames.count || names[$0] != toldNames[$0] }
-    if !changed.isEmpty { writeNames(at: changed.prefix(Self.mostNewNames), into: &object) }
+    let changed = names.indices.filter { $0 >= sentNames.count || names[$0] != sentNames[$0] }
+    if !changed.isEmpty { writeNames(at: changed.prefix(Self.maxNamesPerFrame), into: &object) }
     Self.write(rows.takeChanges(upTo: (end - object.bytes.count) / 2).rows, as: "nodes", into: &object)
     Self.write(usage.takeChanges(upTo: end - object.bytes.count).rows, as: "usage", into: &object)
   }
@@ -118,10 +119,10 @@ struct NodeCells {
   }
 
   private mutating func writeNames(at slots: ArraySlice<Int>, into object: inout JSONWriter) {
-    toldNames += Array(repeating: nil, count: max(0, (slots.last ?? 0) + 1 - toldNames.count))
+    sentNames += Array(repeating: nil, count: max(0, (slots.last ?? 0) + 1 - sentNames.count))
     object.object("names") { object in
       for slot in slots {
-        toldNames[slot] = names[slot]
+        sentNames[slot] = names[slot]
         object.key("\(slot)")
         if let name = names[slot] { object.string(name) } else { object.null() }
       }

@@ -6,35 +6,35 @@ struct RecentSlots<Value> {
   /// The duration of one slot. Slots begin at multiples of this duration.
   let length: Duration
   /// The initial value of each slot.
-  private let vacant: Value
+  private let emptyValue: Value
   private var values: [Value]
   /// The number of the current slot, counted from the clock's zero point.
   private var latest = 0
 
-  init(_ count: Int, of vacant: Value, each length: Duration = .seconds(5)) {
-    (self.length, self.vacant) = (length, vacant)
-    values = Array(repeating: vacant, count: count)
+  init(_ count: Int, of emptyValue: Value, each length: Duration = .seconds(5)) {
+    (self.length, self.emptyValue) = (length, emptyValue)
+    values = Array(repeating: emptyValue, count: count)
   }
 
   var byteCount: Int { values.capacity * MemoryLayout<Value>.stride }
 
   mutating func update(at now: Instant, _ change: (inout Value) -> Void) {
-    turn(to: now)
+    advance(to: now)
     change(&values[latest % values.count])
   }
 
   /// Returns the values, oldest first. The last value belongs to the current slot, which is still incomplete.
   func list(at now: Instant) -> [Value] {
     var slots = self
-    slots.turn(to: now)
+    slots.advance(to: now)
     let next = (slots.latest + 1) % values.count
     return Array(slots.values[next...] + slots.values[..<next])
   }
 
-  private mutating func turn(to now: Instant) {
+  private mutating func advance(to now: Instant) {
     let number = Int(now.nanoseconds / length.inNanoseconds)
     guard number > latest else { return }
-    for slot in max(latest + 1, number - values.count + 1)...number { values[slot % values.count] = vacant }
+    for slot in max(latest + 1, number - values.count + 1)...number { values[slot % values.count] = emptyValue }
     latest = number
   }
 }

@@ -5,7 +5,7 @@ import Net
 /// Statistics about the results of all batches, mostly over the last five minutes. They are updated as results arrive,
 /// so that showing the cluster's status requires no journal reads.
 struct ResultTally {
-  private static let failedBatchesKept = 1_000
+  private static let maxFailedBatches = 1_000
 
   private var meter: RateMeter
   /// Result counts in five-second slots: 60 for the last five minutes, plus the current slot.
@@ -36,7 +36,7 @@ struct ResultTally {
   mutating func noteEnd(of batch: BatchLabel, _ counts: TaskCounts, at now: Instant) {
     ended.update(at: now) { $0.add(counts) }
     if counts.failures > 0 { failedBatches.append((batch, counts, now)) }
-    if failedBatches.count > Self.failedBatchesKept { _ = failedBatches.popFirst() }
+    if failedBatches.count > Self.maxFailedBatches { _ = failedBatches.popFirst() }
   }
 
   mutating func note(_ source: ErrorSource, of batch: BatchLabel? = nil, at now: Instant) {
@@ -69,12 +69,12 @@ struct ResultTally {
   }
 
   /// Tasks of batches that ended within the last five minutes.
-  func endedLately(at now: Instant) -> TaskCounts {
+  func recentlyEnded(at now: Instant) -> TaskCounts {
     ended.list(at: now).reduce(into: TaskCounts()) { $0.add($1) }
   }
 
   /// The batches that ended with failures within the last five minutes.
-  func failedLately(at now: Instant) -> [(batch: BatchLabel, counts: TaskCounts)] {
+  func recentlyFailed(at now: Instant) -> [(batch: BatchLabel, counts: TaskCounts)] {
     failedBatches.filter { now - $0.at < .seconds(300) }.map { ($0.batch, $0.counts) }
   }
 

@@ -12,7 +12,7 @@ import Net
 /// Guarded by: the loop's thread.
 final class Acknowledgements: @unchecked Sendable {
   /// The unsent acknowledgements for one node.
-  private struct Waiting {
+  private struct Backlog {
     let authority: Authority
     var ids: [UUIDv7] = []
     var timer: LoopTimer?
@@ -22,28 +22,28 @@ final class Acknowledgements: @unchecked Sendable {
   /// This coordinator's identity, which each request carries.
   var sender = ShardSender(name: "", epoch: 0)
   private let client: HTTPClient
-  private let calls: MemberRequestBuilder
+  private let requestBuilder: MemberRequestBuilder
   /// How long an acknowledgement waits for the node's next shard request.
-  private let patience: Duration
-  private var nodes: [String: Waiting] = [:]
+  private let maxDelay: Duration
+  private var nodes: [String: Backlog] = [:]
 
   init(
-    client: HTTPClient, calls: MemberRequestBuilder = MemberRequestBuilder(),
-    patience: Duration = CoordinatorLimits.acknowledgeWithin
+    client: HTTPClient, requestBuilder: MemberRequestBuilder = MemberRequestBuilder(),
+    maxDelay: Duration = CoordinatorLimits.acknowledgeWithin
   ) {
-    (self.client, self.calls, self.patience) = (client, calls, patience)
+    (self.client, self.requestBuilder, self.maxDelay) = (client, requestBuilder, maxDelay)
   }
 
   func add(_ ids: [UUIDv7], of node: String, at authority: Authority) {
     guard !ids.isEmpty else { return }
-    var waiting = nodes[node] ?? Waiting(authority: authority)
+    var waiting = nodes[node] ?? Backlog(authority: authority)
     if waiting.authority != authority {
       waiting.timer?.cancel()
-      waiting = Waiting(authority: authority)
+      waiting = Backlog(authority: authority)
     }
-    waiting.ids = (waiting.ids + ids).suffix(CoordinatorLimits.acknowledgementsWaiting)
+    waiting.ids = (waiting.ids + ids).suffix(CoordinatorLimits.maxPendingAcknowledgements)
     if waiting.timer?.isPending != true, !waiting.isSending {
-      waiting.timer = client.loop.schedule(after: patience) { [weak self] in
+      waiting.timer = client.loop.schedule(after: maxDelay) { [weak self] in
         self?.send(to: node)
       }
     }
@@ -79,7 +79,8 @@ final class Acknowledgements: @unchecked Sendable {
     nodes[node]?.ids.removeFirst()
     nodes[node]?.isSending = true
     _ = client.start(
-      ShardRequest(node: node, authority: waiting.authority, calls: calls).forget(id, from: sender), onHead: { _ in },
+      ShardRequest(node: node, authority: waiting.authority, requestBuilder: requestBuilder).forget(id, from: sender),
+      onHead: { _ in },
       onBody: { _ in },
       onEnd: { [weak self] result in
         guard let self, nodes[node]?.authority == waiting.authority else { return }

@@ -11,7 +11,7 @@ import Net
 /// Guarded by: the loop's thread.
 final class CodeDistributor {
   /// The state of one piece of code on one node.
-  private enum Copy {
+  private enum UploadState {
     case checking(waiters: [() -> Void])
     /// The node has the code, or the upload has failed.
     case settled(at: Instant)
@@ -24,28 +24,28 @@ final class CodeDistributor {
   private let loop: EventLoop
   private let log: Log
   /// The upload states, by node name and code hash.
-  private var copies: [String: [String: Copy]] = [:]
+  private var uploads: [String: [String: UploadState]] = [:]
 
   init(client: HTTPClient, on loop: EventLoop, log: Log) { (self.client, self.loop, self.log) = (client, loop, log) }
 
   /// Uploads any code that the node lacks. Calls `done` exactly once, and synchronously if no request is needed.
   func provide(_ code: ArraySlice<ShippedCode>, to node: ShardRequest, done: @escaping () -> Void) {
-    guard let index = code.firstIndex(where: { !isSettled(copies[node.node]?[$0.hash]) }) else { return done() }
+    guard let index = code.firstIndex(where: { !isSettled(uploads[node.node]?[$0.hash]) }) else { return done() }
     let (next, resume) = (
       code[index], { [weak self] in self?.provide(code[(index + 1)...], to: node, done: done) ?? () }
     )
-    if case .checking(let waiters)? = copies[node.node]?[next.hash] {
-      copies[node.node]?[next.hash] = .checking(waiters: waiters + [resume])
+    if case .checking(let waiters)? = uploads[node.node]?[next.hash] {
+      uploads[node.node]?[next.hash] = .checking(waiters: waiters + [resume])
       return
     }
-    copies[node.node, default: [:]][next.hash] = .checking(waiters: [resume])
+    uploads[node.node, default: [:]][next.hash] = .checking(waiters: [resume])
     send(node.findCode(next.hash)) { [weak self] failure in
       guard failure != nil else { return self?.settle(next, on: node.node, failure: nil) ?? () }
       self?.send(node.upload(next)) { self?.settle(next, on: node.node, failure: $0) }
     }
   }
 
-  private func isSettled(_ copy: Copy?) -> Bool {
+  private func isSettled(_ copy: UploadState?) -> Bool {
     if case .settled(let time)? = copy { loop.now - time < Self.recheckInterval } else { false }
   }
 
@@ -61,10 +61,10 @@ final class CodeDistributor {
   }
 
   private func settle(_ code: ShippedCode, on node: String, failure: String?) {
-    guard case .checking(let waiters)? = copies[node]?.removeValue(forKey: code.hash) else { return }
+    guard case .checking(let waiters)? = uploads[node]?.removeValue(forKey: code.hash) else { return }
     if let failure { log.warning("code_not_sent", ["node": node, "hash": code.hash, "cause": failure]) }
-    copies[node]?[code.hash] = .settled(at: loop.now)
-    copies = copies.compactMapValues { known in
+    uploads[node]?[code.hash] = .settled(at: loop.now)
+    uploads = uploads.compactMapValues { known in
       let current = known.filter { if case .checking = $0.value { true } else { isSettled($0.value) } }
       return current.isEmpty ? nil : current
     }

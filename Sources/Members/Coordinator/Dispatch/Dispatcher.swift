@@ -17,11 +17,11 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   /// Whether clients must authenticate. If not, this coordinator sends no uploaded code to nodes.
   var authenticatesClients = false
   /// Called after each input, because the scheduler may then have capacity for more tasks.
-  var onFed: () -> Void = {}
+  var onInputHandled: () -> Void = {}
   /// The coordinator is shutting down, so the result streams of idle batches end, and their clients reconnect.
   private(set) var isDraining = false
 
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let secrets: SecretStore
   private let nodes: NodeRegistry
@@ -39,10 +39,10 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   private var refusals: [String: String] = [:]
   /// Whether the journal cannot take more results. Dispatch is paused while this is true.
   private var isFull = false
-  private var roomTimer: LoopTimer?
+  private var capacityTimer: LoopTimer?
 
   init(
-    registry: BatchBook, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
+    registry: BatchRegistry, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
     leases: LeaseBroker, controller: BatchController, transport: ShardTransport, loop: EventLoop, log: Log
   ) {
     self.registry = registry
@@ -57,11 +57,11 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     self.log = log
     fencing.delegate = self
     transport.dispatcher = self
-    keeper.onStored = { [weak self] in self?.checkRoom() }
+    keeper.onStored = { [weak self] in self?.checkCapacity() }
   }
 
   /// Called when the journal starts failing or recovers.
-  func journalChanged() { checkRoom() }
+  func journalChanged() { checkCapacity() }
 
   /// Sets how long non-repeatable tasks wait for an unreachable node to return. Call this before `begin`.
   func setGrace(_ grace: Duration) { machine.grace = grace }
@@ -87,10 +87,10 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   /// Restores a batch from the journal. The batch waits until the nodes have reported which of its shards they hold.
   func restore(_ batch: BatchRecord, _ recovery: consuming BatchRecovery) {
-    batch.last.counts = recovery.table.counts
-    (batch.last.waitingFor, batch.last.isPaused) = (.capacity, recovery.isPaused)
+    batch.lastKnownProgress.counts = recovery.table.counts
+    (batch.lastKnownProgress.waitingFor, batch.lastKnownProgress.isPaused) = (.capacity, recovery.isPaused)
     batch.restoredStopReason = recovery.stopReason
-    let losses = recovery.losses.map { batch.noted($0) }
+    let losses = recovery.losses.map { batch.lossReport($0) }
     registry.journal.writer.feed(
       .batchRestored(
         RestoredBatch(id: batch.id, recovery: recovery, acceptedAt: batch.createdInstant, losses: losses)))
@@ -180,11 +180,12 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   func progress(of batch: BatchRecord) -> BatchProgress {
     if let outcome = batch.outcome { return outcome.progress }
-    var progress = (machine.scheduler.progress(of: batch.id) ?? batch.last).adding(retried: batch.retriedBefore)
+    var progress = (machine.scheduler.progress(of: batch.id) ?? batch.lastKnownProgress).adding(
+      retried: batch.retriedBefore)
     // The scheduler receives a restored batch only after a node has responded.
     if progress.isPaused, progress.waitingFor == .capacity { progress.waitingFor = .paused }
     // Tasks whose results are not durable yet still count as running.
-    progress.counts.showAsRunning(batch.unseen)
+    progress.counts.showAsRunning(batch.unpublished)
     return progress
   }
 
@@ -192,8 +193,10 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   var loads: [(batch: BatchRecord, load: BatchLoad)] {
     let known = machine.scheduler.loads
     return registry.running.map { batch in
-      var load = known[batch.id] ?? BatchLoad(counts: batch.last.counts, isCancelled: batch.last.isCancelled)
-      load.counts.showAsRunning(batch.unseen)
+      var load =
+        known[batch.id]
+        ?? BatchLoad(counts: batch.lastKnownProgress.counts, isCancelled: batch.lastKnownProgress.isCancelled)
+      load.counts.showAsRunning(batch.unpublished)
       return (batch, load)
     }
   }
@@ -206,7 +209,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func task(_ index: Int, of batch: BatchRecord) -> TaskProgress? { machine.scheduler.task(index, of: batch.id) }
 
   /// The number of batches that have not ended.
-  var runningBatches: Int { machine.runningBatches + keeper.ending }
+  var runningBatches: Int { machine.runningBatches + keeper.endingBatches }
 
   /// The number of running batches that can make progress. This excludes, for example, a batch that is only waiting for
   /// its client to add tasks, and batches that have no node to run on.
@@ -256,7 +259,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   func drain() {
     isDraining = true
-    for batch in Array(registry.all) { batch.tellFollowers() }
+    for batch in Array(registry.all) { batch.notifyFollowers() }
   }
 
   /// Aborts all requests to nodes. The nodes keep running their shards for a while, so that a successor can resume
@@ -264,7 +267,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   func close() {
     loop.assertCurrent()
     timer?.cancel()
-    roomTimer?.cancel()
+    capacityTimer?.cancel()
     fencing.close()
     leases.close()
     transport.close()
@@ -285,7 +288,7 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     isFeeding = true
     defer {
       isFeeding = false
-      onFed()
+      onInputHandled()
     }
     var effects: [DispatchMachine.Effect] = []
     var next = 0
@@ -308,13 +311,13 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       nodes.lostTasks.add(ends)
       if let batch = ends.first.flatMap({ registry[$0.batch] }) { keeper.store(ends, of: batch) }
     case .attemptFailed(let attempt, let shard):
-      if let batch = registry[attempt.batch] { keeper.note(attempt, toldBy: shard, of: batch) }
+      if let batch = registry[attempt.batch] { keeper.note(attempt, reportedBy: shard, of: batch) }
     case .stopped(let id, let reason): if let batch = registry[id] { controller.recordStop(of: batch, reason) }
     case .nodeLost(let loss): registry[loss.batch]?.note(loss)
     case .paused(let pause): registry[pause.batch]?.note(pause)
     case .batchEnded(let id, let progress):
       guard let batch = registry[id] else { return }
-      batch.last = progress
+      batch.lastKnownProgress = progress
       keeper.end(batch, progress.adding(retried: batch.retriedBefore))
     case .read(let shard): transport.read(shard)
     case .recordIntent(let shard, let wireID, let indexes): transport.intend(shard, wireID, indexes)
@@ -323,12 +326,13 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
     case .post(let shard, let wireID, let time): transport.post(shard, wireID, beginWithin: time)
     case .attach(let shard, let wireID, let count): transport.attach(shard, wireID, after: count)
     case .abortRequest(let id): transport.abort(id)
-    case .cancel(let number, let shard, let wireID, let wish): transport.cancel(number, shard, wireID, wish)
+    case .cancel(let number, let shard, let wireID, let cancellation):
+      transport.cancel(number, shard, wireID, cancellation)
     case .acknowledge(let shard, let wireID): transport.acknowledge(shard, wireID)
-    case .forget(let wireID, let node): transport.tellToForget(wireID, node)
-    case .listShards(let node, let inquiry): transport.ask(node, inquiry)
+    case .forget(let wireID, let node): transport.discardShard(wireID, node)
+    case .listShards(let node, let inquiry): transport.inquire(node, inquiry)
     case .nodeForgotten(let name): forget(name)
-    case .log(let story): tell(story)
+    case .log(let event): logEvent(event)
     case .wake(let moment):
       timer?.cancel()
       timer = loop.schedule(at: moment) { [weak self] in self?.feed(.wake) }
@@ -337,34 +341,34 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   // MARK: Logging
 
-  private func tell(_ story: DispatchMachine.LogEvent) {
-    switch story {
-    case .detached(let shard, let why):
-      log.info("shard_detached", ["node": shard.node, "batch": shard.batch.text, "why": why])
+  private func logEvent(_ event: DispatchMachine.LogEvent) {
+    switch event {
+    case .detached(let shard, let reason):
+      log.info("shard_detached", ["node": shard.node, "batch": shard.batch.text, "why": reason])
     case .attached(let shard): log.info("shard_attached", ["node": shard.node, "batch": shard.batch.text])
-    case .ended(let shard, let end, let why): tell(end, why, of: shard)
+    case .ended(let shard, let end, let reason): logShardEnd(end, reason, of: shard)
     case .withheld(let shard):
       registry[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal and is retrying"
-    case .listingFailed(let node, let why):
-      log.warning("node_not_asked", ["node": node, "cause": why, "effect": "it is asked again"])
+    case .listingFailed(let node, let reason):
+      log.warning("node_not_asked", ["node": node, "cause": reason, "effect": "it is asked again"])
     case .ejected(let node):
       log.warning("node_ejected", ["node": node.name, "cause": node.cause, "effect": "its tasks run on other nodes"])
     case .impaired(let node): log.warning("node_impaired", ["node": node.name, "problem": node.problem])
     case .restored(let node): log.info("node_restored", ["node": node])
-    case .ignored(let why): log.debug("input_ignored", ["why": "\(why)"])
+    case .ignored(let reason): log.debug("input_ignored", ["why": "\(reason)"])
     }
   }
 
-  private func tell(_ end: ShardEnd, _ why: String, of shard: Shard) {
+  private func logShardEnd(_ end: ShardEnd, _ reason: String, of shard: Shard) {
     // Computed lazily, because most shards end normally and formatting the fields costs more than handling a task.
-    var fields: Log.Fields { ["node": shard.node, "batch": shard.batch.text, "how": "\(end)", "why": why] }
+    var fields: Log.Fields { ["node": shard.node, "batch": shard.batch.text, "how": "\(end)", "why": reason] }
     switch end {
     case .finished:
       refusals[shard.node] = nil
       registry[shard.batch]?.refusal = nil
     case .refused, .notSent, .withheld:
-      registry[shard.batch]?.refusal = "node \(shard.node) accepted no tasks: \(why)"
-      if refusals.updateValue(why, forKey: shard.node) != why { log.warning("shard_refused", fields) }
+      registry[shard.batch]?.refusal = "node \(shard.node) accepted no tasks: \(reason)"
+      if refusals.updateValue(reason, forKey: shard.node) != reason { log.warning("shard_refused", fields) }
     case .broken, .died, .left, .garbled: log.warning("shard_lost", fields)
     case .recalled: break
     }
@@ -373,11 +377,11 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
   // MARK: Backpressure
 
   /// Why dispatch is paused for lack of journal capacity; nil if it is not.
-  var fullBecause: String? {
+  var backpressureReason: String? {
     guard isFull else { return nil }
     let engine = registry.journal.engine
-    if let trouble = engine.trouble { return trouble.text }
-    if pendingBytes > JournalLimits.waitingBytes { return "the disk cannot keep up with the results" }
+    if let failure = engine.failure { return failure.text }
+    if pendingBytes > JournalLimits.maxPendingResultBytes { return "the disk cannot keep up with the results" }
     return "results have reached the storage limit: cancel batches, purge finished ones, or raise --keep"
   }
 
@@ -386,13 +390,13 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
 
   /// Pauses dispatch while results exceed the storage limit, or while the journal is failing or lagging. Resumes
   /// dispatch afterward.
-  private func checkRoom() {
+  private func checkCapacity() {
     let engine = registry.journal.engine
-    let lags = pendingBytes > JournalLimits.waitingBytes
-    let isFull = !registry.makeRoom() || engine.trouble != nil || lags
+    let lags = pendingBytes > JournalLimits.maxPendingResultBytes
+    let isFull = !registry.freeSpace() || engine.failure != nil || lags
     if isFull != self.isFull {
       self.isFull = isFull
-      if isFull, engine.trouble == nil {
+      if isFull, engine.failure == nil {
         if lags {
           log.info("journal_lags", ["pending_bytes": "\(pendingBytes)", "effect": "dispatch is paused"])
         } else {
@@ -401,7 +405,9 @@ final class Dispatcher: FencingDelegate, @unchecked Sendable {
       }
       feed(.full(isFull))
     }
-    guard isFull, roomTimer?.isPending != true else { return }
-    roomTimer = loop.schedule(after: CoordinatorLimits.roomInterval) { [weak self] in self?.checkRoom() }
+    guard isFull, capacityTimer?.isPending != true else { return }
+    capacityTimer = loop.schedule(after: CoordinatorLimits.freeSpaceCheckInterval) { [weak self] in
+      self?.checkCapacity()
+    }
   }
 }

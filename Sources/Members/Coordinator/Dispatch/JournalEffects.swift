@@ -9,12 +9,12 @@ import Loop
 /// Guarded by: the loop's thread.
 final class JournalEffects: @unchecked Sendable {
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let loop: EventLoop
   private var writer: JournalWriter { registry.journal.writer }
 
-  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, loop: EventLoop) {
+  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, loop: EventLoop) {
     self.dispatcher = dispatcher
     self.registry = registry
     self.keeper = keeper
@@ -55,7 +55,7 @@ final class JournalEffects: @unchecked Sendable {
     batch.journal.readOffer(of: expansion, on: loop) { [weak self] read in
       guard let self else { return }
       guard case .success(let offer) = read else {
-        loop.schedule(after: CoordinatorLimits.readRetry) { [weak self] in self?.expand(expansion) }
+        loop.schedule(after: CoordinatorLimits.readRetryDelay) { [weak self] in self?.expand(expansion) }
         return
       }
       writer.feed(.expanded(batch.id, offer, at: batch.timestamp(of: loop.now)))
@@ -67,7 +67,7 @@ final class JournalEffects: @unchecked Sendable {
     batch.intake?.accepted(tasks.receipt, under: tasks.addition)
     batch.feeder?.made(tasks.taken, first: tasks.indexes.lowerBound)
     batch.grow(by: tasks.indexes.count)
-    batch.hide(tasks.refused)
-    batch.tellFollowers()
+    batch.addUnpublished(tasks.refused)
+    batch.notifyFollowers()
   }
 }

@@ -7,16 +7,16 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 struct NodeFindings {
-  weak var board: LoadPoller?
+  weak var poller: LoadPoller?
 
   /// The nodes that are alive but do not respond over HTTP, and therefore get no tasks.
-  var unreachable: [(name: String, cause: String)] { board?.unreachableNodes ?? [] }
+  var unreachable: [(name: String, cause: String)] { poller?.unreachableNodes ?? [] }
 
   /// Adds a warning to results that carry `late_ms` (how late the task started) if the node's clock is skewed. A node
   /// measures `late_ms` with its own clock, so skew can make late results look punctual.
   func addingClockWarnings(to news: ShardEvent, from node: String) -> ShardEvent {
     guard case .results(var ends) = news, ends.contains(where: { $0.lateMilliseconds != nil }),
-      let discrepancy = board?.clockOffset(of: node)?.discrepancy
+      let discrepancy = poller?.clockOffset(of: node)?.discrepancy
     else { return news }
     let message =
       "the clock of node \(node) is \(discrepancy) the coordinator's, and late_ms does not include that; "

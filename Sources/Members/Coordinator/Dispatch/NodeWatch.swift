@@ -12,21 +12,21 @@ import Messages
 ///
 /// Guarded by: the loop's thread.
 final class NodeWatch: @unchecked Sendable {
-  private struct Known {
+  private struct KnownNode {
     var report: NodeReport
     let authority: Authority
     let tags: ReportedTags
   }
 
   /// After this many consecutive failed polls, a live node gets no new tasks until it responds again.
-  private static let silencesAllowed = 2
+  private static let maxFailedPolls = 2
 
   private let membership: Membership
   private let dispatcher: Dispatcher
   private let nodes: NodeRegistry
   private let loop: EventLoop
   private let log: Log
-  private var known: [String: Known] = [:]
+  private var known: [String: KnownNode] = [:]
   /// A cache of the names of `liveNodes`; nil when invalidated.
   private var cachedNames: [String]?
   private var review: AccusationReview
@@ -35,7 +35,7 @@ final class NodeWatch: @unchecked Sendable {
   private var isClosed = false
 
   init(
-    membership: Membership, board: LoadPoller, dispatcher: Dispatcher, nodes: NodeRegistry, loop: EventLoop, log: Log
+    membership: Membership, poller: LoadPoller, dispatcher: Dispatcher, nodes: NodeRegistry, loop: EventLoop, log: Log
   ) {
     self.membership = membership
     self.dispatcher = dispatcher
@@ -43,11 +43,11 @@ final class NodeWatch: @unchecked Sendable {
     self.loop = loop
     self.log = log
     review = AccusationReview(probeInterval: membership.probeInterval)
-    board.onLoad = { [weak self] in self?.take($1, of: $0) }
-    board.onPollFailure = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
-    board.shouldPollDeadNode = { [weak self] in self?.review.awaitsRefutation(by: $0, at: loop.now) ?? false
+    poller.onLoad = { [weak self] in self?.handleLoad($1, of: $0) }
+    poller.onPollFailure = { [weak self] in self?.handlePollFailure(of: $0, times: $1, $2) }
+    poller.shouldPollDeadNode = { [weak self] in self?.review.awaitsRefutation(by: $0, at: loop.now) ?? false
     }
-    board.hasTasks = { [weak dispatcher] name in dispatcher?.query { $0.scheduler.hasShards(on: name) } ?? false }
+    poller.hasTasks = { [weak dispatcher] name in dispatcher?.query { $0.scheduler.hasShards(on: name) } ?? false }
     membership.observe { [weak self] in self?.note($0, $1) }
     adoptAccusations()
   }
@@ -96,7 +96,7 @@ final class NodeWatch: @unchecked Sendable {
 
   // MARK: Polls
 
-  private func take(_ load: MemberLoad, of member: ClusterMember) {
+  private func handleLoad(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
     // Older releases identify their process only through gossip, which lags briefly after a restart.
     let process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
@@ -111,7 +111,7 @@ final class NodeWatch: @unchecked Sendable {
     if let former = before?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
     let tags = before?.tags.updated(member.meta.tags, load) ?? ReportedTags(member.meta.tags, load)
     var report = dispatcher.report(of: member.name, load, availability(of: member, load), tags: tags)
-    known[member.name] = Known(report: report, authority: authority, tags: tags)
+    known[member.name] = KnownNode(report: report, authority: authority, tags: tags)
     if before == nil, !member.isAliveOrSuspect { cachedNames = nil }
     report.process = process
     dispatcher.nodeSeen(report, at: authority)
@@ -123,12 +123,12 @@ final class NodeWatch: @unchecked Sendable {
     return load?.isSlow ?? member.meta.isSlow ? .slow : .open
   }
 
-  private func noteSilence(of member: ClusterMember, times: Int, _ reason: String) {
+  private func handlePollFailure(of member: ClusterMember, times: Int, _ reason: String) {
     // Log once per outage. Without this warning, a node that never responded would silently get no tasks.
     if times == LoadPoller.failureThreshold {
       log.warning("node_silent", ["node": member.name, "cause": reason, "effect": "it gets no new tasks"])
     }
-    guard times >= Self.silencesAllowed, known[member.name]?.report.availability == .open else { return }
+    guard times >= Self.maxFailedPolls, known[member.name]?.report.availability == .open else { return }
     set(.slow, of: member.name)
   }
 
@@ -199,7 +199,7 @@ final class NodeWatch: @unchecked Sendable {
   }
 
   @discardableResult
-  private func forget(_ name: String) -> Known? {
+  private func forget(_ name: String) -> KnownNode? {
     cachedNames = nil
     return known.removeValue(forKey: name)
   }

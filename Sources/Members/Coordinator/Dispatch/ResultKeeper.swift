@@ -21,24 +21,25 @@ final class ResultKeeper {
   var onEnded: (BatchRecord) -> Void = { _ in }
   /// The number of open result streams.
   var readers = 0
-  private let worked: () -> Int64
+  private let workedTime: () -> Int64
   private(set) var tally: ResultTally
   /// Statistics by host or custom rate limit key.
   private(set) var keys = KeyTally()
   /// The number of batches whose end is not durable yet.
-  private(set) var ending = 0
+  private(set) var endingBatches = 0
   private let coalescer: Coalescer
   let ids = TaskIDCache()
   private(set) var recent = RecentResults()
   /// Limits how many results are encoded inline in one event loop iteration.
   private let budget: TurnBudget
 
-  /// - Parameter worked: returns the total time in milliseconds that coordinators have been running on this journal.
-  init(loop: EventLoop, log: Log, writer: JournalWriter, worked: @escaping () -> Int64) {
-    (self.loop, self.log, self.writer, self.worked) = (loop, log, writer, worked)
+  /// - Parameter workedTime: returns the total time in milliseconds that coordinators have been running on this
+  ///   journal.
+  init(loop: EventLoop, log: Log, writer: JournalWriter, workedTime: @escaping () -> Int64) {
+    (self.loop, self.log, self.writer, self.workedTime) = (loop, log, writer, workedTime)
     tally = ResultTally(since: loop.now)
     coalescer = Coalescer(interval: CoordinatorLimits.commitInterval, on: loop)
-    budget = TurnBudget(of: CoordinatorLimits.resultsWrittenInTurn, on: loop)
+    budget = TurnBudget(of: CoordinatorLimits.resultsEncodedPerTurn, on: loop)
     writer.onResultsAppended = { [weak self] in self?.onStored() }
   }
 
@@ -51,7 +52,7 @@ final class ResultKeeper {
 
   func store(_ ends: [TaskEnd], of batch: BatchRecord) {
     let group = ResultGroup(ends)
-    batch.hide(group.counts)
+    batch.addUnpublished(group.counts)
     batch.latestArrival = .milliseconds(group.latestArrivalMilliseconds)
     writer.feed(.results(batch.id, group))
     // Queued results already count against the `--keep` storage limit.
@@ -62,18 +63,18 @@ final class ResultKeeper {
   func flush(_ batch: BatchRecord) { writer.feed(.flush(batch.id)) }
 
   /// Calls `then` once everything that was received for the batch so far is durable.
-  func mark(_ batch: BatchRecord, _ then: @escaping () -> Void) {
+  func whenDurable(_ batch: BatchRecord, _ then: @escaping () -> Void) {
     writer.feed(.barrier(batch.id, writer.request { _ in then() }))
   }
 
   func end(_ batch: BatchRecord, _ progress: BatchProgress) {
-    ending += 1
+    endingBatches += 1
     writer.feed(.batchEnded(batch.id, progress))
   }
 
   /// Records a failed attempt that will be retried.
-  func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?, of batch: BatchRecord) {
-    let source = batch.note(failed, toldBy: shard)
+  func note(_ failed: FailedAttempt, reportedBy shard: UUIDv7?, of batch: BatchRecord) {
+    let source = batch.note(failed, reportedBy: shard)
     keys.note(failed, source)
     tally.noteRetry(source, of: BatchLabel(batch), at: loop.now)
   }
@@ -111,7 +112,8 @@ final class ResultKeeper {
     let indexes = records.group.ends.map(\.index)
     batch.journal.readTasks(indexes, make: { TaskIDCache.ids(indexes, in: $0) }) { [self] read in
       if case .success(let echoes) = read { return encode(records, echoes, of: batch) }
-      loop.schedule(after: CoordinatorLimits.readRetry) { [weak self] in self?.readEchoes(for: records, of: batch) }
+      loop.schedule(after: CoordinatorLimits.readRetryDelay) { [weak self] in self?.readEchoes(for: records, of: batch)
+      }
     }
   }
 
@@ -122,10 +124,10 @@ final class ResultKeeper {
     }
     let then = { [self] (done: (ResultRecords.Encoded, ResultSummary)) in
       count(records.group, of: batch)
-      batch.hide(done.1)
+      batch.addUnpublished(done.1)
       writer.feed(.encoded(done.0))
     }
-    if records.group.byteCount > CoordinatorLimits.resultBytesAtOnce {
+    if records.group.byteCount > CoordinatorLimits.maxInlineResultGroupBytes {
       // Avoid the `encoder` thread, where these large results would delay small ones.
       BackgroundThread.offloadIfLarge(records.group.byteCount, on: loop, work, then: then)
     } else if let encoder, !budget.take(records.group.ends.count) {
@@ -155,15 +157,15 @@ final class ResultKeeper {
   /// Records the batch's outcome in the journal, after its results have been delivered to its output pool (a stored
   /// collection of items for other batches), if any.
   func conclude(_ batch: BatchRecord, _ progress: BatchProgress) {
-    batch.feeder?.endRest()
+    batch.feeder?.endBackoff()
     let conclude = { [self] in
-      writer.feed(.concluded(batch.id, batch.kept(progress, at: WallClock.now, worked: worked())))
+      writer.feed(.concluded(batch.id, batch.storedOutcome(progress, at: WallClock.now, worked: workedTime())))
     }
     if let delivery = batch.delivery { delivery.finish(conclude) } else { conclude() }
   }
 
   func publish(_ outcome: BatchOutcome, of batch: BatchRecord) {
-    ending -= 1
+    endingBatches -= 1
     ids.forget(batch.id)
     batch.journal.ended()
     batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.workedAt, growth: outcome.growth)

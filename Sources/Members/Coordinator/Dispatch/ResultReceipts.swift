@@ -63,11 +63,11 @@ final class ResultReceipts: @unchecked Sendable {
   func forget(_ node: String) { drafts[node] = nil }
 
   private func sendWhenDurable(_ draft: Draft, to node: String) {
-    var left = draft.batches.count
+    var pendingBatches = draft.batches.count
     for batch in draft.batches {
       whenDurable(batch) { [send] in
-        left -= 1
-        if left == 0 { send(node, draft.lines, draft.batches) }
+        pendingBatches -= 1
+        if pendingBatches == 0 { send(node, draft.lines, draft.batches) }
       }
     }
   }

@@ -18,16 +18,17 @@ struct ShardBody: Sendable {
   private(set) var withoutCode: [Int] = []
   private(set) var usesSecrets = false
   /// When the scheduler chose the node.
-  let chosen: Instant
+  let chosenAt: Instant
 
   /// The approximate number of bytes that a task's index and attempt number add to its line.
-  private static let placeBytes = 32
+  private static let lineOverheadBytes = 32
   private static let codeMarker = Array("\"\(ShippedCode.taskType)\"".utf8)
 
   /// - Parameter version: the node's `MessageVersion`.
-  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, code stored: BatchCode, version: Int, chosen: Instant) {
-    self.chosen = chosen
-    bytes.reserveCapacity(min(tasks.byteCount + tasks.count * Self.placeBytes, CoordinatorLimits.shardBodyBytes))
+  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, code stored: BatchCode, version: Int, chosenAt: Instant) {
+    self.chosenAt = chosenAt
+    bytes.reserveCapacity(
+      min(tasks.byteCount + tasks.count * Self.lineOverheadBytes, CoordinatorLimits.maxShardBodyBytes))
     var writer = ShardTaskWriter(version: version)
     // A task that is abbreviated on the wire (a `ShardVariant`) counts at its full size, as in the node's memory
     // budget.
@@ -37,14 +38,14 @@ struct ShardBody: Sendable {
         lost.append(Int(entry.index))
         continue
       }
-      isFull = isFull || count > 0 && taskBytes + task.bytes.count > CoordinatorLimits.shardBodyBytes
+      isFull = isFull || count > 0 && taskBytes + task.bytes.count > CoordinatorLimits.maxShardBodyBytes
       guard !isFull else { continue }
       guard addCode(of: task.bytes, from: stored) else {
         withoutCode.append(Int(entry.index))
         continue
       }
       writer.write(index: entry.index, attempt: entry.attempt, task: task.sentBytes, into: &bytes)
-      taskBytes += task.bytes.count + Self.placeBytes
+      taskBytes += task.bytes.count + Self.lineOverheadBytes
       count += 1
     }
     guard Secrets.areUsed(in: bytes[...]) else { return }
@@ -67,14 +68,14 @@ struct ShardBody: Sendable {
 
   /// Removes the lines of these tasks.
   mutating func drop(_ indexes: Set<Int>) {
-    var left: [UInt8] = []
-    left.reserveCapacity(bytes.count)
+    var remaining: [UInt8] = []
+    remaining.reserveCapacity(bytes.count)
     for line in bytes.split(separator: 0x0a) {
       let index = ShardVariant(line).map { Int($0.index) } ?? ShardLine.index(atBeginningOf: line)
       if let index, indexes.contains(index) { continue }
-      left += line
-      left.append(0x0a)
+      remaining += line
+      remaining.append(0x0a)
     }
-    bytes = left
+    bytes = remaining
   }
 }

@@ -19,10 +19,10 @@ final class ShardExchange: @unchecked Sendable {
   private var status = 0
   private var headers = HTTPHeaders()
   /// The start of the body of a non-200 response.
-  private var refusal: [UInt8] = []
+  private var errorBody: [UInt8] = []
   private var retryAfter: Duration?
   /// From a 404 response: how far back in time the node remembers every shard that it accepted.
-  private var knowledge: Duration?
+  private var historyWindow: Duration?
   private let lines = ShardLines()
   private let budget: TurnBudget
   private let reader: BackgroundThread?
@@ -32,7 +32,7 @@ final class ShardExchange: @unchecked Sendable {
   /// The outcome of the transfer, if it ended while a chunk was being parsed off the event loop.
   private var end: Result<HTTPClientTiming, HTTPClientError>?
   /// The results parsed from the current chunk, which are reported together.
-  @exclusivity(unchecked) private var ends: [AttemptResult] = []
+  @exclusivity(unchecked) private var pendingResults: [AttemptResult] = []
 
   /// - Parameters:
   ///   - budget: limits the bytes that are parsed inline in one event loop iteration.
@@ -44,7 +44,7 @@ final class ShardExchange: @unchecked Sendable {
 
   func start(_ request: HTTPClientRequest, on client: HTTPClient) {
     let transfer = client.start(
-      request, onHead: { [weak self] in self?.take($0) }, onBody: { [weak self] in self?.take($0) },
+      request, onHead: { [weak self] in self?.handleHead($0) }, onBody: { [weak self] in self?.handleBody($0) },
       onEnd: { [weak self] in self?.finish($0) })
     if !isOver { self.transfer = transfer }
   }
@@ -58,11 +58,11 @@ final class ShardExchange: @unchecked Sendable {
 
   // MARK: The response
 
-  private func take(_ head: HTTPClientResponse.Head) {
+  private func handleHead(_ head: HTTPClientResponse.Head) {
     guard !isOver else { return }
     (status, headers) = (head.status, head.headers)
     retryAfter = head.headers["Retry-After"].flatMap(Int.init).map { .seconds(max(0, min($0, 3_600))) }
-    knowledge = head.headers[ShardResponseHeader.historyWindow].flatMap(Int.init).map {
+    historyWindow = head.headers[ShardResponseHeader.historyWindow].flatMap(Int.init).map {
       .milliseconds(min($0, 1 << 50))
     }
     guard status == 200 else { return }
@@ -73,65 +73,66 @@ final class ShardExchange: @unchecked Sendable {
     onNews(.accepted(after: number))
   }
 
-  private func take(_ bytes: [UInt8]) {
+  private func handleBody(_ bytes: [UInt8]) {
     guard !isOver else { return }
     guard status == 200 else {
-      if refusal.count < CoordinatorLimits.refusalBytes { refusal += bytes }
+      if errorBody.count < CoordinatorLimits.maxRefusalBytes { errorBody += bytes }
       return
     }
     guard let waiting = unread?.count else { return read(bytes) }
     unread? += bytes
-    if waiting + bytes.count > CoordinatorLimits.resultBytesUnread { transfer?.pause() }
+    if waiting + bytes.count > CoordinatorLimits.maxUnparsedResultBytes { transfer?.pause() }
   }
 
   private func read(_ bytes: [UInt8]) {
     if lines.endsLongLine(with: bytes) {
       // Avoid the shared `reader` thread, where this long line would delay the results of other shards.
-      readBeside { [lines, loop] in BackgroundThread.offloadIfLarge(.max, on: loop, { lines.take(bytes) }, then: $0) }
-    } else if let reader, bytes.count > CoordinatorLimits.resultBytesKept, !budget.take(lines.cost(of: bytes)) {
-      readBeside { [lines, loop] in reader.run(on: loop, { lines.take(bytes) }, then: $0) }
+      parseOffLoop { [lines, loop] in BackgroundThread.offloadIfLarge(.max, on: loop, { lines.parse(bytes) }, then: $0)
+      }
+    } else if let reader, bytes.count > CoordinatorLimits.smallResultChunkBytes, !budget.take(lines.cost(of: bytes)) {
+      parseOffLoop { [lines, loop] in reader.run(on: loop, { lines.parse(bytes) }, then: $0) }
     } else {
-      take(lines.take(bytes))
+      handleLines(lines.parse(bytes))
     }
   }
 
   /// Runs a parse off the event loop. Bytes that arrive meanwhile are buffered until it has finished.
-  private func readBeside(_ read: (_ then: @escaping ([ShardLines.Found]) -> Void) -> Void) {
+  private func parseOffLoop(_ read: (_ then: @escaping ([ShardLines.ParsedLine]) -> Void) -> Void) {
     unread = []
     read { [self] found in
-      let rest = unread ?? []
+      let buffered = unread ?? []
       unread = nil
-      take(found)
-      if !rest.isEmpty, !isOver { self.read(rest) }
+      handleLines(found)
+      if !buffered.isEmpty, !isOver { self.read(buffered) }
       guard unread == nil, !isOver else { return }
       transfer?.resume()
       if let end { finish(end) }
     }
   }
 
-  private func take(_ found: [ShardLines.Found]) {
-    ends.reserveCapacity(found.count)
+  private func handleLines(_ found: [ShardLines.ParsedLine]) {
+    pendingResults.reserveCapacity(found.count)
     for found in found where !isOver {
       switch found {
-      case .line(.attempt(let end)): ends.append(end)
-      case .line(.load): if ends.isEmpty { onNews(.alive) }
+      case .line(.attempt(let end)): pendingResults.append(end)
+      case .line(.load): if pendingResults.isEmpty { onNews(.alive) }
       case .line(.held(let indexes)):
-        tell()
+        flushResults()
         onNews(.held(indexes))
       case .line(.end): sawEnd = true
-      case .senseless(let index, let why, let isCut):
-        tell()
-        onNews(.unreadable(index: index, reason: why, isTruncated: isCut))
+      case .invalid(let index, let reason, let isCut):
+        flushResults()
+        onNews(.unreadable(index: index, reason: reason, isTruncated: isCut))
       }
     }
-    tell()
+    flushResults()
   }
 
-  private func tell() {
-    guard !ends.isEmpty, !isOver else { return }
-    let told = ends
-    ends = []
-    onNews(.results(told))
+  private func flushResults() {
+    guard !pendingResults.isEmpty, !isOver else { return }
+    let results = pendingResults
+    pendingResults = []
+    onNews(.results(results))
   }
 
   private func finish(_ result: Result<HTTPClientTiming, HTTPClientError>) {
@@ -141,14 +142,14 @@ final class ShardExchange: @unchecked Sendable {
       return
     }
     isOver = true
-    onNews(.ended(answer(result)))
+    onNews(.ended(outcome(result)))
   }
 
-  private func answer(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardRequestOutcome {
+  private func outcome(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardRequestOutcome {
     if status != 0, status != 200 {
       // An error status counts as a refusal even if the response body is incomplete.
       return .refused(
-        status: status, reason: refusalText, retryAfter: retryAfter, historySpan: knowledge,
+        status: status, reason: refusalText, retryAfter: retryAfter, historySpan: historyWindow,
         neverAcceptedBy: headers[ShardResponseHeader.neverAccepted].flatMap { UInt64($0, radix: 16) })
     }
     switch result {
@@ -160,10 +161,10 @@ final class ShardExchange: @unchecked Sendable {
     }
   }
 
-  private var detail: String? { (try? JSONValue.parse(refusal))?["detail"]?.string }
+  private var detail: String? { (try? JSONValue.parse(errorBody))?["detail"]?.string }
 
   private var refusalText: String { "it responded with \(status)" + (detail.map { ": \($0)" } ?? "") }
 
   /// The coordinator process that controls the node, if the node rejected this request because another process does.
-  var holder: ClaimHolder? { ClaimHolder(status: status, headers: headers, body: refusal) }
+  var holder: ClaimHolder? { ClaimHolder(status: status, headers: headers, body: errorBody) }
 }

@@ -6,11 +6,11 @@ import Net
 ///
 /// Guarded by: its current owner. The event loop and a parsing thread take turns, and never use it concurrently.
 final class ShardLines: @unchecked Sendable {
-  enum Found: Sendable {
+  enum ParsedLine: Sendable {
     case line(ShardLine)
     /// A line that is malformed or too long. `index` is its task, if that can be determined. `isCut` is true if the
     /// line exceeded the length limit.
-    case senseless(index: Int?, why: String, isCut: Bool)
+    case invalid(index: Int?, reason: String, isCut: Bool)
   }
 
   /// The typical line length, used to reserve array capacity and so avoid reallocations.
@@ -20,11 +20,11 @@ final class ShardLines: @unchecked Sendable {
   /// How many times cheaper a byte of a long line is to parse than a byte of a short line.
   private static let longLineDiscount = 64
 
-  private var lines = LineSplitter(limit: CoordinatorLimits.resultLineBytes)
+  private var lines = LineSplitter(limit: CoordinatorLimits.maxResultLineBytes)
 
   /// Whether these bytes complete a line so long that parsing it would block the event loop.
   func endsLongLine(with bytes: [UInt8]) -> Bool {
-    lines.bufferedBytes + bytes.count > CoordinatorLimits.resultLineAtOnce
+    lines.bufferedBytes + bytes.count > CoordinatorLimits.maxInlineResultLineBytes
       && LineSplitter.lineBreak(in: bytes[...], from: 0) != nil
   }
 
@@ -42,19 +42,19 @@ final class ShardLines: @unchecked Sendable {
   }
 
   /// - Returns: the lines that these bytes complete.
-  func take(_ bytes: [UInt8]) -> [Found] {
-    var found: [Found] = []
+  func parse(_ bytes: [UInt8]) -> [ParsedLine] {
+    var found: [ParsedLine] = []
     found.reserveCapacity(cost(of: bytes) / Self.usualLineBytes)
     do throws(LineSplitter.TooLong) { try lines.feed(bytes) { line, _ in found.append(Self.read(line)) } } catch {
-      let why = "it responded with a line of more than \(lines.limit) bytes"
-      found.append(.senseless(index: ShardLine.index(atBeginningOf: error.beginning), why: why, isCut: true))
+      let reason = "it responded with a line of more than \(lines.limit) bytes"
+      found.append(.invalid(index: ShardLine.index(atBeginningOf: error.beginning), reason: reason, isCut: true))
     }
     return found
   }
 
-  private static func read(_ line: ArraySlice<UInt8>) -> Found {
+  private static func read(_ line: ArraySlice<UInt8>) -> ParsedLine {
     if let read = ShardLine(line) { return .line(read) }
-    let why = "it responded with a line that is not a valid result"
-    return .senseless(index: ShardLine.index(atBeginningOf: line), why: why, isCut: false)
+    let reason = "it responded with a line that is not a valid result"
+    return .invalid(index: ShardLine.index(atBeginningOf: line), reason: reason, isCut: false)
   }
 }

@@ -12,25 +12,26 @@ struct ShardRequest {
   /// The node's name. `authority` is the host and port of its API.
   let node: String
   let authority: Authority
-  let calls: MemberRequestBuilder
+  let requestBuilder: MemberRequestBuilder
 
   /// Sends a shard to the node.
   ///
   /// - Parameters:
-  ///   - done: earlier shards whose results the node may discard.
+  ///   - acknowledged: earlier shards whose results the node may discard.
   ///   - trace: the batch's W3C trace context.
   ///   - durableBytes: the durable length of the batch's results log, by which a stale copy of the journal is detected.
   ///   - history: identifies the node process that the shard is meant for. Any other process rejects the shard.
   ///   - hasStorePeer: whether another node could take over downloads if this node's download destination fails.
   func post(
-    _ body: [UInt8], id: UUIDv7, batch: UUIDv7, done: [UUIDv7], trace: TraceParent? = nil,
+    _ body: [UInt8], id: UUIDv7, batch: UUIDv7, acknowledged: [UUIDv7], trace: TraceParent? = nil,
     beginWithin: Duration? = nil, durableBytes: Int, history: UInt64?, hasStorePeer: Bool, from sender: ShardSender
   ) -> HTTPClientRequest {
-    var heading = ShardParameters(
-      id: id, batch: batch.text, sender: sender, acknowledgedShards: done, trace: trace, beginWithin: beginWithin)
-    (heading.durableBytes, heading.history) = (durableBytes, history)
-    heading.hasStorePeer = hasStorePeer
-    var request = request("/shards", heading.queryItems, method: "POST")
+    var parameters = ShardParameters(
+      id: id, batch: batch.text, sender: sender, acknowledgedShards: acknowledged, trace: trace,
+      beginWithin: beginWithin)
+    (parameters.durableBytes, parameters.history) = (durableBytes, history)
+    parameters.hasStorePeer = hasStorePeer
+    var request = request("/shards", parameters.queryItems, method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
     request.body = .bytes(body)
     return Self.stream(request)
@@ -44,15 +45,15 @@ struct ShardRequest {
   /// Lists the shards that the node holds for a coordinator.
   func list(of coordinator: String) -> HTTPClientRequest {
     var request = request("/shards", [Query.Item(name: "coordinator", value: coordinator)])
-    request.timeout = CoordinatorLimits.nodeAnswer
-    request.maxBodyBytes = CoordinatorLimits.keptListBytes
+    request.timeout = CoordinatorLimits.nodeResponseTimeout
+    request.maxBodyBytes = CoordinatorLimits.maxShardListBytes
     return request
   }
 
   /// Reports which results are durable, so that the node can free them.
   func confirm(_ receipt: ShardReceipt) -> HTTPClientRequest {
     var request = request("/shards", receipt.queryItems, method: "PATCH")
-    request.timeout = CoordinatorLimits.nodeAnswer
+    request.timeout = CoordinatorLimits.nodeResponseTimeout
     return request
   }
 
@@ -61,15 +62,15 @@ struct ShardRequest {
     cancel(id, ShardCancellation(keepsResults: false), from: sender)
   }
 
-  func cancel(_ id: UUIDv7, _ wish: ShardCancellation, from sender: ShardSender) -> HTTPClientRequest {
-    var request = request("/shards/\(id.text)", wish.queryItems + sender.queryItems, method: "DELETE")
-    request.timeout = CoordinatorLimits.nodeAnswer
+  func cancel(_ id: UUIDv7, _ cancellation: ShardCancellation, from sender: ShardSender) -> HTTPClientRequest {
+    var request = request("/shards/\(id.text)", cancellation.queryItems + sender.queryItems, method: "DELETE")
+    request.timeout = CoordinatorLimits.nodeResponseTimeout
     return request
   }
 
   func findCode(_ hash: String) -> HTTPClientRequest {
     var request = request("/code/\(hash)", [])
-    request.timeout = CoordinatorLimits.nodeAnswer
+    request.timeout = CoordinatorLimits.nodeResponseTimeout
     return request
   }
 
@@ -86,25 +87,25 @@ struct ShardRequest {
   func inspect(_ identity: String, probes: Bool) -> HTTPClientRequest {
     var request = request(
       "/claims", [Query.Item(name: "coordinator", value: identity), Query.Item(name: "probe", value: "\(probes)")])
-    (request.timeout, request.maxBodyBytes) = (CoordinatorLimits.nodeAnswer, ClaimRecord.maxBytes)
+    (request.timeout, request.maxBodyBytes) = (CoordinatorLimits.nodeResponseTimeout, ClaimRecord.maxBytes)
     return request
   }
 
   func claim(_ claim: ClaimRequest) -> HTTPClientRequest {
     var request = request("/claims", claim.queryItems, method: "POST")
-    (request.timeout, request.isIdempotent) = (CoordinatorLimits.nodeAnswer, true)
+    (request.timeout, request.isIdempotent) = (CoordinatorLimits.nodeResponseTimeout, true)
     return request
   }
 
   private func request(_ path: String, _ items: [Query.Item], method: String = "GET") -> HTTPClientRequest {
     let query = items.isEmpty ? "" : "?\(Query(items: items).encoded)"
-    return calls.request(path + query, of: node, at: authority, method: method)
+    return requestBuilder.request(path + query, of: node, at: authority, method: method)
   }
 
   /// Replaces the total timeout with an idle timeout, because the response lasts as long as the shard's tasks run.
   private static func stream(_ request: consuming HTTPClientRequest) -> HTTPClientRequest {
     request.timeout = nil
-    request.idleTimeout = CoordinatorLimits.exchangeSilence
+    request.idleTimeout = CoordinatorLimits.shardIdleTimeout
     return request
   }
 }

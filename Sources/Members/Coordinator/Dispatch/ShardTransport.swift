@@ -19,7 +19,7 @@ final class ShardTransport: @unchecked Sendable {
   /// The time from choosing a shard's node until that node has responded.
   private(set) var dispatchTimes = DurationHistogram()
 
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let secrets: SecretStore
   private let nodes: NodeRegistry
@@ -27,7 +27,7 @@ final class ShardTransport: @unchecked Sendable {
   /// Distributes shares of rate and concurrency limits to the nodes that enforce them.
   private let leases: LeaseBroker
   private let controller: BatchController
-  private let calls: MemberRequestBuilder
+  private let requestBuilder: MemberRequestBuilder
   private let loop: EventLoop
   private let log: Log
   /// The client for shard requests, which may occupy all of its connections to a node.
@@ -50,8 +50,8 @@ final class ShardTransport: @unchecked Sendable {
   private var sender: ShardSender { fencing.sender }
 
   init(
-    registry: BatchBook, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
-    leases: LeaseBroker, controller: BatchController, calls: MemberRequestBuilder, loop: EventLoop, log: Log,
+    registry: BatchRegistry, keeper: ResultKeeper, secrets: SecretStore, nodes: NodeRegistry, fencing: Fencing,
+    leases: LeaseBroker, controller: BatchController, requestBuilder: MemberRequestBuilder, loop: EventLoop, log: Log,
     client: HTTPClient, control: HTTPClient
   ) {
     self.registry = registry
@@ -61,13 +61,13 @@ final class ShardTransport: @unchecked Sendable {
     self.fencing = fencing
     self.leases = leases
     self.controller = controller
-    self.calls = calls
+    self.requestBuilder = requestBuilder
     self.loop = loop
     self.log = log
     self.client = client
     self.control = control
-    readingBudget = TurnBudget(of: CoordinatorLimits.resultBytesInTurn, on: loop)
-    acknowledgements = Acknowledgements(client: control, calls: calls)
+    readingBudget = TurnBudget(of: CoordinatorLimits.resultBytesPerTurn, on: loop)
+    acknowledgements = Acknowledgements(client: control, requestBuilder: requestBuilder)
     distributor = CodeDistributor(client: client, on: loop, log: log)
   }
 
@@ -98,15 +98,15 @@ final class ShardTransport: @unchecked Sendable {
     let (entries, code, chosen) = (shard.entries, writer.machine.code(of: batch.id), loop.now)
     let version = dispatcher.query { $0.version(of: shard.node) }
     let make: @Sendable (JournalTasks) -> ShardBody = {
-      ShardBody(entries, $0, code: code, version: version, chosen: chosen)
+      ShardBody(entries, $0, code: code, version: version, chosenAt: chosen)
     }
     keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: make) { [weak self] read in
       guard let self else { return }
       guard let body = try? read.get(), !body.code.isEmpty, let authority = nodes.authorities[shard.node] else {
-        return take(try? read.get(), of: shard)
+        return finishReading(try? read.get(), of: shard)
       }
-      distributor.provide(Array(body.code.values)[...], to: ask(shard.node, at: authority)) { [weak self] in
-        self?.take(body, of: shard)
+      distributor.provide(Array(body.code.values)[...], to: requests(shard.node, at: authority)) { [weak self] in
+        self?.finishReading(body, of: shard)
       }
     }
   }
@@ -115,7 +115,7 @@ final class ShardTransport: @unchecked Sendable {
   /// because reading them again would not help.
   ///
   /// - Parameter body: nil if the journal is temporarily unreadable.
-  private func take(_ body: ShardBody?, of shard: Shard) {
+  private func finishReading(_ body: ShardBody?, of shard: Shard) {
     guard dispatcher?.query({ $0.awaitsTasks(of: shard.id) }) == true else { return }
     if let lost = body?.lost, !lost.isEmpty {
       registry[shard.batch]?.noteLost(lost.count, first: lost[0])
@@ -148,8 +148,8 @@ final class ShardTransport: @unchecked Sendable {
     exchanges.removeValue(forKey: id)?.drop()
   }
 
-  private func ask(_ node: String, at authority: Authority) -> ShardRequest {
-    ShardRequest(node: node, authority: authority, calls: calls)
+  private func requests(_ node: String, at authority: Authority) -> ShardRequest {
+    ShardRequest(node: node, authority: authority, requestBuilder: requestBuilder)
   }
 
   func post(_ shard: Shard, _ wireID: UUIDv7, beginWithin: Duration?) {
@@ -157,7 +157,7 @@ final class ShardTransport: @unchecked Sendable {
     guard let authority = nodes.authorities[shard.node], let body = bodies.removeValue(forKey: shard.id) else {
       return feed(.shardEvent(shard.id, .ended(.unsent(reason: "its node is gone", isRefused: false))))
     }
-    let done = acknowledgements.take(for: shard.node)
+    let acknowledged = acknowledgements.take(for: shard.node)
     // An override is a change that an operator has made to the running batch's limits.
     let override = leases.enforcesLimits(shard.node) ? controller.override(of: shard.batch) ?? .unchanged : nil
     let (version, hasStorePeer) = dispatcher.query {
@@ -168,14 +168,15 @@ final class ShardTransport: @unchecked Sendable {
     // their placeholders unexpanded.
     let secrets = body.usesSecrets || context?.usesSecrets == true ? (secrets[shard.batch] ?? Secrets()).line : []
     let preamble = (override?.line ?? []) + secrets + (context?.line ?? [])
-    let request = ask(shard.node, at: authority).post(
-      preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,
+    let request = requests(shard.node, at: authority).post(
+      preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, acknowledged: acknowledged,
       trace: registry[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), history: shard.history,
       hasStorePeer: hasStorePeer, from: sender)
-    begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
-      switch answer {
-      case .refused, .unsent: self?.acknowledgements.add(done, of: shard.node, at: authority)
+    begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosenAt) {
+      [weak self] outcome in
+      switch outcome {
+      case .refused, .unsent: self?.acknowledgements.add(acknowledged, of: shard.node, at: authority)
       case .complete, .broken: break
       }
     }
@@ -188,12 +189,12 @@ final class ShardTransport: @unchecked Sendable {
     let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
     // The previous coordinator process may have exited before it sent the batch's changed limits to the node.
     if let override = controller.override(of: shard.batch) { leases.send(override, to: shard.node) }
-    begin(ask(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
+    begin(requests(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
 
   private func begin(
     _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosen: Instant? = nil,
-    _ onAnswer: @escaping (ShardRequestOutcome) -> Void
+    _ onOutcome: @escaping (ShardRequestOutcome) -> Void
   ) {
     let (id, node) = (cursor.shard.id, cursor.shard.node)
     var cursor = cursor
@@ -201,9 +202,9 @@ final class ShardTransport: @unchecked Sendable {
       guard let self else { return }
       if case .accepted = news, let chosen { dispatchTimes.record(loop.now - chosen) }
       if case .accepted = news { fencing.feed(.obeyed(by: node)) }
-      if case .ended(let answer) = news {
+      if case .ended(let outcome) = news {
         if let holder = exchanges.removeValue(forKey: id)?.holder { fencing.feed(.refused(by: node, holder)) }
-        onAnswer(answer)
+        onOutcome(outcome)
       }
       receipts.note(news, at: &cursor)
       feed(.shardEvent(id, nodes.findings.addingClockWarnings(to: news, from: node)))
@@ -220,13 +221,13 @@ final class ShardTransport: @unchecked Sendable {
 
   // MARK: Control requests
 
-  func cancel(_ number: Int, _ shard: Shard, _ wireID: UUIDv7, _ wish: ShardCancellation) {
+  func cancel(_ number: Int, _ shard: Shard, _ wireID: UUIDv7, _ cancellation: ShardCancellation) {
     guard let authority = nodes.authorities[shard.node] else {
       return feed(.cancelCompleted(number, isAccepted: false))
     }
     var status = 0
     _ = control.start(
-      ask(shard.node, at: authority).cancel(wireID, wish, from: sender), onHead: { status = $0.status },
+      requests(shard.node, at: authority).cancel(wireID, cancellation, from: sender), onHead: { status = $0.status },
       onBody: { _ in },
       onEnd: { [weak self] _ in self?.feed(.cancelCompleted(number, isAccepted: (200...299).contains(status))) })
   }
@@ -237,11 +238,11 @@ final class ShardTransport: @unchecked Sendable {
     // Deferred until the results of this event loop iteration have been passed to the journal.
     loop.execute { [weak self] in
       guard let self else { return }
-      let tell = { [weak self] in
+      let enqueue = { [weak self] in
         guard let self, nodes.authorities[shard.node] == authority else { return }
         acknowledgements.add([wireID], of: shard.node, at: authority)
       }
-      if let batch = registry[shard.batch] { keeper.mark(batch, tell) } else { tell() }
+      if let batch = registry[shard.batch] { keeper.whenDurable(batch, enqueue) } else { enqueue() }
     }
   }
 
@@ -249,32 +250,33 @@ final class ShardTransport: @unchecked Sendable {
   private func makeReceipts() -> ResultReceipts {
     ResultReceipts(on: loop) { [registry, keeper] id, then in
       guard let batch = registry[id] else { return then() }
-      keeper.mark(batch, then)
+      keeper.whenDurable(batch, then)
       keeper.flush(batch)
     } send: { [weak self] node, lines, batches in
       guard let self, let authority = nodes.authorities[node] else { return }
       let lengths = Dictionary(uniqueKeysWithValues: batches.map { ($0, durableBytes(of: $0)) })
-      let request = ask(node, at: authority).confirm(ShardReceipt(sender: sender, lines: lines, durableBytes: lengths))
+      let request = requests(node, at: authority).confirm(
+        ShardReceipt(sender: sender, lines: lines, durableBytes: lengths))
       _ = control.start(request, onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
     }
   }
 
   /// Makes the node discard a shard. The request is not retried, because a node eventually discards any shard that is
   /// not resumed.
-  func tellToForget(_ wireID: UUIDv7, _ node: String) {
+  func discardShard(_ wireID: UUIDv7, _ node: String) {
     guard let authority = nodes.authorities[node] else { return }
     _ = control.start(
-      ask(node, at: authority).forget(wireID, from: sender), onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
+      requests(node, at: authority).forget(wireID, from: sender), onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
   }
 
   // MARK: Listing a node's shards
 
   /// Asks the node which shards it holds, and reports the response to the machine under the request number `inquiry`.
-  func ask(_ node: String, _ inquiry: Int) {
+  func inquire(_ node: String, _ inquiry: Int) {
     guard let authority = nodes.authorities[node] else { return }
-    keptShards(of: node, at: authority) { [weak self] answer in
-      switch answer {
-      case .success(let shards): self?.take(shards, keptBy: node, inquiry)
+    listShards(of: node, at: authority) { [weak self] outcome in
+      switch outcome {
+      case .success(let shards): self?.handleShardList(shards, heldBy: node, inquiry)
       case .failure(let error): self?.feed(.listingFailed(node, inquiry: inquiry, reason: error.message))
       }
     }
@@ -282,7 +284,7 @@ final class ShardTransport: @unchecked Sendable {
 
   /// Reports the node's shards to the machine. A node would refuse to resume shards of a higher epoch, so in that case
   /// the inquiry fails, and is repeated after fencing has resolved the conflict.
-  private func take(_ shards: [RetainedShard], keptBy node: String, _ inquiry: Int) {
+  private func handleShardList(_ shards: [RetainedShard], heldBy node: String, _ inquiry: Int) {
     guard let epoch = shards.map(\.epoch).max(), epoch > sender.epoch else {
       return feed(.shardsListed(by: node, inquiry: inquiry, shards))
     }
@@ -291,14 +293,14 @@ final class ShardTransport: @unchecked Sendable {
   }
 
   /// Asks a node which of this coordinator's shards it holds. Calls `then` once, within a few seconds.
-  func keptShards(
+  func listShards(
     of node: String, at authority: Authority,
     _ then: @escaping (Result<[RetainedShard], RetainedShard.ListError>) -> Void
   ) {
     loop.assertCurrent()
     var (status, body) = (0, [UInt8]())
     _ = control.start(
-      ask(node, at: authority).list(of: sender.name), onHead: { status = $0.status }, onBody: { body += $0 },
+      requests(node, at: authority).list(of: sender.name), onHead: { status = $0.status }, onBody: { body += $0 },
       onEnd: { result in
         switch result {
         case .failure(let error): then(.failure(RetainedShard.ListError(message: error.message)))

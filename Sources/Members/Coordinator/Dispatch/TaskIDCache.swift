@@ -20,7 +20,7 @@ final class TaskIDCache {
   /// Reads tasks like `BatchJournal.readTasks`, and caches their echoes while the cache has space.
   func readTasks<Value: Sendable>(
     _ indexes: [Int], of batch: BatchRecord, make: @escaping @Sendable (JournalTasks) -> Value,
-    _ then: @escaping (BatchJournal.Readout<Value>) -> Void
+    _ then: @escaping (BatchJournal.ReadResult<Value>) -> Void
   ) {
     guard batch.hasIDs, byteCount < limit else { return batch.journal.readTasks(indexes, make: make, then) }
     batch.journal.readTasks(indexes, make: { (value: make($0), ids: Self.ids(indexes, in: $0)) }) { [self] read in

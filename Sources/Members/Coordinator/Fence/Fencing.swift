@@ -28,10 +28,10 @@ final class Fencing: @unchecked Sendable {
   /// Called when `standing`, `sendsWebhooks` or `dataDoubt` has changed.
   var onChanged: () -> Void = {}
   weak var delegate: (any FencingDelegate)?
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let nodes: NodeRegistry
   private let client: HTTPClient
-  private let calls: MemberRequestBuilder
+  private let requestBuilder: MemberRequestBuilder
   private let loop: EventLoop
   private let log: Log
   /// Durably stores a changed term. Nil before `begin` and after `close`.
@@ -61,12 +61,13 @@ final class Fencing: @unchecked Sendable {
   private var storeFailure: String?
 
   init(
-    registry: BatchBook, nodes: NodeRegistry, client: HTTPClient, calls: MemberRequestBuilder, loop: EventLoop, log: Log
+    registry: BatchRegistry, nodes: NodeRegistry, client: HTTPClient, requestBuilder: MemberRequestBuilder,
+    loop: EventLoop, log: Log
   ) {
     self.registry = registry
     self.nodes = nodes
     self.client = client
-    self.calls = calls
+    self.requestBuilder = requestBuilder
     self.loop = loop
     self.log = log
   }
@@ -191,7 +192,7 @@ final class Fencing: @unchecked Sendable {
     guard let authority = waiting[node]?.authority else { return }
     var (status, body) = (0, [UInt8]())
     _ = client.start(
-      request(ShardRequest(node: node, authority: authority, calls: calls)),
+      request(ShardRequest(node: node, authority: authority, requestBuilder: requestBuilder)),
       onHead: { status = $0.status }, onBody: { body += $0 },
       onEnd: { [weak self] result in
         if case .failure = result { status = 0 }
@@ -209,7 +210,7 @@ final class Fencing: @unchecked Sendable {
     guard !batches.isEmpty else { return feed(.doubtRecorded) }
     log.warning(
       "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
-    var left = batches.count
+    var pendingBatches = batches.count
     for batch in batches {
       var change = BatchChange()
       // A closed batch (one that accepts no more tasks from clients) can gain tasks only from its own results.
@@ -218,8 +219,8 @@ final class Fencing: @unchecked Sendable {
       // Extend an earlier doubt to the tasks that were added since.
       if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
       delegate?.pause(batch, change) { [weak self] in
-        left -= 1
-        if left == 0 { self?.feed(.doubtRecorded) }
+        pendingBatches -= 1
+        if pendingBatches == 0 { self?.feed(.doubtRecorded) }
       }
     }
   }

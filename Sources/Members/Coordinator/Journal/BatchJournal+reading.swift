@@ -7,21 +7,21 @@ import Loop
 /// record, and the read scans forward from there. Tasks are numbered from 0 by index, and results from 1 by `seq`, in
 /// order of completion. A record is "lost" if it is corrupt.
 extension BatchJournal {
-  typealias Readout<Value> = Result<Value, UnreadableLog>
+  typealias ReadResult<Value> = Result<Value, UnreadableLog>
 
   /// Reads the tasks with these indexes. A task whose record is lost is omitted.
-  func readTasks(_ indexes: [Int], _ then: @escaping (Readout<JournalTasks>) -> Void) {
+  func readTasks(_ indexes: [Int], _ then: @escaping (ReadResult<JournalTasks>) -> Void) {
     readTasks(indexes, make: { $0 }, then)
   }
 
   /// - Parameter make: transforms the tasks into the value for `then`. It runs off the event loop if the read is large.
   func readTasks<Value: Sendable>(
-    _ indexes: [Int], make: @escaping @Sendable (JournalTasks) -> Value, _ then: @escaping (Readout<Value>) -> Void
+    _ indexes: [Int], make: @escaping @Sendable (JournalTasks) -> Value, _ then: @escaping (ReadResult<Value>) -> Void
   ) {
     let wanted = indexes.sorted()
     withIndex { [self] index in
       guard case .success = index else { return then(.failure(UnreadableLog())) }
-      let fetch = RecordFetch(engine, tasks, .task, wanted, in: taskPlaces, from: nextTask) { found in
+      let fetch = RecordFetch(engine, tasks, .task, wanted, in: taskOffsets, from: nextTask) { found in
         make(JournalTasks(found.records))
       }
       fetch.start { [self] fetched in
@@ -32,12 +32,12 @@ extension BatchJournal {
   }
 
   /// Builds the child tasks that some results add to the batch, from the records of those results and of their tasks.
-  func readOffer(of expansion: Expansion, on loop: EventLoop, _ then: @escaping (Readout<TaskOffer>) -> Void) {
+  func readOffer(of expansion: Expansion, on loop: EventLoop, _ then: @escaping (ReadResult<TaskOffer>) -> Void) {
     readTasks(expansion.parents) { [self] read in
-      guard case .success(let parents) = read, case .known(_, let places) = index else {
+      guard case .success(let parents) = read, case .known(_, let offsets) = index else {
         return then(.failure(UnreadableLog()))
       }
-      RecordFetch(engine, results, .result, expansion.seqs, in: places) { $0.records }.start { fetched in
+      RecordFetch(engine, results, .result, expansion.seqs, in: offsets) { $0.records }.start { fetched in
         guard case .success(let records) = fetched else { return then(.failure(UnreadableLog())) }
         BackgroundThread.offloadIfLarge(expansion.byteCount + parents.byteCount, on: loop) {
           expansion.offer(of: records, parent: { parents[$0].map { JSONValue(trusted: $0.bytes) } })
@@ -51,46 +51,46 @@ extension BatchJournal {
   /// Reads the results after `seq`, up to and including `last`. Returns at least one result if any exists, and stops
   /// once their total size reaches `bytes`.
   func readResults(
-    after seq: Int, through last: Int, upTo bytes: Int, _ then: @escaping (Readout<[ResultLine]>) -> Void
+    after seq: Int, through last: Int, upTo bytes: Int, _ then: @escaping (ReadResult<[ResultLine]>) -> Void
   ) {
     guard seq < min(last, resultCount) else { return then(.success([])) }
     withIndex { [self] index in
       guard case .success(let index) = index else { return then(.failure(UnreadableLog())) }
-      let place = index.places.spans(of: [seq + 1], from: nextResult, to: .max)[0].lowerBound
-      let fetch = ResultFetch(engine, results, from: place, after: seq, through: last, bytes: bytes)
+      let startOffset = index.places.spans(of: [seq + 1], from: nextResult, to: .max)[0].lowerBound
+      let fetch = ResultFetch(engine, results, from: startOffset, after: seq, through: last, bytes: bytes)
       fetch.start { [self] found in
         nextResult = fetch.end ?? nextResult
         if case .success(let lines) = found,
           lines.isEmpty || zip(lines, (seq + 1)...).contains(where: { $0.seq != $1 }),
-          missesResult()
+          shouldRetryAfterMissingResult()
         {
           return readResults(after: seq, through: last, upTo: bytes, then)
         }
-        then(found.map { withLost($0, after: seq, through: last) })
+        then(found.map { fillingLostResults($0, after: seq, through: last) })
       }
     }
   }
 
   /// Inserts placeholder lines for lost results.
-  private func withLost(_ lines: [ResultLine], after seq: Int, through last: Int) -> [ResultLine] {
+  private func fillingLostResults(_ lines: [ResultLine], after seq: Int, through last: Int) -> [ResultLine] {
     guard !lostResults.isEmpty else { return lines }
     var all: [ResultLine] = []
     var next = seq + 1
-    for (place, end) in (lines.isEmpty ? [last + 1] : lines.map(\.seq)).enumerated() {
+    for (position, end) in (lines.isEmpty ? [last + 1] : lines.map(\.seq)).enumerated() {
       while next < end {
         if let index = lostResults[next] { all.append(.lost(next, of: index, in: id)) }
         next += 1
         // The caller requests the remainder in its next read.
         if all.count == CoordinatorLimits.resultsPerTurn { return all }
       }
-      if !lines.isEmpty { all.append(lines[place]) }
+      if !lines.isEmpty { all.append(lines[position]) }
       next = end + 1
     }
     return all
   }
 
   /// Reads the result of one task; nil if the task has no result.
-  func readResult(of index: Int, _ then: @escaping (Readout<ResultLine?>) -> Void) {
+  func readResult(of index: Int, _ then: @escaping (ReadResult<ResultLine?>) -> Void) {
     readResults(of: index..<index + 1, upTo: .max) { read in then(read.map { $0.lines.first }) }
   }
 
@@ -99,7 +99,7 @@ extension BatchJournal {
   ///
   /// - Parameter then: receives the results and the index at which to continue.
   func readResults(
-    of range: Range<Int>, upTo bytes: Int, _ then: @escaping (Readout<(lines: [ResultLine], next: Int)>) -> Void
+    of range: Range<Int>, upTo bytes: Int, _ then: @escaping (ReadResult<(lines: [ResultLine], next: Int)>) -> Void
   ) {
     withIndex { [self] index in
       guard case .success(let index) = index else { return then(.failure(UnreadableLog())) }
@@ -115,7 +115,9 @@ extension BatchJournal {
         guard case .success(let found) = fetched else { return then(.failure(UnreadableLog())) }
         // The log is in completion order, so a truncated read may lack any of the results. Retry with a shorter range.
         if found.isCutShort { return readResults(of: range.prefix(max(1, range.count / 16)), upTo: bytes, then) }
-        if found.lines.count < wanted.count, missesResult() { return readResults(of: range, upTo: bytes, then) }
+        if found.lines.count < wanted.count, shouldRetryAfterMissingResult() {
+          return readResults(of: range, upTo: bytes, then)
+        }
         if found.lines.count == wanted.count, lostResults.isEmpty {
           var ordered = found.lines
           for (line, position) in zip(found.lines, positions) { ordered[position] = line }
@@ -138,7 +140,7 @@ extension BatchJournal {
   /// key. Additions are not held in memory after the batch has ended.
   ///
   /// - Parameter then: receives nil if no addition used the key.
-  func findAddition(_ key: ScopedKey, _ then: @escaping (Readout<BatchManifest.Addition?>) -> Void) {
+  func findAddition(_ key: ScopedKey, _ then: @escaping (ReadResult<BatchManifest.Addition?>) -> Void) {
     var found: BatchManifest.Addition?
     forEachAddition {
       if [key, key.unowned].contains($0.scopedKey) { found = $0 }
@@ -180,21 +182,21 @@ extension BatchJournal {
 
   /// Scans an ended batch's logs for corruption, and then calls `then`. Large logs are not scanned here, because that
   /// would take too long. Their corruption is reported when the results are read.
-  func check(_ then: @escaping () -> Void) {
-    guard !isChecked, engine.end(of: tasks) + engine.end(of: results) <= JournalLimits.checkedBytes else {
+  func checkForCorruption(_ then: @escaping () -> Void) {
+    guard !isChecked, engine.end(of: tasks) + engine.end(of: results) <= JournalLimits.maxCorruptionScanBytes else {
       return then()
     }
     withIndex { _ in then() }
   }
 
   /// Calls `then` with the index, after rebuilding it if necessary. Fails if the logs are temporarily unreadable.
-  private func withIndex(_ then: @escaping (Readout<(seqs: [UInt32], places: SparseIndex)>) -> Void) {
+  private func withIndex(_ then: @escaping (ReadResult<(seqs: [UInt32], places: SparseIndex)>) -> Void) {
     switch index {
-    case .known(let seqs, let places): then(.success((seqs, places)))
+    case .known(let seqs, let offsets): then(.success((seqs, offsets)))
     case .unknown(let waiting):
       let call = { [self] in
-        if case .known(let seqs, let places) = index {
-          then(.success((seqs, places)))
+        if case .known(let seqs, let offsets) = index {
+          then(.success((seqs, offsets)))
         } else {
           then(.failure(UnreadableLog()))
         }
@@ -207,25 +209,25 @@ extension BatchJournal {
   /// Rebuilds the index of an ended batch by scanning both logs. If a scan is incomplete, the partial index is
   /// discarded and the next read tries again.
   private func rebuild() {
-    let building = IndexBuilding(taskCount: taskCount)
-    LogWalk(engine, tasks) { building.takeTask($0, at: $1) }.start { [self] isWhole in
-      guard isWhole else { return rebuilt(nil) }
-      LogWalk(engine, results) { building.takeResult($0, at: $1) }.start { [self] isWhole in
-        rebuilt(isWhole ? building : nil)
+    let builder = IndexBuilder(taskCount: taskCount)
+    LogWalk(engine, tasks) { builder.addTask($0, at: $1) }.start { [self] isWhole in
+      guard isWhole else { return finishRebuild(nil) }
+      LogWalk(engine, results) { builder.addResult($0, at: $1) }.start { [self] isWhole in
+        finishRebuild(isWhole ? builder : nil)
       }
     }
   }
 
-  private func rebuilt(_ building: IndexBuilding?) {
+  private func finishRebuild(_ builder: IndexBuilder?) {
     guard case .unknown(let waiting) = index else { return }
     index = .unknown(waiting: [])
-    if let building {
-      taskPlaces = building.taskPlaces
-      index = .known(seqs: building.seqs, places: building.resultPlaces)
-      lostResults = building.lostResults(through: resultCount)
+    if let builder {
+      taskOffsets = builder.taskOffsets
+      index = .known(seqs: builder.seqs, offsets: builder.resultOffsets)
+      lostResults = builder.lostResults(through: resultCount)
       isChecked = true
       if !lostResults.isEmpty { onLostResults(id, lostResults.count) }
-      if let first = building.firstLostTask { onLostTasks(id, taskCount - building.foundTasks, first) }
+      if let first = builder.firstLostTask { onLostTasks(id, taskCount - builder.foundTasks, first) }
       onIndexed(self)
     }
     for call in waiting { call() }
@@ -235,7 +237,7 @@ extension BatchJournal {
   func forgetIndex() {
     guard case .known = index else { return }
     index = .unknown(waiting: [])
-    taskPlaces = SparseIndex()
+    taskOffsets = SparseIndex()
     (nextTask, nextResult) = (nil, nil)
   }
 }
@@ -243,9 +245,9 @@ extension BatchJournal {
 /// Builds a batch's index during a scan of its logs.
 ///
 /// Guarded by: the loop's thread.
-private final class IndexBuilding {
-  var taskPlaces = SparseIndex()
-  var resultPlaces = SparseIndex()
+private final class IndexBuilder {
+  var taskOffsets = SparseIndex()
+  var resultOffsets = SparseIndex()
   /// The `seq` of each task's result, by task index; 0 if none was found.
   var seqs: [UInt32]
   private(set) var foundTasks = 0
@@ -255,13 +257,13 @@ private final class IndexBuilding {
 
   init(taskCount: Int) { seqs = Array(repeating: 0, count: taskCount) }
 
-  func takeTask(_ record: JournalRecord, at offset: Int) {
+  func addTask(_ record: JournalRecord, at offset: Int) {
     // Tasks are stored in index order, so a record that is out of order is a duplicate.
     guard case .task(let task) = record, Int(task.index) >= nextTask else { return }
     if task.index > nextTask { gap = gap ?? nextTask }
     nextTask = Int(task.index) + 1
     foundTasks += 1
-    taskPlaces.add(Int(task.index), at: offset)
+    taskOffsets.add(Int(task.index), at: offset)
   }
 
   /// The index of the first task whose record is missing; nil if all are present.
@@ -271,18 +273,18 @@ private final class IndexBuilding {
   /// ended batch has a result, so a missing result means a corrupt record. A surplus missing `seq` was lost while the
   /// batch was running, and its task ran again.
   func lostResults(through last: Int) -> [Int: Int] {
-    let without = seqs.indices.filter { seqs[$0] == 0 }
-    guard !without.isEmpty else { return [:] }
+    let tasksWithoutResult = seqs.indices.filter { seqs[$0] == 0 }
+    guard !tasksWithoutResult.isEmpty else { return [:] }
     var isKnown = [Bool](repeating: false, count: last + 1)
     for seq in seqs where seq <= last { isKnown[Int(seq)] = true }
-    return Dictionary(uniqueKeysWithValues: zip((0...last).lazy.filter { $0 > 0 && !isKnown[$0] }, without))
+    return Dictionary(uniqueKeysWithValues: zip((0...last).lazy.filter { $0 > 0 && !isKnown[$0] }, tasksWithoutResult))
   }
 
-  func takeResult(_ record: JournalRecord, at offset: Int) {
+  func addResult(_ record: JournalRecord, at offset: Int) {
     guard case .result(let result) = record, Int(result.index) < seqs.count, seqs[Int(result.index)] == 0 else {
       return
     }
     seqs[Int(result.index)] = result.seq
-    resultPlaces.add(Int(result.seq), at: offset)
+    resultOffsets.add(Int(result.seq), at: offset)
   }
 }

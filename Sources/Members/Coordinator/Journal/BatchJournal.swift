@@ -25,16 +25,16 @@ final class BatchJournal: LogIndex {
   /// Whether the batch has ended.
   private var hasEnded = false
   /// Whether a missing result has already triggered a rescan of the logs for corruption.
-  private var isReread = false
+  private var hasRescanned = false
   /// Whether the logs need no scan for corruption, because they have been scanned or this process wrote them.
   var isChecked = true
   /// For a batch that retries another batch: a user-facing message about tasks that could not be copied because their
   /// records are corrupt. Nil if there are none.
-  var missing: String?
+  var missingTasksMessage: String?
   private(set) var taskCount = 0
   /// The last result's `seq`.
   private(set) var resultCount = 0
-  @exclusivity(unchecked) var taskPlaces = SparseIndex()
+  @exclusivity(unchecked) var taskOffsets = SparseIndex()
   /// The positions of the task and the result that follow the last ones read. Reads are usually sequential.
   var nextTask: SparseIndex.Entry?
   var nextResult: SparseIndex.Entry?
@@ -50,7 +50,7 @@ final class BatchJournal: LogIndex {
   /// What a reader needs to find results.
   enum ResultIndex {
     /// `seqs` holds the `seq` of each task's result by task index, or 0 if the task has no result.
-    case known(seqs: [UInt32], places: SparseIndex)
+    case known(seqs: [UInt32], offsets: SparseIndex)
     /// The index must be rebuilt from the logs on the next read. `waiting` holds the callbacks of pending reads.
     case unknown(waiting: [() -> Void])
   }
@@ -59,10 +59,10 @@ final class BatchJournal: LogIndex {
     (self.id, self.engine, draft) = (id, engine, TaskLog(id))
     tasks = LogID(id, .tasks)
     results = LogID(id, .results)
-    index = .known(seqs: [], places: SparseIndex())
+    index = .known(seqs: [], offsets: SparseIndex())
     engine.create(tasks)
     engine.create(results)
-    updateAccount(storing: CoordinatorLimits.batchBytes)
+    updateAccount(storing: CoordinatorLimits.batchOverheadBytes)
   }
 
   /// Restores an unfinished batch whose logs the engine already has.
@@ -72,10 +72,10 @@ final class BatchJournal: LogIndex {
     results = LogID(id, .results)
     taskCount = recovery.table.count
     resultCount = recovery.resultCount
-    taskPlaces = recovery.taskOffsets
+    taskOffsets = recovery.taskOffsets
     expectedResults = recovery.expectedResults
-    index = .known(seqs: recovery.seqs, places: recovery.resultOffsets)
-    updateAccount(storing: CoordinatorLimits.batchBytes + engine.end(of: tasks) + engine.end(of: results))
+    index = .known(seqs: recovery.seqs, offsets: recovery.resultOffsets)
+    updateAccount(storing: CoordinatorLimits.batchOverheadBytes + engine.end(of: tasks) + engine.end(of: results))
   }
 
   /// Restores an ended batch, without building its index.
@@ -127,10 +127,10 @@ final class BatchJournal: LogIndex {
     updateAccount(storing: chunk.bytes.count)
     if chunk.log.kind == .tasks {
       taskCount = chunk.total
-      taskPlaces.note(chunk, at: offset)
+      taskOffsets.note(chunk, at: offset)
     }
     guard !chunk.indexes.isEmpty else { return }
-    guard case .known(var seqs, var places) = index else { preconditionFailure("a result for a batch that has ended") }
+    guard case .known(var seqs, var offsets) = index else { preconditionFailure("a result for a batch that has ended") }
     // Drop the stored reference, so that the arrays are uniquely referenced and are not copied.
     index = .unknown(waiting: [])
     if seqs.count < taskCount { seqs += Array(repeating: 0, count: taskCount - seqs.count) }
@@ -138,13 +138,13 @@ final class BatchJournal: LogIndex {
       precondition(seqs[Int(task)] == 0, "a second result for task \(task)")
       seqs[Int(task)] = UInt32(seq)
     }
-    places.note(chunk, at: offset)
-    (index, resultCount) = (.known(seqs: seqs, places: places), chunk.total)
+    offsets.note(chunk, at: offset)
+    (index, resultCount) = (.known(seqs: seqs, offsets: offsets), chunk.total)
   }
 
   func truncated(by bytes: Int, at offset: Int, total: Int) {
     (taskCount, nextTask) = (total, nil)
-    taskPlaces.truncate(at: offset)
+    taskOffsets.truncate(at: offset)
     expectedResults.truncate(to: total)
     updateAccount(storing: -bytes)
   }
@@ -171,9 +171,9 @@ final class BatchJournal: LogIndex {
   /// so that the next read rescans the logs and identifies the corrupt records.
   ///
   /// - Returns: whether the caller should retry the read.
-  func missesResult() -> Bool {
-    guard hasEnded, !isReread else { return false }
-    isReread = true
+  func shouldRetryAfterMissingResult() -> Bool {
+    guard hasEnded, !hasRescanned else { return false }
+    hasRescanned = true
     forgetIndex()
     return true
   }

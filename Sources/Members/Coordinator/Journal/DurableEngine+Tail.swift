@@ -24,13 +24,13 @@ extension DurableEngine {
     /// The value of `durable` when the log's file was last read.
     var lengthAtFileRead = 0
     /// Whether the reads in progress run on the thread for in-memory reads, instead of the thread for file reads.
-    var isLookedAt = false
+    var usesMemoryReader = false
     /// Whether the last read failed. Consecutive failures are logged only once.
     var isUnreadable = false
-    var place = Place.nowhere
+    var commitState = CommitState.idle
     /// The number of truncations in progress. Writes are suspended until they finish, because a truncation would remove
     /// the newly written bytes.
-    var cuts = 0
+    var truncations = 0
     /// Changes with each truncation, so that the completion of an earlier write does not mark newer bytes as durable.
     var generation: UInt64
 

@@ -12,34 +12,34 @@ import Net
 /// Guarded by: the loop's thread; each entry point asserts this.
 final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// The progress of a log's pending bytes toward a commit.
-  enum Place: Equatable {
+  enum CommitState: Equatable {
     /// The log is neither queued nor being committed.
-    case nowhere
-    case inLine
+    case idle
+    case queued
     /// The log is part of the commit in progress in this lane.
-    case under(CommitLane)
+    case committing(CommitLane)
   }
 
   private struct Lane {
     var isCommitting = false
     /// Why the lane's last commit failed; nil if it succeeded.
-    var trouble: JournalTrouble?
+    var failure: JournalFailure?
   }
 
   private let loop: EventLoop
   private let log: Log
   private let store: any JournalStore
-  private let folder: JournalFolder
+  private let directory: JournalDirectory
   /// Indexed by the raw value of `CommitLane`.
   private var lanes = CommitLane.allCases.map { _ in Lane() }
   private let reader: BackgroundThread
   /// Processes reads that are served from memory, which must not wait for a hung disk.
-  private let looker: BackgroundThread
+  private let memoryReader: BackgroundThread
   private var tails: [LogID: Tail] = [:]
   /// The logs that are waiting for a commit, in order.
-  private var line: [Tail] = []
-  private var generations: UInt64 = 0
-  private var isCommitPlanned = false
+  private var commitQueue: [Tail] = []
+  private var lastGeneration: UInt64 = 0
+  private var isCommitScheduled = false
   private var retry: LoopTimer?
   /// The completion handler of `close`, until it is called.
   private var closing: (() -> Void)?
@@ -47,19 +47,19 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private var isClosed = false
   private(set) var byteCount = 0
   private(set) var pendingBytes = 0
-  private(set) var trouble: JournalTrouble?
+  private(set) var failure: JournalFailure?
   private(set) var commitTimes = DurationHistogram()
-  var onTrouble: () -> Void = {}
+  var onFailureChanged: () -> Void = {}
 
   let isDurable = true
   let fetches = FetchQueue()
 
   init(_ store: any JournalStore, on loop: EventLoop, log: Log) throws(LoopError) {
     loop.assertCurrent()
-    (self.store, folder, self.loop, self.log) = (store, store.directory, loop, log)
+    (self.store, directory, self.loop, self.log) = (store, store.directory, loop, log)
     reader = try BackgroundThread("journal-read")
-    looker = try BackgroundThread("journal-look")
-    store.onTrouble = { [weak self] in self?.tellTrouble() }
+    memoryReader = try BackgroundThread("journal-look")
+    store.onFailureChanged = { [weak self] in self?.updateFailure() }
   }
 
   /// Registers an existing log on disk that is `bytes` long.
@@ -70,8 +70,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   }
 
   private func nextGeneration() -> UInt64 {
-    generations += 1
-    return generations
+    lastGeneration += 1
+    return lastGeneration
   }
 
   // MARK: Writing
@@ -90,16 +90,16 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
       tail.bytes.append(records)
       byteCount += records.count
       pendingBytes += records.count
-      putInLine(tail)
-      if tail.end - tail.durable > JournalLimits.commitBytes { planCommit() }
+      enqueue(tail)
+      if tail.end - tail.durable > JournalLimits.commitBytes { scheduleCommit() }
     }
     return tail.end
   }
 
-  private func putInLine(_ tail: Tail) {
-    guard tail.place == .nowhere, tail.cuts == 0, !tail.isDurable else { return }
-    tail.place = .inLine
-    line.append(tail)
+  private func enqueue(_ tail: Tail) {
+    guard tail.commitState == .idle, tail.truncations == 0, !tail.isDurable else { return }
+    tail.commitState = .queued
+    commitQueue.append(tail)
   }
 
   func end(of log: LogID) -> Int { tails[log]?.end ?? 0 }
@@ -110,25 +110,25 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     loop.assertCurrent()
     guard let tail = tails[log], !tail.isDurable else { return then() }
     tail.waiters.append(Waiter(end: tail.end, then: then))
-    planCommit()
+    scheduleCommit()
   }
 
   private var isCommitting: Bool { lanes.contains { $0.isCommitting } }
 
   /// Schedules a commit for the end of this event loop iteration, so that all of the iteration's appends share one
   /// group.
-  private func planCommit() {
-    guard !isCommitPlanned, retry == nil, lanes.contains(where: { !$0.isCommitting }) else { return }
-    isCommitPlanned = true
+  private func scheduleCommit() {
+    guard !isCommitScheduled, retry == nil, lanes.contains(where: { !$0.isCommitting }) else { return }
+    isCommitScheduled = true
     loop.execute { [self] in
-      isCommitPlanned = false
+      isCommitScheduled = false
       if retry == nil { commit() }
     }
   }
 
   private func commit() {
     for kind in CommitLane.allCases where !lanes[kind.rawValue].isCommitting { commit(kind) }
-    tellTrouble()
+    updateFailure()
   }
 
   private func commit(_ kind: CommitLane) {
@@ -136,7 +136,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     guard !group.isEmpty else {
       // The log that failed to write may have been dropped since. Nothing is left to retry, so clear the failure and
       // let the next write test the disk.
-      lanes[kind.rawValue].trouble = nil
+      lanes[kind.rawValue].failure = nil
       return
     }
     lanes[kind.rawValue].isCommitting = true
@@ -151,16 +151,16 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private func takeGroup(of kind: CommitLane) -> [JournalWrite] {
     var writes: [JournalWrite] = []
     var bytes = 0
-    var rest: [Tail] = []
-    for tail in line {
+    var remaining: [Tail] = []
+    for tail in commitQueue {
       let waiting = tail.end - tail.durable
-      let isOfLane = (waiting > JournalLimits.quickBytes) == (kind == .bulk)
-      guard waiting > 0, tail.cuts == 0 else {
-        tail.place = .nowhere
+      let belongsInLane = (waiting > JournalLimits.quickBytes) == (kind == .bulk)
+      guard waiting > 0, tail.truncations == 0 else {
+        tail.commitState = .idle
         continue
       }
-      guard isOfLane, bytes < store.groupBytes else {
-        rest.append(tail)
+      guard belongsInLane, bytes < store.groupBytes else {
+        remaining.append(tail)
         continue
       }
       let parts = tail.bytes.slices(from: tail.durable, count: min(JournalLimits.partBytes, store.groupBytes))
@@ -168,37 +168,37 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
         log: tail.log, generation: tail.generation, offset: tail.durable, parts: parts,
         isCached: kind == .quick || tail.durable - tail.lengthAtFileRead < JournalLimits.cachedBytes)
       bytes += write.byteCount
-      tail.place = .under(kind)
+      tail.commitState = .committing(kind)
       writes.append(write)
     }
-    line = rest
+    commitQueue = remaining
     return writes
   }
 
-  private func committed(_ kind: CommitLane, _ writes: [JournalWrite], _ failures: [JournalTrouble?]) {
+  private func committed(_ kind: CommitLane, _ writes: [JournalWrite], _ failures: [JournalFailure?]) {
     lanes[kind.rawValue].isCommitting = false
     var ready: [Waiter] = []
     for (write, failure) in zip(writes, failures) {
       guard let tail = tails[write.log] else { continue }
-      tail.place = .nowhere
+      tail.commitState = .idle
       if failure == nil, tail.generation == write.generation {
         tail.durable = write.offset + write.byteCount
         pendingBytes -= write.byteCount
-        ready += shed(tail)
+        ready += releaseDurable(tail)
       }
-      putInLine(tail)
+      enqueue(tail)
     }
     let failure = failures.lazy.compactMap { $0 }.first
-    lanes[kind.rawValue].trouble = failure
-    if failure != nil, !isClosed { retry = retry ?? planRetry() }
+    lanes[kind.rawValue].failure = failure
+    if failure != nil, !isClosed { retry = retry ?? scheduleRetry() }
     // Notify the waiters first, because the failure handler rolls back every request that is not yet known to be
     // durable.
     for waiter in ready { waiter.then() }
-    if retry == nil, failure == nil { commit() } else { tellTrouble() }
+    if retry == nil, failure == nil { commit() } else { updateFailure() }
     finishClosing()
   }
 
-  private func planRetry() -> LoopTimer {
+  private func scheduleRetry() -> LoopTimer {
     loop.schedule(after: JournalLimits.retryInterval) { [weak self] in
       self?.retry = nil
       self?.commit()
@@ -208,58 +208,58 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// Frees durable bytes from memory, except for the most recent ones, which are the most likely to be read.
   ///
   /// - Returns: the waiters whose bytes have become durable, which are removed from the tail.
-  private func shed(_ tail: Tail) -> ArraySlice<Waiter> {
-    let kept = tail.durable - JournalLimits.keptBytes
-    if kept - tail.bytes.start > JournalLimits.keptBytes { tail.bytes.forget(before: kept) }
+  private func releaseDurable(_ tail: Tail) -> ArraySlice<Waiter> {
+    let retainedStart = tail.durable - JournalLimits.retainedBytes
+    if retainedStart - tail.bytes.start > JournalLimits.retainedBytes { tail.bytes.discard(before: retainedStart) }
     let ready = tail.waiters.prefix { $0.end <= tail.durable }
     tail.waiters.removeFirst(ready.count)
     return ready
   }
 
-  /// Recomputes `trouble` from the lanes and the store. Logs a change and reports it.
-  private func tellTrouble() {
-    let new = lanes.lazy.compactMap(\.trouble).first ?? store.trouble
-    guard new != trouble else { return }
-    trouble = new
+  /// Recomputes `failure` from the lanes and the store. Logs a change and reports it.
+  private func updateFailure() {
+    let new = lanes.lazy.compactMap(\.failure).first ?? store.failure
+    guard new != failure else { return }
+    failure = new
     if let new {
       log.warning("journal_trouble", ["cause": new.text, "effect": "dispatch is paused, batches are rejected"])
     } else {
       log.info("journal_well", [:])
     }
-    onTrouble()
+    onFailureChanged()
   }
 
-  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
+  func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
     loop.assertCurrent()
     guard let tail = tails[log], offset < tail.end else { return then() }
     byteCount -= tail.end - offset
     pendingBytes -= tail.end - max(offset, tail.durable)
-    tail.bytes.cut(at: offset)
+    tail.bytes.truncate(at: offset)
     tail.durable = min(tail.durable, offset)
     tail.generation = nextGeneration()
     let orphans = tail.waiters.filter { $0.end > offset }
     tail.waiters.removeAll { $0.end > offset }
-    tail.cuts += 1
+    tail.truncations += 1
     // Truncate the store even if these bytes are not durable, because a write in progress may extend past the offset.
     store.truncate(log, at: offset) { [weak self] in
-      tail.cuts -= 1
-      self?.putInLine(tail)
-      self?.planCommit()
+      tail.truncations -= 1
+      self?.enqueue(tail)
+      self?.scheduleCommit()
       then()
     }
     for waiter in orphans { waiter.then() }
   }
 
-  func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
+  func drop(_ batch: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
     loop.assertCurrent()
     for kind in LogID.Kind.allCases {
       guard let tail = tails.removeValue(forKey: LogID(batch, kind)) else { continue }
       byteCount -= tail.end
       pendingBytes -= tail.end - tail.durable
-      line.removeAll { $0 === tail }
+      commitQueue.removeAll { $0 === tail }
       for waiter in tail.waiters { waiter.then() }
     }
-    store.drop(batch, leavesEnd: leavesEnd, then)
+    store.drop(batch, leavesTombstone: leavesTombstone, then)
   }
 
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool { store.hasFailedToDrop(batch) }
@@ -271,7 +271,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     var bytes: [LogID.Kind: Int] = [:]
     for kind in LogID.Kind.allCases {
       guard let tail = tails[LogID(batch, kind)] else { continue }
-      guard tail.isDurable, tail.place == .nowhere, tail.reads == 0, tail.cuts == 0 else { return nil }
+      guard tail.isDurable, tail.commitState == .idle, tail.reads == 0, tail.truncations == 0 else { return nil }
       bytes[kind] = tail.end
     }
     for (kind, count) in bytes {
@@ -281,32 +281,32 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     return bytes
   }
 
-  func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) {
+  func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) {
     loop.assertCurrent()
-    reader.run(on: loop, { [folder] in try? folder.readEnded(batch)?.batch }) { [log] kept in
-      if kept == nil { log.warning("journal_unreadable", ["batch": batch.text, "log": "ended"]) }
-      then(kept)
+    reader.run(on: loop, { [directory] in try? directory.readEnded(batch)?.batch }) { [log] ended in
+      if ended == nil { log.warning("journal_unreadable", ["batch": batch.text, "log": "ended"]) }
+      then(ended)
     }
   }
 
-  func keep(workedTime: Int64) { store.keep(workedTime: workedTime) }
+  func save(workedTime: Int64) { store.save(workedTime: workedTime) }
 
   func read<Found: Sendable>(
-    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void
   ) {
     loop.assertCurrent()
-    guard let tail = tails[log] else { return then(look { _ in nil }) }
+    guard let tail = tails[log] else { return then(transform { _ in nil }) }
     if tail.reads == 0, tail.bytes.isQuick(toRead: ranges) {
-      return then(look { tail.bytes.read(from: ranges[$0].lowerBound, count: ranges[$0].count) })
+      return then(transform { tail.bytes.read(from: ranges[$0].lowerBound, count: ranges[$0].count) })
     }
     let excerpt = LogExcerpt(ranges, of: tail.bytes, durable: tail.durable)
     if !excerpt.isInMemory { tail.lengthAtFileRead = tail.durable }
     // Use the same thread as this log's reads in progress, so that reads complete in the order of the calls.
-    if tail.reads == 0 { tail.isLookedAt = excerpt.isInMemory }
+    if tail.reads == 0 { tail.usesMemoryReader = excerpt.isInMemory }
     tail.reads += 1
-    (tail.isLookedAt ? looker : reader).run(on: loop) { [folder] in
-      excerpt.read(from: folder.path(of: log), look)
+    (tail.usesMemoryReader ? memoryReader : reader).run(on: loop) { [directory] in
+      excerpt.read(from: directory.path(of: log), transform)
     } then: { [self] found, isUnreadable in
       tail.reads -= 1
       if isUnreadable, !tail.isUnreadable {
@@ -333,6 +333,6 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     // A coordinator that returns to standby keeps running, and these closures would retain its entire former service.
     for tail in tails.values { tail.waiters = [] }
     // The process may exit after `closing`, so first wait for each thread to finish its queued work.
-    store.close { [self] in reader.run(on: loop, {}) { [self] in looker.run(on: loop, {}, then: closing) } }
+    store.close { [self] in reader.run(on: loop, {}) { [self] in memoryReader.run(on: loop, {}, then: closing) } }
   }
 }

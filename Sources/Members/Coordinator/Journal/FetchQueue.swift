@@ -12,7 +12,7 @@ final class FetchQueue {
   /// Starts a fetch. The fetch must call `end` when it has finished.
   typealias Start = (_ end: @escaping () -> Void) -> Void
 
-  private final class Log {
+  private final class LogQueue {
     var waiting = FIFO<(bytes: Int, start: Start)>()
     var running = 0
     /// Prevents reentrancy, because a fetch from memory may finish synchronously inside `start`.
@@ -20,19 +20,19 @@ final class FetchQueue {
   }
 
   private let byteLimit: Int
-  private var logs: [LogID: Log] = [:]
+  private var logs: [LogID: LogQueue] = [:]
   private var runningBytes = 0
 
   init(byteLimit: Int = JournalLimits.fetchedBytes) { self.byteLimit = byteLimit }
 
   func add(to id: LogID, bytes: Int, _ start: @escaping Start) {
-    let log = logs[id] ?? Log()
+    let log = logs[id] ?? LogQueue()
     logs[id] = log
     log.waiting.append((bytes, start))
     startWaiting(of: log, id)
   }
 
-  private func startWaiting(of log: Log, _ id: LogID) {
+  private func startWaiting(of log: LogQueue, _ id: LogID) {
     guard !log.isStarting else { return }
     log.isStarting = true
     while let (bytes, start) = log.waiting.first, log.running == 0 || runningBytes + bytes <= byteLimit {

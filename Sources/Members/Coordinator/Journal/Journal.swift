@@ -22,7 +22,7 @@ final class Journal {
   private var indexedTasks = 0
 
   /// The number and total size of evicted batches: ended batches that exist only on disk.
-  private var shelved = (batches: 0, bytes: 0)
+  private var evicted = (batches: 0, bytes: 0)
   /// Called with the ID of an ended batch and the number of corrupt results that were found in it.
   var onLostResults: (UUIDv7, Int) -> Void = { _, _ in }
   /// Called with the number of corrupt task records that were found in a batch, and the index of the first.
@@ -36,16 +36,16 @@ final class Journal {
 
   func createPool(_ manifest: PoolManifest) -> PoolJournal {
     defer { writer.feed(.createPool(manifest)) }
-    return hold(PoolJournal(manifest.id, engine), manifest)
+    return register(PoolJournal(manifest.id, engine), manifest)
   }
 
   /// Restores a pool whose logs the engine already has.
   func restorePool(_ id: UUIDv7, _ recovery: PoolRecovery) -> PoolJournal {
     defer { writer.feed(.poolRestored(recovery)) }
-    return hold(PoolJournal(id, engine, places: recovery.itemIndex), recovery.manifest)
+    return register(PoolJournal(id, engine, offsets: recovery.itemIndex), recovery.manifest)
   }
 
-  private func hold(_ pool: PoolJournal, _ manifest: PoolManifest?) -> PoolJournal {
+  private func register(_ pool: PoolJournal, _ manifest: PoolManifest?) -> PoolJournal {
     pools[pool.id] = pool
     (manifest?.holdsDeadLetters == true ? deadLetters : ledger).add(pool.account)
     return pool
@@ -60,7 +60,7 @@ final class Journal {
   }
 
   /// Restores an ended batch. Nothing from its logs is loaded into memory until the batch is read.
-  func restore(_ batch: KeptBatch) -> BatchJournal {
+  func restore(_ batch: StoredEndedBatch) -> BatchJournal {
     for (kind, bytes) in batch.bytes { engine.adopt(LogID(batch.manifest.id, kind), bytes: bytes) }
     return hold(BatchJournal(batch.manifest.id, engine, ended: batch.outcome))
   }
@@ -77,7 +77,9 @@ final class Journal {
 
   /// Records that an ended batch has its index in memory, and frees the oldest such indexes beyond the limit.
   private func noteIndexed(_ batch: BatchJournal) {
-    if let place = indexed.firstIndex(where: { $0 === batch }) { indexedTasks -= indexed.remove(at: place).taskCount }
+    if let position = indexed.firstIndex(where: { $0 === batch }) {
+      indexedTasks -= indexed.remove(at: position).taskCount
+    }
     indexed.append(batch)
     indexedTasks += batch.taskCount
     while indexedTasks > JournalLimits.indexedTasks, indexed.count > 1 {
@@ -89,19 +91,19 @@ final class Journal {
 
   /// Deletes a batch and frees its storage. Calls `then` once no later coordinator can recover the batch.
   ///
-  /// - Parameter leavesEnd: whether to leave a tombstone for an ended batch, so that its idempotency key is still
+  /// - Parameter leavesTombstone: whether to leave a tombstone for an ended batch, so that its idempotency key is still
   ///   recognized.
-  func drop(_ batch: UUIDv7, leavesEnd: Bool = false, _ then: @escaping () -> Void = {}) {
+  func drop(_ batch: UUIDv7, leavesTombstone: Bool = false, _ then: @escaping () -> Void = {}) {
     forget(batch)
-    engine.drop(batch, leavesEnd: leavesEnd, then)
+    engine.drop(batch, leavesTombstone: leavesTombstone, then)
   }
 
   private func forget(_ batch: UUIDv7) {
     pools.removeValue(forKey: batch)?.account.close()
     guard let journal = batches.removeValue(forKey: batch) else { return }
     journal.account.close()
-    if let place = indexed.firstIndex(where: { $0.id == batch }) {
-      indexedTasks -= indexed.remove(at: place).taskCount
+    if let position = indexed.firstIndex(where: { $0.id == batch }) {
+      indexedTasks -= indexed.remove(at: position).taskCount
     }
   }
 
@@ -110,26 +112,26 @@ final class Journal {
   /// Evicts an ended batch from memory, and keeps it on disk.
   ///
   /// - Returns: the length of each of the batch's logs; nil if the batch cannot be evicted, as when a log is in use.
-  func shelve(_ batch: UUIDv7) -> [LogID.Kind: Int]? {
+  func evict(_ batch: UUIDv7) -> [LogID.Kind: Int]? {
     guard let bytes = engine.release(batch) else { return nil }
     forget(batch)
     return bytes
   }
 
-  func noteShelved(_ batch: ShelvedBatch) {
-    shelved = (shelved.batches + 1, shelved.bytes + batch.byteCount)
+  func addEvicted(_ batch: EvictedBatch) {
+    evicted = (evicted.batches + 1, evicted.bytes + batch.byteCount)
   }
 
-  func unshelve(_ batch: ShelvedBatch) {
-    shelved = (shelved.batches - 1, shelved.bytes - batch.byteCount)
+  func removeEvicted(_ batch: EvictedBatch) {
+    evicted = (evicted.batches - 1, evicted.bytes - batch.byteCount)
   }
 
-  func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { engine.readEnded(batch, then) }
+  func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) { engine.readEnded(batch, then) }
 
   /// The total size of all batches, including results that are waiting to be appended.
   var byteCount: Int {
-    engine.byteCount + writer.machine.queued.bytes + shelved.bytes + (batches.count + shelved.batches)
-      * CoordinatorLimits.batchBytes
+    engine.byteCount + writer.machine.queued.bytes + evicted.bytes + (batches.count + evicted.batches)
+      * CoordinatorLimits.batchOverheadBytes
   }
 
   /// The part of `byteCount` that retention may not delete, plus the space reserved for the future writes of those

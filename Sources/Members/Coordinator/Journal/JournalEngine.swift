@@ -14,11 +14,11 @@ protocol JournalEngine: AnyObject {
   var byteCount: Int { get }
   /// Why writes currently fail; nil if they succeed. During a failure, appended bytes wait in memory and are written as
   /// soon as possible.
-  var trouble: JournalTrouble? { get }
+  var failure: JournalFailure? { get }
   /// How long each group of writes took to become durable.
   var commitTimes: DurationHistogram { get }
-  /// Called whenever `trouble` changes.
-  var onTrouble: () -> Void { get set }
+  /// Called whenever `failure` changes.
+  var onFailureChanged: () -> Void { get set }
   /// Limits concurrent record reads across all logs.
   var fetches: FetchQueue { get }
 
@@ -41,19 +41,20 @@ protocol JournalEngine: AnyObject {
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void)
   /// Reads several ranges of a log in one operation. The reads of one log complete in the order of the calls.
   ///
-  /// - Parameter look: transforms the bytes into the value for `then`. For a large read it runs off the event loop, so
-  ///   that parsing and verifying records does not block the loop.
+  /// - Parameter transform: transforms the bytes into the value for `then`. For a large read it runs off the event
+  ///   loop, so that parsing and verifying records does not block the loop.
   func read<Found: Sendable>(
-    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void)
   /// Truncates the log at `offset`. Calls `then` once no later process can recover the removed bytes.
-  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
+  func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
   /// Shuts the engine down. Calls `then` once the operations in progress have finished.
   func close(_ then: @escaping () -> Void)
   /// Deletes the logs of a batch or a pool. Calls `then` once no later process can recover them.
   ///
-  /// - Parameter leavesEnd: whether to leave a tombstone, which identifies an ended batch and marks it as deleted.
-  func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void)
+  /// - Parameter leavesTombstone: whether to leave a tombstone, which identifies an ended batch and marks it as
+  ///   deleted.
+  func drop(_ batch: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void)
   /// Whether a completed `drop` failed to delete the logs. The engine has already logged that failure.
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool
   /// Evicts an ended batch's logs from memory until `adopt` is called for them again.
@@ -61,9 +62,9 @@ protocol JournalEngine: AnyObject {
   /// - Returns: the length of each log; nil if a log is in use or is not entirely on disk.
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]?
   /// Reads the manifest and outcome of a batch whose logs were released. `then` receives nil if the read fails.
-  func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void)
+  func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void)
   /// Saves the total time in milliseconds that coordinators have been running on this journal.
-  func keep(workedTime: Int64)
+  func save(workedTime: Int64)
 }
 
 /// Returns the bytes of the range at the given index in a read's list of ranges. The bytes are fewer than requested
@@ -73,28 +74,28 @@ typealias LogRanges = (Int) -> [UInt8]?
 
 extension JournalEngine {
   func read<Found: Sendable>(
-    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, from offset: Int, count: Int, transform: @escaping @Sendable ([UInt8]?) -> Found,
     then: @escaping (Found) -> Void
   ) {
-    read(log, [offset..<offset + count], look: { look($0(0)) }, then: then)
+    read(log, [offset..<offset + count], transform: { transform($0(0)) }, then: then)
   }
 
   func read(_ log: LogID, from offset: Int, count: Int, _ then: @escaping ([UInt8]?) -> Void) {
-    read(log, from: offset, count: count, look: { $0 }, then: then)
+    read(log, from: offset, count: count, transform: { $0 }, then: then)
   }
 }
 
 extension JournalEngine {
   var commitTimes: DurationHistogram { DurationHistogram() }
   func hasFailedToDrop(_ batch: UUIDv7) -> Bool { false }
-  func drop(_ batch: UUIDv7, _ then: @escaping () -> Void) { drop(batch, leavesEnd: false, then) }
+  func drop(_ batch: UUIDv7, _ then: @escaping () -> Void) { drop(batch, leavesTombstone: false, then) }
 }
 
 /// A log could not be read, although its records may be intact. The caller should retry later.
 struct UnreadableLog: Error {}
 
 /// Why the journal currently cannot be written.
-enum JournalTrouble: Equatable, Sendable {
+enum JournalFailure: Equatable, Sendable {
   /// The disk or its quota is full.
   case full
   /// Writes fail for another reason, which the string describes.

@@ -10,30 +10,30 @@ enum JournalLimits {
   /// A log with more uncommitted bytes than this is committed separately from logs with small writes.
   static let quickBytes = 256 << 10
   /// The number of a log's most recent durable bytes that stay in memory.
-  static let keptBytes = 128 << 10
+  static let retainedBytes = 128 << 10
   /// Once a log has grown by this many bytes without a read of its file, its large writes bypass the page cache.
   static let cachedBytes = 32 << 20
   /// The maximum uncommitted bytes of one submission before backpressure slows its client down.
   static let submissionBytes = 16 << 20
   /// The maximum uncommitted bytes of results before dispatch pauses.
-  static let waitingBytes = 64 << 20
+  static let maxPendingResultBytes = 64 << 20
   /// The minimum free disk space. Running batches pause before the disk is completely full.
-  static let spareBytes = 16 << 20
+  static let minFreeDiskBytes = 16 << 20
   /// The interval between retries of a failed commit.
   static let retryInterval: Duration = .milliseconds(500)
   /// The interval between disk health checks. They run even while nothing is written, so that the coordinator can
   /// report whether it accepts batches.
-  static let diskLook: Duration = .seconds(1)
+  static let diskCheckInterval: Duration = .seconds(1)
   /// The size of each read when a whole log is scanned.
   static let scanBytes = 1 << 20
   /// A status request for an ended batch waits for a corruption scan only if the batch's logs are at most this large.
-  static let checkedBytes = 64 << 20
+  static let maxCorruptionScanBytes = 64 << 20
   /// The minimum size of a read for consecutive results.
   static let resultReadBytes = 64 << 10
   /// The maximum total bytes of concurrent reads of individual records; see `FetchQueue`.
   static let fetchedBytes = 16 << 20
   /// In-memory reads up to this size are processed on the event loop, and larger ones on a background thread.
-  static let lookedAtOnce = 8 << 10
+  static let maxInlineReadBytes = 8 << 10
   /// The maximum total number of tasks in ended batches whose result index stays in memory. Each task takes four bytes.
   static let indexedTasks = 4_000_000
 }

@@ -8,29 +8,29 @@ import Clockwork
 /// coordinator has taken over the journal, a store calls only the completions of commits, each with a failure.
 protocol JournalStore: AnyObject {
   /// The directory from which committed bytes can be read.
-  var directory: JournalFolder { get }
+  var directory: JournalDirectory { get }
   /// Once a group has reached this size, no more logs are added to it.
   var groupBytes: Int { get }
   /// Why commits would fail or stall, as far as the store can detect without being given a commit.
-  var trouble: JournalTrouble? { get }
-  /// Called when `trouble` may have changed.
-  var onTrouble: () -> Void { get set }
+  var failure: JournalFailure? { get }
+  /// Called when `failure` may have changed.
+  var onFailureChanged: () -> Void { get set }
 
   /// Commits a group of writes. Each lane, and each log, has at most one group in flight at a time.
   ///
   /// - Parameter then: receives one element per write: its failure, or nil if the write is durable.
-  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void)
+  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void)
   /// Truncates a log, after all previously requested commits.
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
   /// Deletes the logs of a batch or a pool, after all previously requested commits.
   ///
-  /// - Parameter leavesEnd: whether to keep the batch's `ended` log as a tombstone, so that its idempotency key is
-  ///   still recognized.
-  func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void)
+  /// - Parameter leavesTombstone: whether to keep the batch's `ended` log as a tombstone, so that its idempotency key
+  ///   is still recognized.
+  func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void)
   /// Whether a completed `drop` failed to delete the logs, so that the next start will find them.
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool
   /// Saves the total time in milliseconds that coordinators have been running on this journal.
-  func keep(workedTime: Int64)
+  func save(workedTime: Int64)
   /// Calls `then` when all earlier requests have ended.
   func close(_ then: @escaping () -> Void)
 }

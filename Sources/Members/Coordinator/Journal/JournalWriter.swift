@@ -20,7 +20,7 @@ final class JournalWriter {
   private let engine: any JournalEngine
   private(set) var machine = JournalMachine()
   /// The failure that most recently caused requests to be refused.
-  private(set) var lastTrouble = JournalTrouble.full
+  private(set) var lastFailure = JournalFailure.full
   /// Looks up the index of a batch or a pool by its ID.
   var index: (UUIDv7) -> (any LogIndex)? = { _ in nil }
   var onDropped: (UUIDv7) -> Void = { _ in }
@@ -65,8 +65,8 @@ final class JournalWriter {
 
   /// Refuses all requests that are not durable yet and that submit a batch, add tasks or items, or close a batch or a
   /// pool.
-  func refusePending(_ trouble: JournalTrouble) {
-    lastTrouble = trouble
+  func refusePending(_ failure: JournalFailure) {
+    lastFailure = failure
     feed(.storeFailed)
   }
 
@@ -85,7 +85,7 @@ final class JournalWriter {
     case .truncate(let log, let bytes, let total, let erasure):
       let offset = engine.end(of: log) - bytes
       index(log.owner)?.truncated(by: bytes, at: offset, total: total)
-      engine.cut(log, at: offset) { [weak self] in self?.feed(.erased(erasure)) }
+      engine.truncate(log, at: offset) { [weak self] in self?.feed(.erased(erasure)) }
     case .drop(let id, let erasure):
       onDropped(id)
       engine.drop(id) { [weak self] in self?.feed(.erased(erasure)) }

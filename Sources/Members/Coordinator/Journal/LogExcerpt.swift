@@ -18,9 +18,11 @@ struct LogExcerpt: Sendable {
     parts.reserveCapacity(ranges.count)
     for range in ranges {
       let inFile = range.prefix(range.lowerBound >= pieces.start ? 0 : max(0, durable - range.lowerBound))
-      let rest = inFile.upperBound..<range.upperBound
+      let remainder = inFile.upperBound..<range.upperBound
       parts.append(
-        Part(inFile: inFile, inMemory: rest.isEmpty ? [] : pieces.slices(from: rest.lowerBound, count: rest.count)))
+        Part(
+          inFile: inFile,
+          inMemory: remainder.isEmpty ? [] : pieces.slices(from: remainder.lowerBound, count: remainder.count)))
     }
     self.parts = parts
   }
@@ -37,14 +39,16 @@ struct LogExcerpt: Sendable {
     return bytes
   }
 
-  /// Reads the ranges and passes them to `look`. Blocks on file I/O.
+  /// Reads the ranges and passes them to `transform`. Blocks on file I/O.
   ///
-  /// - Returns: the result of `look`, and whether any range could not be read.
-  func read<Found>(from path: @autoclosure () -> String, _ look: (LogRanges) -> Found) -> (Found, isUnreadable: Bool) {
-    guard !isInMemory else { return (look(bytes), false) }
+  /// - Returns: the result of `transform`, and whether any range could not be read.
+  func read<Found>(from path: @autoclosure () -> String, _ transform: (LogRanges) -> Found) -> (
+    Found, isUnreadable: Bool
+  ) {
+    guard !isInMemory else { return (transform(bytes), false) }
     let file = try? File(path())
     var isUnreadable = false
-    let found = look { offset in
+    let found = transform { offset in
       let part = parts[offset]
       guard !part.inFile.isEmpty else { return bytes(of: offset) }
       guard var bytes = try? file?.read(part.inFile.count, at: part.inFile.lowerBound) else {

@@ -67,7 +67,7 @@ struct LogPieces {
   /// Whether all of these ranges are buffered, and are small enough to process on the event loop.
   func isQuick(toRead ranges: [Range<Int>]) -> Bool {
     ranges.allSatisfy { $0.lowerBound >= start }
-      && ranges.reduce(0) { $0 + $1.clamped(to: start..<end).count } <= JournalLimits.lookedAtOnce
+      && ranges.reduce(0) { $0 + $1.clamped(to: start..<end).count } <= JournalLimits.maxInlineReadBytes
   }
 
   private func visit(from offset: Int, count: Int, _ body: (ArraySlice<UInt8>, _ grows: Bool) -> Void) {
@@ -80,7 +80,7 @@ struct LogPieces {
   }
 
   /// Removes all bytes from `offset` on. The offset may precede the buffered bytes.
-  mutating func cut(at offset: Int) {
+  mutating func truncate(at offset: Int) {
     guard offset < end else { return }
     pieces.removeAll { $0.start >= offset }
     if let last = pieces.indices.last, pieces[last].end > offset {
@@ -91,7 +91,7 @@ struct LogPieces {
 
   /// Frees the bytes before `offset`. A large piece that spans the offset is retained until only a small part of it is
   /// still needed.
-  mutating func forget(before offset: Int) {
+  mutating func discard(before offset: Int) {
     pieces.removeFirst(pieces.prefix { $0.end <= offset }.count)
     if let first = pieces.first, first.start < offset, first.end - offset <= Self.pieceBytes {
       pieces[0] = Piece(start: offset, bytes: Array(first.bytes[(offset - first.start)...]))

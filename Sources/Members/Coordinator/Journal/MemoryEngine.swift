@@ -8,7 +8,7 @@ import Loop
 final class MemoryEngine: JournalEngine {
   private let loop: EventLoop
   /// Processes large reads off the event loop.
-  private let looker: BackgroundThread
+  private let memoryReader: BackgroundThread
   private var logs: [LogID: LogPieces] = [:]
   /// The number of background reads in progress for each log. Later reads queue up after them, to complete in order.
   private var reads: [LogID: Int] = [:]
@@ -16,13 +16,13 @@ final class MemoryEngine: JournalEngine {
 
   let isDurable = false
   let fetches = FetchQueue()
-  let trouble: JournalTrouble? = nil
-  var onTrouble: () -> Void = {}
+  let failure: JournalFailure? = nil
+  var onFailureChanged: () -> Void = {}
 
   /// - Throws: `exhausted` if the background thread cannot be created.
   init(on loop: EventLoop) throws(LoopError) {
     self.loop = loop
-    looker = try BackgroundThread("journal-look")
+    memoryReader = try BackgroundThread("journal-look")
   }
 
   func create(_ log: LogID) {
@@ -46,35 +46,35 @@ final class MemoryEngine: JournalEngine {
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
 
   func read<Found: Sendable>(
-    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], transform: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void
   ) {
     let excerpt = logs[log].map { LogExcerpt(ranges, of: $0) }
-    let work: @Sendable () -> Found = { look { excerpt?.bytes(of: $0) } }
+    let work: @Sendable () -> Found = { transform { excerpt?.bytes(of: $0) } }
     guard logs[log]?.isQuick(toRead: ranges) == false || reads[log] != nil else { return then(work()) }
     reads[log, default: 0] += 1
-    looker.run(on: loop, work) { [self] found in
+    memoryReader.run(on: loop, work) { [self] found in
       reads[log] = reads[log].flatMap { $0 > 1 ? $0 - 1 : nil }
       then(found)
     }
   }
 
-  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
+  func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
     if let end = logs[log]?.end, offset < end {
       byteCount -= end - offset
-      logs[log]?.cut(at: offset)
+      logs[log]?.truncate(at: offset)
     }
     then()
   }
 
-  func close(_ then: @escaping () -> Void) { looker.run(on: loop, {}, then: then) }
+  func close(_ then: @escaping () -> Void) { memoryReader.run(on: loop, {}, then: then) }
 
   // These do nothing, because there is no disk to evict logs to and no later process to read saved state.
   func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { nil }
-  func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { then(nil) }
-  func keep(workedTime: Int64) {}
+  func readEnded(_ batch: UUIDv7, _ then: @escaping (StoredEndedBatch?) -> Void) { then(nil) }
+  func save(workedTime: Int64) {}
 
-  func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
+  func drop(_ batch: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
     for kind in LogID.Kind.allCases {
       byteCount -= logs.removeValue(forKey: LogID(batch, kind))?.end ?? 0
     }

@@ -6,7 +6,7 @@ import Batch
 /// Guarded by: its current owner. The event loop hands this object to the engine's thread for one read, and continues
 /// after that read has ended.
 final class ResultFetch: @unchecked Sendable {
-  private enum Step: Sendable { case readOn, end, fail }
+  private enum Step: Sendable { case readMore, end, fail }
 
   private let engine: any JournalEngine
   private let log: LogID
@@ -39,28 +39,28 @@ final class ResultFetch: @unchecked Sendable {
   func start(_ then: @escaping (Result<[ResultLine], UnreadableLog>) -> Void) {
     let count = min(max(wantedBytes + wantedBytes / 4, JournalLimits.resultReadBytes), JournalLimits.scanBytes)
     engine.read(log, from: offset, count: count) { [self] in
-      look($0)
+      scan($0)
     } then: { [self] step in
       switch step {
-      case .readOn: start(then)
+      case .readMore: start(then)
       case .fail where found.isEmpty: then(.failure(UnreadableLog()))
       case .end, .fail: then(.success(found))
       }
     }
   }
 
-  private func look(_ bytes: [UInt8]?) -> Step {
+  private func scan(_ bytes: [UInt8]?) -> Step {
     guard let bytes else { return .fail }
     offset += bytes.count
-    let wantsMore = scanner.feed(bytes) { take($1, at: $0) }
-    if wantsMore, !bytes.isEmpty { return .readOn }
+    let wantsMore = scanner.feed(bytes) { collect($1, at: $0) }
+    if wantsMore, !bytes.isEmpty { return .readMore }
     // A corrupt length field may hide valid records after it, so search the remaining bytes.
-    if wantsMore { _ = scanner.finish { take($1, at: $0) } }
+    if wantsMore { _ = scanner.finish { collect($1, at: $0) } }
     return .end
   }
 
   /// - Returns: whether to continue scanning.
-  private func take(_ payload: ArraySlice<UInt8>, at offset: Int) -> Bool {
+  private func collect(_ payload: ArraySlice<UInt8>, at offset: Int) -> Bool {
     guard case .result(let result)? = JournalRecord(payload), result.seq > newest else { return true }
     guard result.seq <= last else { return false }
     newest = Int(result.seq)

@@ -34,7 +34,7 @@ final class LeaseBroker {
 
   private let loop: EventLoop
   private let client: HTTPClient
-  private let calls: MemberRequestBuilder
+  private let requestBuilder: MemberRequestBuilder
   private let log: Log
   /// Returns this coordinator's identity for requests to nodes, or nil once the coordinator is gone.
   private let sender: () -> ShardSender?
@@ -45,8 +45,8 @@ final class LeaseBroker {
   /// The links by link number. `LeaseTable` identifies a node by this number.
   private var links: [Int: Link] = [:]
   /// The number of the latest link for each node name.
-  private var numbers: [String: Int] = [:]
-  private var lastNumber = 0
+  private var linkNumbers: [String: Int] = [:]
+  private var lastLinkNumber = 0
   /// The nodes whose leases are known so far, during adoption.
   private var adopted: Set<String> = []
   private var adoptionTimer: LoopTimer?
@@ -54,16 +54,17 @@ final class LeaseBroker {
   private var isClosed = false
 
   init(
-    on loop: EventLoop, client: HTTPClient, calls: MemberRequestBuilder, log: Log, sender: @escaping () -> ShardSender?,
+    on loop: EventLoop, client: HTTPClient, requestBuilder: MemberRequestBuilder, log: Log,
+    sender: @escaping () -> ShardSender?,
     expectedNodes: @escaping () -> [String]?, onRefused: @escaping (String, ClaimHolder) -> Void
   ) {
-    (self.loop, self.client, self.calls, self.log) = (loop, client, calls, log)
+    (self.loop, self.client, self.requestBuilder, self.log) = (loop, client, requestBuilder, log)
     (self.sender, self.expectedNodes, self.onRefused) = (sender, expectedNodes, onRefused)
   }
 
   func nodeSeen(_ name: String, at authority: Authority, version: Int) {
     guard !isClosed else { return }
-    if let number = numbers[name], links[number]?.authority == authority {
+    if let number = linkNumbers[name], links[number]?.authority == authority {
       links[number]?.isMember = version >= MessageVersion.leases
     } else {
       nodeGone(name)
@@ -72,21 +73,22 @@ final class LeaseBroker {
     if version < MessageVersion.leases { noteAdopted(name) }
   }
 
-  func nodeGone(_ name: String) { if let number = numbers[name] { links[number]?.isMember = false } }
+  func nodeGone(_ name: String) { if let number = linkNumbers[name] { links[number]?.isMember = false } }
 
   func isLeased(key name: String) -> Bool { table.contains(TaskKey(name.utf8)) }
 
   /// A sample of the leases that unresponsive nodes hold while other nodes need them.
   var silentLeases: [SilentLease] {
-    table.keysOfQuietNodes(at: loop.now, upTo: CoordinatorLimits.leasesExamined).compactMap(silentLease)
+    table.keysOfQuietNodes(at: loop.now, upTo: CoordinatorLimits.maxLeasesExamined).compactMap(silentLease)
   }
 
   func silentLease(of key: TaskKey) -> SilentLease? {
     guard let holder = table.silentHolder(of: key, at: loop.now), let link = links[holder.node] else { return nil }
-    return SilentLease(key: key, node: link.name, silence: loop.now - holder.heardAt, left: holder.expiry - loop.now)
+    return SilentLease(
+      key: key, node: link.name, silence: loop.now - holder.heardAt, timeRemaining: holder.expiry - loop.now)
   }
 
-  func enforcesLimits(_ node: String) -> Bool { numbers[node].flatMap { links[$0]?.isMember } ?? false }
+  func enforcesLimits(_ node: String) -> Bool { linkNumbers[node].flatMap { links[$0]?.isMember } ?? false }
 
   /// Sends a batch's changed priority and rate limits to nodes.
   ///
@@ -103,17 +105,18 @@ final class LeaseBroker {
   }
 
   private func connect(_ name: String, at authority: Authority) {
-    lastNumber += 1
-    let number = lastNumber
+    lastLinkNumber += 1
+    let number = lastLinkNumber
     let channel = LeaseChannel(
       client: client, on: loop,
-      makeRequest: { [sender, calls] in
+      makeRequest: { [sender, requestBuilder] in
         sender().map {
-          calls.request("/leases?\(Query(items: $0.queryItems).encoded)", of: name, at: authority, method: "POST")
+          requestBuilder.request(
+            "/leases?\(Query(items: $0.queryItems).encoded)", of: name, at: authority, method: "POST")
         }
       }, onEvent: { [weak self] in self?.handle($0, of: number) })
     channel.evadesProbes = { [weak self] in self?.mayBeReplaced() ?? false }
-    (links[number], numbers[name]) = (Link(name: name, authority: authority, channel: channel), number)
+    (links[number], linkNumbers[name]) = (Link(name: name, authority: authority, channel: channel), number)
     reopen(number)
     guard adoptionTimer == nil else { return }
     adoptionTimer = loop.schedule(after: Self.adoptionWait) { [weak self] in self?.startGranting() }
@@ -125,7 +128,7 @@ final class LeaseBroker {
     guard link.isMember else {
       link.channel.close()
       links[number] = nil
-      if numbers[link.name] == number { numbers[link.name] = nil }
+      if linkNumbers[link.name] == number { linkNumbers[link.name] = nil }
       return
     }
     update { links[number]?.session = $0.open(node: number, at: $1, into: &$2) }

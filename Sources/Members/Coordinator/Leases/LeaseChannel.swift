@@ -25,12 +25,12 @@ final class LeaseChannel: @unchecked Sendable {
     case failing(String)
   }
 
-  private static let firstBackoff = Duration.milliseconds(50)
-  private static let longestBackoff = Duration.seconds(1)
+  private static let initialBackoff = Duration.milliseconds(50)
+  private static let maxBackoff = Duration.seconds(1)
   /// After this many refused connections in a row, the node's process is considered to have exited.
-  private static let refusalsOfEndedProcess = 3
+  private static let maxRefusals = 3
   /// After this many failed polls in a row, `Event.failing` is reported.
-  private static let notableFailures = 8
+  private static let failureReportThreshold = 8
   /// The delay between a response and the next poll while `evadesProbes` returns true.
   private static let evasivePause = ClaimRequest.probeTimeout + .seconds(1)
 
@@ -50,12 +50,12 @@ final class LeaseChannel: @unchecked Sendable {
   private var session = 0
   private var stream = LeaseStream<LeaseOrder>()
   /// The latest timestamp received from the node. Each poll echoes it, which renews the node's leases.
-  private var stamp = 0
+  private var nodeTimestamp = 0
   /// Changes to the priority and rate limits of batches, by batch ID, until the node has confirmed them.
   private var overrides: [String: BatchOverride] = [:]
   private var polls: [Int: HTTPTransfer] = [:]
   private var lastResponse: Instant?
-  private var lastPoll = 0
+  private var lastPollNumber = 0
   private var failures = 0
   private var refusals = 0
   private var timer: LoopTimer?
@@ -71,7 +71,7 @@ final class LeaseChannel: @unchecked Sendable {
   /// Begins a new session, and discards the orders of the previous one.
   func open() {
     close()
-    (session, stream, stamp) = (.random(in: 1..<1 << 52), LeaseStream(), 0)
+    (session, stream, nodeTimestamp) = (.random(in: 1..<1 << 52), LeaseStream(), 0)
     pollSoon()
   }
 
@@ -95,7 +95,7 @@ final class LeaseChannel: @unchecked Sendable {
   /// share a request.
   private func pollSoon() {
     guard timer == nil, session != 0 else { return }
-    let delay = failures == 0 ? .zero : min(Self.longestBackoff, Self.firstBackoff * (1 << min(failures - 1, 8)))
+    let delay = failures == 0 ? .zero : min(Self.maxBackoff, Self.initialBackoff * (1 << min(failures - 1, 8)))
     var due = loop.now + delay
     if let lastResponse, evadesProbes() { due = max(due, lastResponse + Self.evasivePause) }
     timer = loop.schedule(at: due) { [weak self] in
@@ -105,26 +105,26 @@ final class LeaseChannel: @unchecked Sendable {
   }
 
   private func poll() {
-    let hasNews = stream.hasNews || !overrides.isEmpty || failures > 0
-    guard polls.count < (hasNews ? 2 : 1) else { return }
+    let hasDataToSend = stream.hasNews || !overrides.isEmpty || failures > 0
+    guard polls.count < (hasDataToSend ? 2 : 1) else { return }
     guard var request = makeRequest() else { return }
     var message = LeaseMessage(session: session)
-    (message.received, message.offset, message.nodeTimestamp) = (stream.received, stream.offset, stamp)
+    (message.received, message.offset, message.nodeTimestamp) = (stream.received, stream.offset, nodeTimestamp)
     (message.orders, message.overrides) = (stream.nextItems(), Array(overrides.values.prefix(4)))
     request.headers.add("Content-Type", "application/json")
     (request.body, request.isIdempotent) = (.bytes(message.bytes), true)
     (request.timeout, request.maxBodyBytes) = (GateLimits.poll * 2, LeaseMessage.maxBytes)
-    lastPoll += 1
+    lastPollNumber += 1
     var (status, headers, body) = (0, HTTPHeaders(), [UInt8]())
-    polls[lastPoll] = client.start(
+    polls[lastPollNumber] = client.start(
       request, onHead: { (status, headers) = ($0.status, $0.headers) }, onBody: { body += $0 },
-      onEnd: { [weak self, number = lastPoll, sent = message.overrides] result in
+      onEnd: { [weak self, number = lastPollNumber, sent = message.overrides] result in
         guard let self, polls.removeValue(forKey: number) != nil else { return }
         if case .failure(let error) = result {
           fail(error.message, isRefused: error.isRefused)
         } else if status == 200, let response = LeaseMessage(body) {
           for override in sent where overrides[override.batch] == override { overrides[override.batch] = nil }
-          take(response)
+          handle(response)
         } else {
           fail("its response with status \(status) is not a lease message", isRefused: false)
           if let holder = ClaimHolder(status: status, headers: headers, body: body) { onEvent(.replaced(by: holder)) }
@@ -133,12 +133,12 @@ final class LeaseChannel: @unchecked Sendable {
       })
   }
 
-  private func take(_ response: LeaseMessage) {
+  private func handle(_ response: LeaseMessage) {
     guard response.session == session else {
       failures += 1
       return onEvent(.reset)
     }
-    (failures, refusals, stamp, lastResponse) = (0, 0, max(stamp, response.nodeTimestamp), loop.now)
+    (failures, refusals, nodeTimestamp, lastResponse) = (0, 0, max(nodeTimestamp, response.nodeTimestamp), loop.now)
     // A poll that was scheduled before this response would follow it too soon.
     if evadesProbes() { timer.take()?.cancel() }
     onEvent(.reports(stream.accept(response.reports, from: response.offset, acknowledging: response.received)))
@@ -146,7 +146,7 @@ final class LeaseChannel: @unchecked Sendable {
 
   private func fail(_ cause: String, isRefused: Bool) {
     (failures, refusals) = (failures + 1, isRefused ? refusals + 1 : 0)
-    if refusals >= Self.refusalsOfEndedProcess { return onEvent(.refused) }
-    if failures == Self.notableFailures { onEvent(.failing(cause)) }
+    if refusals >= Self.maxRefusals { return onEvent(.refused) }
+    if failures == Self.failureReportThreshold { onEvent(.failing(cause)) }
   }
 }

@@ -12,7 +12,7 @@ struct SilentLease {
   /// The time since the node last responded.
   let silence: Duration
   /// The time until the lease expires.
-  let left: Duration
+  let timeRemaining: Duration
 
   /// - Parameter name: the host or custom key, if it is known.
   func write(name: String?, into document: inout JSONWriter) {
@@ -20,7 +20,7 @@ struct SilentLease {
       $0.member("node", node)
       $0.member("key", ifPresent: name)
       $0.member("silent_s", Int(silence.inSeconds))
-      $0.member("expires_in_s", max(0, Int(left.inSeconds.rounded(.up))))
+      $0.member("expires_in_s", max(0, Int(timeRemaining.inSeconds.rounded(.up))))
     }
   }
 }

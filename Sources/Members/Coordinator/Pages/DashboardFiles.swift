@@ -19,7 +19,7 @@ enum DashboardFiles {
 
   /// Returns a style sheet, script or image with its content type, or nil if there is no such asset.
   static func asset(_ name: String) -> (type: String, bytes: [UInt8])? {
-    guard let ending = name.split(separator: ".").last.map(String.init), let type = types[ending],
+    guard let fileExtension = name.split(separator: ".").last.map(String.init), let type = types[fileExtension],
       let bytes = files[name]
     else { return nil }
     return (type, bytes)
@@ -37,7 +37,7 @@ enum DashboardFiles {
     // Escape `<`, the only character that could end the script element. In JSON it occurs only inside strings.
     for byte in data { if byte == UInt8(ascii: "<") { page += Array("\\u003c".utf8) } else { page.append(byte) } }
     page += Array("</script>\n<script type=\"module\">\n".utf8)
-    for name in reportScripts { page += joined(files[name] ?? []) }
+    for name in reportScripts { page += inlined(files[name] ?? []) }
     return page + Array("</script>\n</head>\n<body></body>\n</html>\n".utf8)
   }
 
@@ -60,13 +60,13 @@ enum DashboardFiles {
 
   /// Strips a module's `import` lines and `export` keywords, so that modules can be concatenated into one script. A
   /// page that is opened from disk is not allowed to load other modules.
-  private static func joined(_ module: [UInt8]) -> [UInt8] {
-    let (taken, shared) = (Array("import ".utf8), Array("export ".utf8))
+  private static func inlined(_ module: [UInt8]) -> [UInt8] {
+    let (importPrefix, exportPrefix) = (Array("import ".utf8), Array("export ".utf8))
     var script: [UInt8] = []
     script.reserveCapacity(module.count)
     for line in module.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) {
-      if line.starts(with: taken) { continue }
-      script += line.starts(with: shared) ? line.dropFirst(shared.count) : line
+      if line.starts(with: importPrefix) { continue }
+      script += line.starts(with: exportPrefix) ? line.dropFirst(exportPrefix.count) : line
       script.append(UInt8(ascii: "\n"))
     }
     return script
@@ -78,13 +78,13 @@ enum DashboardFiles {
 
   private static let files: [String: [UInt8]] = {
     var files: [String: [UInt8]] = [:]
-    var place = 0
+    var index = 0
     while true {
-      let file = page_file(place)
+      let file = page_file(index)
       guard let name = file.name else { return files }
       // Safe: both pointers are to constants of the program, and `count` is the size of the array behind `bytes`.
       files[String(cString: name)] = Array(UnsafeBufferPointer(start: file.bytes, count: file.count))
-      place += 1
+      index += 1
     }
   }()
 }

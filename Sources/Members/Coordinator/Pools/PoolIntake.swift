@@ -13,21 +13,21 @@ struct PoolIntake {
   /// Whether no write for this pool is pending.
   var isIdle: Bool { writer.machine.isIdle(pool: id) }
 
-  /// Adds items. `answer` is called with nil once they are durable, or with the reason why none of them was stored.
-  func add(_ offer: ItemOffer, _ answer: @escaping (Problem?) -> Void) {
-    writer.feed(.addItems(id, offer, request(answer)))
+  /// Adds items. `completion` is called with nil once they are durable, or with the reason why none of them was stored.
+  func add(_ offer: ItemOffer, _ completion: @escaping (Problem?) -> Void) {
+    writer.feed(.addItems(id, offer, request(completion)))
   }
 
-  /// Closes the pool permanently. `answer` is called with nil once that is durable, or with the error.
-  func close(_ answer: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(answer))) }
+  /// Closes the pool permanently. `completion` is called with nil once that is durable, or with the error.
+  func close(_ completion: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(completion))) }
 
-  private func request(_ answer: @escaping (Problem?) -> Void) -> JournalMachine.Request {
+  private func request(_ completion: @escaping (Problem?) -> Void) -> JournalMachine.Request {
     writer.request { [name, unowned writer] refusal in
       switch refusal {
-      case nil: answer(nil)
-      case .closed?: answer(.closedPool(name))
-      case .full?: answer(.poolFull)
-      case .storeFailed?: answer(.noSpace(writer.lastTrouble))
+      case nil: completion(nil)
+      case .closed?: completion(.closedPool(name))
+      case .full?: completion(.poolFull)
+      case .storeFailed?: completion(.noSpace(writer.lastFailure))
       }
     }
   }

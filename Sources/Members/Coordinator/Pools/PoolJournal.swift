@@ -13,25 +13,25 @@ final class PoolJournal: LogIndex {
   private let engine: any JournalEngine
   private let items: LogID
   /// A sparse index from item numbers to offsets, with one entry for every 2 to 8 KiB of the item log.
-  private var places: SparseIndex
+  private var offsets: SparseIndex
   /// The pool's storage usage. It is zero once the pool is closed and used up, because retention may then delete the
   /// pool.
   let account = StorageAccount()
 
-  init(_ id: UUIDv7, _ engine: any JournalEngine, places: SparseIndex = SparseIndex()) {
-    (self.id, self.engine, items, self.places) = (id, engine, LogID(id, .items), places)
+  init(_ id: UUIDv7, _ engine: any JournalEngine, offsets: SparseIndex = SparseIndex()) {
+    (self.id, self.engine, items, self.offsets) = (id, engine, LogID(id, .items), offsets)
     account.footprint.stored = byteCount
   }
 
   var byteCount: Int { engine.end(of: items) + engine.end(of: LogID(id, .uses)) }
 
   func appended(_ chunk: LogChunk, at offset: Int) {
-    places.note(chunk, at: offset)
+    offsets.note(chunk, at: offset)
     account.footprint.stored += chunk.bytes.count
   }
 
   func truncated(by bytes: Int, at offset: Int, total: Int) {
-    places.truncate(at: offset)
+    offsets.truncate(at: offset)
     account.footprint.stored -= bytes
   }
 
@@ -40,7 +40,7 @@ final class PoolJournal: LogIndex {
   func updateAccount(for pool: Pool) {
     guard !pool.isExhausted else { return account.footprint = .zero }
     let end = SparseIndex.Entry(number: pool.count, offset: engine.end(of: items))
-    let bytes = end.offset - places.estimatedOffset(of: pool.count - pool.pending, end: end)
+    let bytes = end.offset - offsets.estimatedOffset(of: pool.count - pool.pending, end: end)
     account.footprint = Footprint(
       stored: byteCount, reserved: Footprint.reserved(forItems: pool.pending, recordBytes: bytes))
   }
@@ -51,7 +51,7 @@ final class PoolJournal: LogIndex {
     _ numbers: [Int], upTo bytes: Int,
     _ then: @escaping (Result<(items: [Int: ArraySlice<UInt8>], isCut: Bool), UnreadableLog>) -> Void
   ) {
-    RecordFetch(engine, items, .item, numbers, byteLimit: bytes, in: places) { records, isCutShort in
+    RecordFetch(engine, items, .item, numbers, byteLimit: bytes, in: offsets) { records, isCutShort in
       var found: [Int: ArraySlice<UInt8>] = [:]
       for case .item(let number, let bytes) in records { found[Int(number)] = bytes }
       return (items: found, isCut: isCutShort)

@@ -3,11 +3,11 @@
 enum PoolName {
   /// The syntax of a name, for error messages. Queue names have the same syntax.
   static let form =
-    "a letter or _, then letters, digits, _ and -, at most \(CoordinatorLimits.poolNameBytes) characters"
+    "a letter or _, then letters, digits, _ and -, at most \(CoordinatorLimits.maxPoolNameBytes) characters"
   static let rule = "a pool name is \(form)"
 
   static func isValid(_ name: String) -> Bool {
-    guard let first = name.utf8.first, isLetter(first), name.utf8.count <= CoordinatorLimits.poolNameBytes else {
+    guard let first = name.utf8.first, isLetter(first), name.utf8.count <= CoordinatorLimits.maxPoolNameBytes else {
       return false
     }
     return name.utf8.allSatisfy { isLetter($0) || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") }

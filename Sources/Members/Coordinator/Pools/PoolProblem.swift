@@ -7,11 +7,13 @@ import Net
 extension Problem {
   static let tooManyPools = Problem(
     status: 409, code: "too_many_pools", title: "Too many pools",
-    detail: "The limit is \(CoordinatorLimits.pools) pools; delete some with DELETE /pools/{name}.")
+    detail: "The limit is \(CoordinatorLimits.maxPools) pools; delete some with DELETE /pools/{name}.")
 
-  static func otherUse(_ pool: PoolRecord) -> Problem {
+  static func reuseMismatch(_ pool: PoolRecord) -> Problem {
     let how =
-      if case .lent(let most) = pool.use { "are leased to up to \(most) tasks at a time (?reuse=\(most))" } else {
+      if case .lent(let maxLoans) = pool.use {
+        "are leased to up to \(maxLoans) tasks at a time (?reuse=\(maxLoans))"
+      } else {
         "are used once"
       }
     return Problem(
@@ -19,7 +21,7 @@ extension Problem {
       detail: "The items of \(pool.name) \(how), as set by its first request. Omit ?reuse=, or use another pool.")
   }
 
-  static func takesOnlyLent(_ names: [String]) -> Problem {
+  static func onlyReusablePools(_ names: [String]) -> Problem {
     .badRequest(
       "The items of \(names.joined(separator: ", ")) are reusable: a batch that takes from no other pool "
         + "would create tasks forever. Also take from a pool whose items are used once.", pointer: "/take")

@@ -13,7 +13,7 @@ final class PoolRecord {
   /// The number of batches that are being submitted and will take from this pool or feed it.
   var claims = 0
   /// The number of batches that are being submitted and will feed this pool.
-  var feedersToCome = 0
+  var pendingProducerCount = 0
   /// Whether to close the pool once no batch feeds it or is about to. Set when a feeding batch ends while another one
   /// is still running or being submitted.
   var closesWhenUnfed = false
@@ -25,10 +25,10 @@ final class PoolRecord {
   /// time.
   var usedUpSince: Int64?
   /// A description of the corruption in the pool's logs for the user, or nil if there is none.
-  let damage: String?
+  let corruption: String?
 
-  init(_ manifest: PoolManifest, _ journal: PoolJournal, damage: String? = nil, _ writer: JournalWriter) {
-    (self.manifest, self.journal, self.damage) = (manifest, journal, damage)
+  init(_ manifest: PoolManifest, _ journal: PoolJournal, corruption: String? = nil, _ writer: JournalWriter) {
+    (self.manifest, self.journal, self.corruption) = (manifest, journal, corruption)
     intake = PoolIntake(id: manifest.id, name: manifest.name, writer: writer)
   }
 

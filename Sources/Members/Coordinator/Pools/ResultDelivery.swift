@@ -15,11 +15,11 @@ import Net
 final class ResultDelivery: @unchecked Sendable {
   /// Forms a reference cycle with `batch.delivery`, which `endDelivery` breaks.
   private let batch: BatchRecord
-  private let book: PoolBook
+  private let pools: PoolRegistry
   let pool: PoolRecord
 
-  init(of batch: BatchRecord, to pool: PoolRecord, _ book: PoolBook) {
-    (self.batch, self.pool, self.book) = (batch, pool, book)
+  init(of batch: BatchRecord, to pool: PoolRecord, _ pools: PoolRegistry) {
+    (self.batch, self.pool, self.pools) = (batch, pool, pools)
   }
 
   /// Delivers the results with sequence numbers in `seq + 1...last`, or as many as fit in one read.
@@ -32,13 +32,14 @@ final class ResultDelivery: @unchecked Sendable {
       let lost = end - seq - lines.count
       if lost > 0 {
         batch.noteLostResults(lost)
-        book.log.error("results_undelivered", ["batch": batch.id.text, "pool": pool.name, "lost": "\(lost)"])
+        pools.log.error("results_undelivered", ["batch": batch.id.text, "pool": pool.name, "lost": "\(lost)"])
       }
-      let good = lines.filter { $0.status == .ok }
+      let successes = lines.filter { $0.status == .ok }
       // Parse large results off the event loop, because a single value can be 64 MiB.
-      BackgroundThread.offloadIfLarge(good.reduce(0) { $0 + $1.bytes.count }, on: book.loop, { Self.values(of: good) })
-      {
-        [self] in offer($0, through: end, retry)
+      BackgroundThread.offloadIfLarge(
+        successes.reduce(0) { $0 + $1.bytes.count }, on: pools.loop, { Self.values(of: successes) }
+      ) {
+        [self] in addToPool($0, through: end, retry)
       }
     }
   }
@@ -47,11 +48,11 @@ final class ResultDelivery: @unchecked Sendable {
     lines.compactMap { line in JSONValue(trusted: line.bytes.dropLast())["value"].map { Array($0.bytes)[...] } }
   }
 
-  private func offer(_ values: [ArraySlice<UInt8>], through last: Int, _ retry: @escaping () -> Void) {
+  private func addToPool(_ values: [ArraySlice<UInt8>], through last: Int, _ retry: @escaping () -> Void) {
     guard !values.isEmpty else { return delivered(through: last) }
     guard !pool.intake.isClosed else {
       // A pool that is being fed can be closed only if an earlier coordinator stopped partway through.
-      book.log.error("results_undelivered", ["batch": batch.id.text, "pool": pool.name, "cause": "it is closed"])
+      pools.log.error("results_undelivered", ["batch": batch.id.text, "pool": pool.name, "cause": "it is closed"])
       return delivered(through: batch.resultCount)
     }
     pool.wasFed = true
@@ -60,10 +61,10 @@ final class ResultDelivery: @unchecked Sendable {
     }
   }
 
-  private func delivered(through last: Int) { book.journal.writer.feed(.delivered(batch.id, through: last)) }
+  private func delivered(through last: Int) { pools.journal.writer.feed(.delivered(batch.id, through: last)) }
 
   private func retryLater(_ step: @escaping () -> Void) {
-    book.loop.schedule(after: CoordinatorLimits.feedRetry) { [self] in if batch.delivery === self { step() } }
+    pools.loop.schedule(after: CoordinatorLimits.feedRetryDelay) { [self] in if batch.delivery === self { step() } }
   }
 
   /// Call this once all results are delivered. Closes the pool unless another batch still feeds it, and then calls
@@ -75,21 +76,21 @@ final class ResultDelivery: @unchecked Sendable {
       pool.intake.add(ItemOffer([], .once, from: .results(of: batch.id, through: batch.resultCount))) { _ in }
       pool.wasFed = true
     }
-    guard book.batches(feeding: pool).allSatisfy({ $0 == batch.id }), pool.feedersToCome == 0 else {
+    guard pools.batches(feeding: pool).allSatisfy({ $0 == batch.id }), pool.pendingProducerCount == 0 else {
       pool.closesWhenUnfed = true
-      book.endDelivery(of: batch)
+      pools.endDelivery(of: batch)
       return then()
     }
     pool.intake.close { [self] problem in
       guard problem == nil else { return retryLater { [self] in finish(then) } }
-      book.endDelivery(of: batch)
+      pools.endDelivery(of: batch)
       then()
     }
   }
 }
 
 /// Tracks which batches feed (deliver their results to) which pools.
-extension PoolBook {
+extension PoolRegistry {
   /// The batches that deliver their results to the pool, oldest first.
   func batches(feeding pool: PoolRecord) -> [UUIDv7] {
     deliveries.filter { $0.value.pool === pool }.map(\.key).sorted()
@@ -99,7 +100,7 @@ extension PoolBook {
   /// that is allowed.
   func obstacle(toFeeding name: String, takingFrom sources: [String]) -> Problem? {
     guard !sources.contains(name) else { return .feedsItself(name) }
-    guard let pool = self[name], !beginsAnew(pool) else { return nil }
+    guard let pool = self[name], !isRenewable(pool) else { return nil }
     if pool.intake.isClosed { return .closedPool(name) }
     return leads(from: pool, to: sources) ? .feedsItself(name) : nil
   }
@@ -108,15 +109,15 @@ extension PoolBook {
   func claim(resultsTo name: String) throws(Problem) -> PoolRecord {
     renewIfUsedUp(name)
     let pool = try open(name)
-    (pool.claims, pool.feedersToCome) = (pool.claims + 1, pool.feedersToCome + 1)
+    (pool.claims, pool.pendingProducerCount) = (pool.claims + 1, pool.pendingProducerCount + 1)
     return pool
   }
 
   /// Ends the reservation made by `claim(resultsTo:)`. Call this once the batch feeds the pool, or its submission has
   /// failed.
   func endClaim(toFeed pool: PoolRecord) {
-    pool.feedersToCome -= 1
-    guard pool.closesWhenUnfed, pool.feedersToCome == 0, batches(feeding: pool).isEmpty else { return }
+    pool.pendingProducerCount -= 1
+    guard pool.closesWhenUnfed, pool.pendingProducerCount == 0, batches(feeding: pool).isEmpty else { return }
     pool.intake.close { _ in }
   }
 
@@ -124,21 +125,21 @@ extension PoolBook {
   /// the next batch that names it gets a fresh pool. The same pair of batches can thus be run again, however the last
   /// run ended. A pool to which clients have added items with idempotency keys stays closed and keeps those keys.
   func renewIfUsedUp(_ name: String) {
-    if let pool = self[name], beginsAnew(pool) { remove(pool) }
+    if let pool = self[name], isRenewable(pool) { remove(pool) }
   }
 
-  private func beginsAnew(_ pool: PoolRecord) -> Bool {
+  private func isRenewable(_ pool: PoolRecord) -> Bool {
     pool.wasFed && keys[pool.name]?.isEmpty != false && isUsedUp(pool)
   }
 
   /// Whether items in `pool` can reach one of the pools named in `ends`, through any chain of batches. The batches in
   /// such a cycle would never end.
   private func leads(from pool: PoolRecord, to ends: [String]) -> Bool {
-    var (left, seen) = ([pool], Set([pool.id]))
-    while let next = left.popLast() {
+    var (unvisited, seen) = ([pool], Set([pool.id]))
+    while let next = unvisited.popLast() {
       if ends.contains(next.name) { return true }
       for batch in batches(of: next) {
-        if let target = deliveries[batch]?.pool, seen.insert(target.id).inserted { left.append(target) }
+        if let target = deliveries[batch]?.pool, seen.insert(target.id).inserted { unvisited.append(target) }
       }
     }
     return false

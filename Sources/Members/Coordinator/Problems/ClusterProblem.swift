@@ -46,7 +46,7 @@ struct ClusterProblem {
   /// When the subject last made progress. The delay before a warning becomes an error (`ProblemCause.escalation`)
   /// counts from this time.
   var progressAt: Instant?
-  private let wording: () -> String
+  private let makeMessage: () -> String
   private let fields: (inout JSONWriter) -> Void
 
   /// - Parameters:
@@ -62,13 +62,13 @@ struct ClusterProblem {
     self.subject = subject
     self.tasks = tasks
     weight = tasks
-    wording = message
+    makeMessage = message
     self.fields = fields
   }
 
   var cause: ProblemCause { id.cause }
   /// The message with credentials redacted, because every client with read access can see it.
-  var message: String { Redactor().text(wording()) }
+  var message: String { Redactor().text(makeMessage()) }
 
   func write(since: Timestamp, into writer: inout JSONWriter) {
     writer.object {

@@ -9,18 +9,18 @@ import Messages
 /// Guarded by: the loop's thread.
 struct LimitNotices {
   /// There can be a million keys, so each refresh examines only this many, plus the worst keys of the previous refresh.
-  private static let keysPerLook = 2_000
-  private static let listed = 3
+  private static let maxKeysPerRefresh = 2_000
+  private static let maxListedKeys = 3
 
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let keyNames: KeyNames
   /// The position at which the next refresh continues scanning the keys.
   private var nextKey = 0
   private var worstKeys: [TaskKey] = []
 
-  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, keyNames: KeyNames) {
+  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, keyNames: KeyNames) {
     self.dispatcher = dispatcher
     self.registry = registry
     self.keeper = keeper
@@ -29,12 +29,14 @@ struct LimitNotices {
 
   mutating func all(at now: Instant) -> [ClusterProblem] {
     let scheduler = dispatcher.scheduler
-    let (keys, next) = scheduler.throttledKeys(from: nextKey, examining: Self.keysPerLook)
-    let again = worstKeys.filter { key in !keys.contains { $0.key == key } }.compactMap { scheduler.throttledKey($0) }
-    let worst = (keys + again).sorted { $0.tasks > $1.tasks }.prefix(Self.listed)
+    let (keys, next) = scheduler.throttledKeys(from: nextKey, examining: Self.maxKeysPerRefresh)
+    let previousWorst = worstKeys.filter { key in !keys.contains { $0.key == key } }.compactMap {
+      scheduler.throttledKey($0)
+    }
+    let worst = (keys + previousWorst).sorted { $0.tasks > $1.tasks }.prefix(Self.maxListedKeys)
     nextKey = next
     worstKeys = worst.map(\.key)
-    keyNames.learn(worst.map { KeyNames.Example(key: $0.key, batch: $0.batch, index: $0.example) })
+    keyNames.load(worst.map { KeyNames.Example(key: $0.key, batch: $0.batch, index: $0.example) })
     return worst.map { notice(of: $0, at: now) }
   }
 
@@ -49,17 +51,17 @@ struct LimitNotices {
       $0.member("key", ifPresent: name)
       key.limit.write(into: &$0)
     }
-    notice.endsIn = end(of: key, at: now)
+    notice.endsIn = estimatedSecondsLeft(of: key, at: now)
     return notice
   }
 
   /// Estimates the seconds until the key's backlog is cleared, from its rate limit and, if it has a concurrency limit,
   /// the typical duration of its tasks.
-  private func end(of key: ThrottledKey, at now: Instant) -> Double? {
+  private func estimatedSecondsLeft(of key: ThrottledKey, at now: Instant) -> Double? {
     let byRate = key.limit.ratePerSecond.map { Double(key.tasks) / $0 }
     guard let slots = key.limit.concurrency else { return byRate }
     // Use the duration for this key alone, because the batch's other keys may have much faster tasks.
-    let usual = keeper.keys.usualTime(of: key.key, at: now)
+    let usual = keeper.keys.medianDuration(of: key.key, at: now)
     return usual.map { max(Double(key.tasks) * $0 / Double(slots), byRate ?? 0) }
   }
 }

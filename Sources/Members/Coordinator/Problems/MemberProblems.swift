@@ -14,7 +14,7 @@ struct MemberProblems {
   private var dead: [(name: String, problem: String?)] = []
   /// The nodes that the gossip failure detector suspects of being dead.
   private var suspects: [String] = []
-  private var faults: [(name: String, problem: NodeProblem)] = []
+  private var reportedProblems: [(name: String, problem: NodeProblem)] = []
   private var certificates: [ClusterProblem] = []
   private var missingStandby: ClusterProblem?
 
@@ -26,7 +26,9 @@ struct MemberProblems {
       let problem = report.problem(of: member)
       // Skip the other errors: the scheduler and the load polls already report them, and an unresponsive node may be
       // dead but not yet declared dead.
-      if let problem, problem.severity == .warning || member.problem != nil { faults.append((member.name, problem)) }
+      if let problem, problem.severity == .warning || member.problem != nil {
+        reportedProblems.append((member.name, problem))
+      }
       for expiry in member.meta.expiries where member.isAliveOrSuspect && expiry.expiresSoon(at: time) {
         expiring.append((member.name, expiry))
       }
@@ -40,20 +42,22 @@ struct MemberProblems {
 
   /// - Parameter unreachable: the nodes that gossip, but do not respond over HTTP.
   func all(with scheduler: borrowing Scheduler, unreachable: [(name: String, cause: String)]) -> [ClusterProblem] {
-    let inDoubt = scheduler.unresponsiveNodes
-    let tasks = Dictionary(inDoubt.map { ($0.name, $0.tasks) }, uniquingKeysWith: +)
-    var named: Set<String> = []
+    let slowOrSuspect = scheduler.unresponsiveNodes
+    let tasks = Dictionary(slowOrSuspect.map { ($0.name, $0.tasks) }, uniquingKeysWith: +)
+    var listedNames: Set<String> = []
     var found = certificates + [missingStandby].compactMap(\.self)
     // Each member gets one entry, for the first of the following states that applies.
     func add(_ name: String, _ state: NodeState, _ text: String? = nil) {
-      if named.insert(name).inserted { found.append(state.problem(of: name, text, tasks: tasks[name] ?? 0)) }
+      if listedNames.insert(name).inserted { found.append(state.problem(of: name, text, tasks: tasks[name] ?? 0)) }
     }
     for node in dead { add(node.name, .dead, node.problem ?? "it stopped responding without leaving the cluster") }
-    for node in inDoubt { add(node.name, node.availability == .slow ? .slow : .suspect) }
+    for node in slowOrSuspect { add(node.name, node.availability == .slow ? .slow : .suspect) }
     for node in unreachable { add(node.name, .unreachable, node.cause) }
     for node in scheduler.ejectedNodes { add(node.name, .ejected, node.cause) }
     for node in scheduler.impairedNodes { add(node.name, .impaired, node.problem) }
-    for (name, problem) in faults { add(name, problem.severity == .error ? .impaired : .degraded, problem.text) }
+    for (name, problem) in reportedProblems {
+      add(name, problem.severity == .error ? .impaired : .degraded, problem.text)
+    }
     for name in suspects { add(name, .suspect) }
     return found
   }

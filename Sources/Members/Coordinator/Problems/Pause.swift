@@ -15,7 +15,7 @@ struct Pause {
   private var tasks = 0
   /// The batch that best explains the pause: preferably one with a pending doubt, and otherwise one that the
   /// coordinator paused.
-  private var cause: BatchRecord
+  private var representative: BatchRecord
 
   /// Returns a problem for each paused batch or queue that has waiting tasks.
   static func problems(among loads: [(batch: BatchRecord, load: BatchLoad)], _ secrets: SecretStore)
@@ -31,26 +31,30 @@ struct Pause {
 
   private init(_ batch: BatchRecord) {
     label = BatchLabel(batch)
-    cause = batch
+    representative = batch
   }
 
   private mutating func add(_ batch: BatchRecord, waiting: Int) {
     tasks += waiting
-    if cause.pendingDoubt == nil, batch.pendingDoubt != nil || Self.reason(of: cause) == nil { cause = batch }
+    if representative.pendingDoubt == nil, batch.pendingDoubt != nil || Self.reason(of: representative) == nil {
+      representative = batch
+    }
   }
 
   private static func reason(of batch: BatchRecord) -> String? { batch.shownStopReason ?? batch.restoredStopReason }
 
   private func problem(_ secrets: SecretStore) -> ClusterProblem {
-    let reason = Self.reason(of: cause)
-    let subject = label.queue.map { ClusterProblem.Subject.queue($0, segment: cause.id) } ?? .batch(label)
+    let reason = Self.reason(of: representative)
+    let subject = label.queue.map { ClusterProblem.Subject.queue($0, segment: representative.id) } ?? .batch(label)
     return ClusterProblem(
       .paused, reason == nil ? .warning : .error, of: subject, key: label.owner, tasks: tasks,
-      message: message(reason, missingSecrets: secrets.missingNames(for: cause))
+      message: message(reason, missingSecrets: secrets.missingNames(for: representative))
     ) {
       $0.member("text", ifPresent: reason.map(Self.withoutResponse))
-      $0.member("in_doubt", ifPresent: cause.pendingDoubt?.cause.rawValue)
-      if case let missing = secrets.missingNames(for: cause), !missing.isEmpty { $0.member("secrets", missing) }
+      $0.member("in_doubt", ifPresent: representative.pendingDoubt?.cause.rawValue)
+      if case let missing = secrets.missingNames(for: representative), !missing.isEmpty {
+        $0.member("secrets", missing)
+      }
     }
   }
 
@@ -60,7 +64,7 @@ struct Pause {
     let explained = reason.map { "\(finding): \(Self.withoutResponse($0))" } ?? finding
     let secrets = missingSecrets.map { "--secret \($0)" }
     // For a doubt, the reason already includes the commands that resolve it.
-    guard cause.pendingDoubt == nil else {
+    guard representative.pendingDoubt == nil else {
       return secrets.isEmpty ? explained : "\(explained). Add `\(secrets.joined(separator: " "))`"
     }
     let command = label.queue.map { "ignareo queue \($0) resume" } ?? "ignareo resume \(label.id.text)"

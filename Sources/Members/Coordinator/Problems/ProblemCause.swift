@@ -40,7 +40,7 @@ enum ProblemCause: Int, CaseIterable {
   }
 
   /// How long a problem must last before it is listed.
-  var patience: Duration {
+  var minDuration: Duration {
     switch self {
     case .limit: .seconds(10)
     case .dns: .seconds(2)

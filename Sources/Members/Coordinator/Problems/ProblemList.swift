@@ -17,7 +17,7 @@ struct ProblemList {
   }
 
   /// The maximum number of new problems that one refresh logs. Later refreshes log the remainder.
-  static let loggedPerLook = 100
+  static let maxLoggedPerRefresh = 100
 
   private var histories: [ClusterProblem.ID: History] = [:]
   /// The listed problems, worst first.
@@ -34,10 +34,10 @@ struct ProblemList {
     for var problem in found {
       var history = earlier[problem.id] ?? History(since: now, time: time)
       defer { histories[problem.id] = history }
-      guard now - history.since >= problem.cause.patience else { continue }
+      guard now - history.since >= problem.cause.minDuration else { continue }
       let stalledSince = max(history.since, problem.progressAt ?? history.since)
       if let escalation = problem.cause.escalation, now - stalledSince >= escalation { problem.severity = .error }
-      if !history.isLogged, begun.count < Self.loggedPerLook, problem.cause.isLogged {
+      if !history.isLogged, begun.count < Self.maxLoggedPerRefresh, problem.cause.isLogged {
         history.isLogged = true
         begun.append(problem)
       }

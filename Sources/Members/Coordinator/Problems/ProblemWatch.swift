@@ -12,13 +12,13 @@ import Net
 /// Guarded by: the loop's thread.
 final class ProblemWatch {
   /// The limit on problems in a response to `GET /problems`.
-  private static let listed = 100
+  private static let maxListed = 100
   /// The limit on problems in each frame of the event stream. It is low because a frame is sent every second, and
   /// released versions of `ignareo top` print every problem in the frame.
-  private static let streamed = 10
+  private static let maxStreamed = 10
 
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let nodes: NodeRegistry
   private let log: Log
   private let queues: QueueProblems
@@ -26,12 +26,12 @@ final class ProblemWatch {
   private var limits: LimitNotices
   private var members = MemberProblems()
   private var list = ProblemList()
-  private var lookTimes = DurationHistogram()
+  private var refreshDurations = DurationHistogram()
   /// Whether the journal is in PostgreSQL, where a standby can take over.
   var hasDatabase = false
 
   init(
-    queues: QueueProblems, tasks: TaskProblems, limits: LimitNotices, dispatcher: Dispatcher, registry: BatchBook,
+    queues: QueueProblems, tasks: TaskProblems, limits: LimitNotices, dispatcher: Dispatcher, registry: BatchRegistry,
     nodes: NodeRegistry, log: Log
   ) {
     self.queues = queues
@@ -49,13 +49,13 @@ final class ProblemWatch {
   /// - Parameter makeReport: returns the current state of the cluster's members. If nil, the previous member problems
   ///   are kept.
   /// - Returns: the report that `makeReport` returned.
-  @discardableResult func look(at now: Instant, members makeReport: (() -> NodesReport)? = nil) -> NodesReport? {
+  @discardableResult func refresh(at now: Instant, members makeReport: (() -> NodesReport)? = nil) -> NodesReport? {
     let start = MonotonicClock.now
-    defer { lookTimes.record(MonotonicClock.now - start) }
+    defer { refreshDurations.record(MonotonicClock.now - start) }
     let report = makeReport?()
     if let report { members = MemberProblems(report, hasDatabase: hasDatabase, at: WallClock.now) }
     let found = [
-      storage(), members.all(with: dispatcher.scheduler, unreachable: nodes.findings.unreachable),
+      storageProblems(), members.all(with: dispatcher.scheduler, unreachable: nodes.findings.unreachable),
       queues.all(at: now), tasks.all(at: now), limits.all(at: now),
     ]
     for problem in list.update(Array(found.joined()), at: now, WallClock.now) {
@@ -65,9 +65,9 @@ final class ProblemWatch {
     return report
   }
 
-  private func storage() -> [ClusterProblem] {
+  private func storageProblems() -> [ClusterProblem] {
     var found: [ClusterProblem] = []
-    if let cause = dispatcher.fullBecause ?? registry.journal.engine.trouble?.text {
+    if let cause = dispatcher.backpressureReason ?? registry.journal.engine.failure?.text {
       let text = Redactor().text(cause)
       found.append(
         ClusterProblem(
@@ -89,7 +89,7 @@ final class ProblemWatch {
 
   /// The response body of `GET /problems`.
   var document: [UInt8] {
-    let (entries, omitted) = list.worst(Self.listed)
+    let (entries, omitted) = list.worst(Self.maxListed)
     var writer = JSONWriter()
     writer.object {
       $0.array("problems") { write(entries, into: &$0) }
@@ -99,7 +99,7 @@ final class ProblemWatch {
   }
 
   var summary: DashboardFrame.Problems {
-    let (entries, omitted) = list.worst(Self.streamed)
+    let (entries, omitted) = list.worst(Self.maxStreamed)
     var writer = JSONWriter()
     writer.array { write(entries + list.notices, into: &$0) }
     return DashboardFrame.Problems(json: writer.bytes, omitted: omitted)
@@ -117,6 +117,8 @@ final class ProblemWatch {
         }
       }
     }
-    metrics.histogram("ignareo_look_duration_seconds", "Time to update the list of problems.") { $0.sample(lookTimes) }
+    metrics.histogram("ignareo_look_duration_seconds", "Time to update the list of problems.") {
+      $0.sample(refreshDurations)
+    }
   }
 }

@@ -13,13 +13,13 @@ struct QueueProblems {
   /// The fraction of the dead letter limit at which a warning is shown.
   private static let deadLetterWarningShare = 0.8
   /// How long the warning stays after dead letters were dropped.
-  private static let dropsRemembered = Duration.seconds(3_600)
+  private static let dropWarningDuration = Duration.seconds(3_600)
 
   private let queues: QueueRegistry
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let quota: AdditionQuota
 
-  init(queues: QueueRegistry, registry: BatchBook, quota: AdditionQuota) {
+  init(queues: QueueRegistry, registry: BatchRegistry, quota: AdditionQuota) {
     self.queues = queues
     self.registry = registry
     self.quota = quota
@@ -33,10 +33,10 @@ struct QueueProblems {
     for queue in queues.all {
       let subject = ClusterProblem.Subject.queue(queue.name, segment: queue.chain.segments.last?.id)
       if let shortage = shortage(of: queue, at: now) ?? (isStorageFull ? .storage : nil) {
-        found.append(full(queue, subject, shortage))
+        found.append(queueFullProblem(queue, subject, shortage))
       }
       let share = usage?.queue == queue.membership.queue ? usage?.share : nil
-      if let loss = deadLetters(of: queue, subject, share: share ?? 0, at: now) { found.append(loss) }
+      if let loss = deadLetterProblem(of: queue, subject, share: share ?? 0, at: now) { found.append(loss) }
     }
     return found
   }
@@ -49,7 +49,9 @@ struct QueueProblems {
     return quota.admits(queue.backpressure.expectedRequest(at: now), heldBytes: queue.heldBytes) ? nil : .storage
   }
 
-  private func full(_ queue: QueueRecord, _ subject: ClusterProblem.Subject, _ shortage: Shortage) -> ClusterProblem {
+  private func queueFullProblem(_ queue: QueueRecord, _ subject: ClusterProblem.Subject, _ shortage: Shortage)
+    -> ClusterProblem
+  {
     var problem = ClusterProblem(
       .queueFull, .warning, of: subject, key: queue.membership.queue,
       message: "queue \(queue.name) refuses additions: \(Self.explain(shortage, of: queue))"
@@ -64,18 +66,21 @@ struct QueueProblems {
       "its unacknowledged results exceed a quarter of --keep. Restart its consumer, or raise --keep"
     case .unfinished:
       "its unfinished segments exceed a quarter of --keep. Let their tasks finish, or raise --keep; "
-        + QueueProblem.oldest(of: queue)
-    case .segments: "too many of its segments still have tasks. Let them finish; \(QueueProblem.oldest(of: queue))"
+        + QueueProblem.oldestSegmentHint(of: queue)
+    case .segments:
+      "too many of its segments still have tasks. Let them finish; \(QueueProblem.oldestSegmentHint(of: queue))"
     case .storage: "running batches, pools and queues fill the storage. Let some finish or cancel them, or raise --keep"
     }
   }
 
   /// - Parameter share: the used fraction of the limit on all queues' dead letters if this queue would be the first to
   ///   lose some, and otherwise 0.
-  private func deadLetters(of queue: QueueRecord, _ subject: ClusterProblem.Subject, share: Double, at now: Instant)
+  private func deadLetterProblem(
+    of queue: QueueRecord, _ subject: ClusterProblem.Subject, share: Double, at now: Instant
+  )
     -> ClusterProblem?
   {
-    let hasDropped = queue.deadLetters.droppedAt.map { now - $0 < Self.dropsRemembered } ?? false
+    let hasDropped = queue.deadLetters.droppedAt.map { now - $0 < Self.dropWarningDuration } ?? false
     guard hasDropped || share >= Self.deadLetterWarningShare else { return nil }
     let (name, dropped) = (queue.name, queue.deadLetters.dropped)
     let finding =

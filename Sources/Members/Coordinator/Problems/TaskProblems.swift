@@ -20,13 +20,13 @@ struct TaskProblems {
   }
 
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   private let secrets: SecretStore
   /// The total number of results at the previous call of `all(at:)`.
-  private var results = 0
+  private var previousResultCount = 0
 
-  init(dispatcher: Dispatcher, registry: BatchBook, keeper: ResultKeeper, secrets: SecretStore) {
+  init(dispatcher: Dispatcher, registry: BatchRegistry, keeper: ResultKeeper, secrets: SecretStore) {
     self.dispatcher = dispatcher
     self.registry = registry
     self.keeper = keeper
@@ -40,14 +40,14 @@ struct TaskProblems {
     let failures = failures(unfinished: unfinished, at: now)
     let isOver = unfinished == 0 && !failures.contains { $0.cause == .errors }
     let found = [
-      constraints(), failures, outcomes(of: loads, includesErrors: isOver, at: now),
+      unmetConstraintProblems(), failures, outcomes(of: loads, includesErrors: isOver, at: now),
       loads.filter(\.load.awaitsHosts).flatMap { waits(of: $0.batch) }, Pause.problems(among: loads, secrets),
       silence(running: totals.running),
     ]
     return Array(found.joined())
   }
 
-  private func constraints() -> [ClusterProblem] {
+  private func unmetConstraintProblems() -> [ClusterProblem] {
     dispatcher.scheduler.unmetConstraints.map { unmet in
       let (type, tags) = (unmet.constraint.type, unmet.constraint.tags)
       let subject = ClusterProblem.Subject(unmet.batch.flatMap { registry[$0] }.map(BatchLabel.init))
@@ -115,13 +115,14 @@ struct TaskProblems {
     }
     var unknown = Outcomes()
     var failed = Outcomes()
-    for (batch, counts) in running + keeper.tally.failedLately(at: now) {
+    for (batch, counts) in running + keeper.tally.recentlyFailed(at: now) {
       // A segment (one of the batches that make up a queue) still counts failures that were retried or discarded, so
       // cap its counts at the number of remaining dead letters.
-      let left =
-        batch.queue != nil ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.isThere(batch.id) ? .max : 0
-      unknown.add(min(counts.unknown, left), of: batch)
-      if includesErrors { failed.add(min(counts.error, left), of: batch) }
+      let maxCount =
+        batch.queue != nil
+        ? registry.queues?.deadLetterCount(of: batch.id) ?? 0 : registry.contains(batch.id) ? .max : 0
+      unknown.add(min(counts.unknown, maxCount), of: batch)
+      if includesErrors { failed.add(min(counts.error, maxCount), of: batch) }
     }
     return [
       problem(.unknown, unknown, "may or may not have taken effect. Check that at the target"),
@@ -163,7 +164,7 @@ struct TaskProblems {
   /// it only once it has lasted a minute.
   private mutating func silence(running: Int) -> [ClusterProblem] {
     let total = keeper.tally.total
-    guard exchange(&results, with: total) == total, running > 0 else { return [] }
+    guard exchange(&previousResultCount, with: total) == total, running > 0 else { return [] }
     return [
       ClusterProblem(
         .silence, .warning, of: .cluster, tasks: running,

@@ -11,12 +11,12 @@ import Net
 final class QueueKeys {
   /// After a restart, keys are read from the two newest segments of each kind, and from older segments up to these
   /// limits.
-  private static let restored = (segments: 16, bytes: 128 << 20)
+  private static let restoreLimits = (segments: 16, bytes: 128 << 20)
 
   /// Called for each key read from the journal that belongs to a retry of dead letters (stored failed tasks). No client
   /// can send such a key, so it is not kept here.
   var onRetry: (DeadLetterKey) -> Void = { _ in }
-  private let book: BatchBook
+  private let registry: BatchRegistry
   private let waiting: WaitList
   /// Kept separately for each kind of segment, because the order of additions across kinds is unknown after a restart.
   private var keys = PerKind { _ in AdditionKeys([]) }
@@ -26,15 +26,15 @@ final class QueueKeys {
   private var unread: [UUIDv7] = []
   private var isReading = false
 
-  init(_ book: BatchBook, on loop: EventLoop) {
-    self.book = book
+  init(_ registry: BatchRegistry, on loop: EventLoop) {
+    self.registry = registry
     waiting = WaitList(on: loop)
   }
 
   var isLoaded: Bool { unread.isEmpty }
 
   subscript(key: ScopedKey) -> AdditionKeys.Use? {
-    reserved.contains(key) ? .reading : keys[.ordinary][key] ?? keys[.delayed][key]
+    reserved.contains(key) ? .inProgress : keys[.ordinary][key] ?? keys[.delayed][key]
   }
 
   func reserve(_ key: ScopedKey) { reserved.insert(key) }
@@ -50,9 +50,9 @@ final class QueueKeys {
   func restore(from chain: QueueChain) {
     for kind in SegmentKind.allCases {
       var bytes = 0
-      for (position, segment) in chain.latest(Self.restored.segments, of: kind).enumerated() {
-        bytes += book.storedBytes(of: segment.id)
-        guard position < 2 || bytes <= Self.restored.bytes else { break }
+      for (position, segment) in chain.latest(Self.restoreLimits.segments, of: kind).enumerated() {
+        bytes += registry.storedBytes(of: segment.id)
+        guard position < 2 || bytes <= Self.restoreLimits.bytes else { break }
         unread.append(segment.id)
       }
     }
@@ -69,20 +69,20 @@ final class QueueKeys {
   private func readNext() {
     guard let id = unread.last else { return finishReading(nil) }
     let next = { [self] (isRead: Bool) in
-      guard isRead || !book.isThere(id) else { return finishReading(.unreadable) }
+      guard isRead || !registry.contains(id) else { return finishReading(.unreadable) }
       unread.removeLast()
       readNext()
     }
-    book.find(id) { [self] batch in
+    registry.find(id) { [self] batch in
       guard let batch else { return next(false) }
       batch.journal.forEachAddition { [self] in
         if let key = DeadLetterKey($0.key) { return onRetry(key) }
         // An earlier, failed load may already have read part of the log.
         if self[$0.scopedKey] == nil { bind($0, to: batch) }
-      } then: { isWhole in
+      } then: { isComplete in
         // Keep the batch alive: a finished batch is evicted from memory, and its logs from the journal engine, once
         // nothing refers to it.
-        withExtendedLifetime(batch) { next(isWhole) }
+        withExtendedLifetime(batch) { next(isComplete) }
       }
     }
   }

@@ -6,28 +6,28 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 struct QueueMetrics {
-  private let queues: [QueueRecord]
+  private let sortedQueues: [QueueRecord]
   private let dispatcher: Dispatcher
 
-  init(_ registry: QueueRegistry, _ dispatcher: Dispatcher) {
-    queues = registry.sortedByName
+  init(_ queues: QueueRegistry, _ dispatcher: Dispatcher) {
+    sortedQueues = queues.sortedByName
     self.dispatcher = dispatcher
   }
 
   func write(into metrics: inout MetricsWriter) {
     metrics.gauge("ignareo_queue_tasks", "Unfinished tasks, by queue and state.") {
-      for queue in queues {
+      for queue in sortedQueues {
         let counts = queue.unfinished.reduce(into: TaskCounts()) { $0.add(dispatcher.progress(of: $1).counts) }
         $0.sample(counts.waiting, ["queue": queue.name, "state": "queued"])
         $0.sample(counts.running, ["queue": queue.name, "state": "running"])
       }
-      if queues.isEmpty { $0.sample(0, [:]) }
+      if sortedQueues.isEmpty { $0.sample(0, [:]) }
     }
     metrics.gauge(
       "ignareo_queue_oldest_task_seconds", "Age of the oldest task that waits for its first attempt and had no delay."
     ) {
-      for queue in queues { $0.sample(queue.longestWait.inSeconds, ["queue": queue.name]) }
-      if queues.isEmpty { $0.sample(0, [:]) }
+      for queue in sortedQueues { $0.sample(queue.longestWait.inSeconds, ["queue": queue.name]) }
+      if sortedQueues.isEmpty { $0.sample(0, [:]) }
     }
     metrics.gauge("ignareo_queue_unacknowledged_bytes", "Size of the segments that a queue holds for its consumer.") {
       sample(\.unacknowledgedBytes, into: &$0)
@@ -44,8 +44,8 @@ struct QueueMetrics {
   }
 
   private func sample(_ value: (QueueRecord) -> Int, into samples: inout MetricsWriter.Samples) {
-    for queue in queues { samples.sample(value(queue), ["queue": queue.name]) }
+    for queue in sortedQueues { samples.sample(value(queue), ["queue": queue.name]) }
     // Always emit a sample, because a Prometheus sum over no series has no value.
-    if queues.isEmpty { samples.sample(0, [:]) }
+    if sortedQueues.isEmpty { samples.sample(0, [:]) }
   }
 }

@@ -27,7 +27,7 @@ enum QueueProblem {
 
   static let tooManyQueues = Problem(
     status: 409, code: "too_many_queues", title: "Too many queues",
-    detail: "A coordinator has at most \(CoordinatorLimits.queues) queues; drop an unused one.")
+    detail: "A coordinator has at most \(CoordinatorLimits.maxQueues) queues; drop an unused one.")
 
   static let retryInProgress = Problem(
     status: 409, code: "retry_in_progress", title: "Another request is retrying or discarding these dead letters",
@@ -45,7 +45,7 @@ enum QueueProblem {
   static func tooManySegments(_ queue: QueueRecord) -> Problem {
     backpressure(
       queue, "The queue has too many unfinished segments",
-      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldest(of: queue)). "
+      "\(queue.chain.unfinished.count) segments still have tasks. Retry when one has finished; \(oldestSegmentHint(of: queue)). "
         + delayedTasks,
       retryAfter: 10)
   }
@@ -55,7 +55,7 @@ enum QueueProblem {
       queue, "The queue has used its share of the storage",
       "Its unacknowledged segments exceed a quarter of --keep. Retry when a consumer has acknowledged them "
         + "(`ignareo queue \(queue.name) results --cursor FILE`), or raise --keep. A segment is freed only once all "
-        + "its tasks have ended; \(oldest(of: queue)). \(delayedTasks)", retryAfter: 1)
+        + "its tasks have ended; \(oldestSegmentHint(of: queue)). \(delayedTasks)", retryAfter: 1)
   }
 
   static func overQuota(_ queue: QueueRecord) -> Problem {
@@ -70,7 +70,7 @@ enum QueueProblem {
     + "segment. Those that are stored already count until they run or are cancelled."
 
   /// Returns advice on how to inspect the queue's oldest unfinished segment.
-  static func oldest(of queue: QueueRecord) -> String {
+  static func oldestSegmentHint(of queue: QueueRecord) -> String {
     let oldest = queue.unfinished.first { $0.resultCount < $0.total } ?? queue.unfinished.first
     return "`ignareo why \(oldest?.id.text ?? "ID")` explains the oldest unfinished one"
   }

@@ -32,7 +32,7 @@ final class QueueRecord: BatchFollower {
   private(set) var allowsWaits = true
   private let factory: SegmentFactory
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let controller: BatchController
   private let keeper: ResultKeeper
   private let loop: EventLoop
@@ -45,12 +45,12 @@ final class QueueRecord: BatchFollower {
   /// does.
   private var isHandedOver = false
   /// The requests that wait for a rotation to finish.
-  private let rotation: WaitList
+  private let rotationWaiters: WaitList
   private var consumers: [ObjectIdentifier: any QueueConsumer] = [:]
 
   init(
     _ membership: QueueMembership, owner: String?, _ factory: SegmentFactory, _ store: DeadLetterStore,
-    _ copier: DeadLetterCopier, dispatcher: Dispatcher, registry: BatchBook, controller: BatchController,
+    _ copier: DeadLetterCopier, dispatcher: Dispatcher, registry: BatchRegistry, controller: BatchController,
     keeper: ResultKeeper, loop: EventLoop
   ) {
     self.membership = membership
@@ -62,9 +62,9 @@ final class QueueRecord: BatchFollower {
     self.keeper = keeper
     self.loop = loop
     keys = QueueKeys(registry, on: loop)
-    rotation = WaitList(on: loop)
+    rotationWaiters = WaitList(on: loop)
     deadLetters = DeadLetters(of: membership.queue, keys, store, copier, registry, on: loop)
-    let limits = QueueChain.Limits(keepBytes: registry.keep.bytes)
+    let limits = QueueChain.Limits(keepBytes: registry.retentionPolicy.bytes)
     chain = QueueChain(
       id: membership.queue, holdsResults: membership.holdsResults, limits: limits,
       generation: .random(in: 0...UInt32.max))
@@ -138,10 +138,10 @@ final class QueueRecord: BatchFollower {
     if let summary = record.summary { return finish(number, summary) }
     guard let segment = registry[id] else { return }
     segment.follow(self)
-    batchMoved(segment)
+    batchDidChange(segment)
   }
 
-  func batchMoved(_ segment: BatchRecord) {
+  func batchDidChange(_ segment: BatchRecord) {
     guard let number = segment.manifest.queue?.number, chain[number]?.results != segment.resultCount else { return }
     chain.publish(number, results: segment.resultCount)
     notifyConsumers()
@@ -173,7 +173,7 @@ final class QueueRecord: BatchFollower {
   }
 
   /// Removes a segment from the queue, and lets it continue as an ordinary batch.
-  func expel(_ number: Int) {
+  func detachSegment(_ number: Int) {
     guard let id = chain[number]?.id else { return }
     unfollow(id)
     registry.unpin(id)
@@ -208,7 +208,7 @@ final class QueueRecord: BatchFollower {
     let step = isRotating || !isHandedOver ? nil : rotationState.step(for: kind)
     if step == .refuse { return body(.failure(QueueProblem.tooManySegments(self))) }
     if case .add(let kind) = step, let segment = openSegment(kind) { return body(.success(segment)) }
-    rotation.wait { [self] failure in failure.map { body(.failure($0)) } ?? withOpenSegment(kind, body) }
+    rotationWaiters.wait { [self] failure in failure.map { body(.failure($0)) } ?? withOpenSegment(kind, body) }
     if case .create(let kind) = step { rotate(kind) } else { resumeRotation() }
   }
 
@@ -239,7 +239,7 @@ final class QueueRecord: BatchFollower {
 
   /// Resumes the additions that wait for a rotation which a retry of dead letters has blocked.
   private func resumeAdditions() {
-    if !isRotating { rotation.resumeAll(nil) }
+    if !isRotating { rotationWaiters.resumeAll(nil) }
   }
 
   /// Call this once all segments are inserted.
@@ -275,7 +275,7 @@ final class QueueRecord: BatchFollower {
     guard !isHandedOver, let newest, let membership = newest.manifest.queue,
       let source = chain[membership.source ?? membership.number - 1].flatMap({ registry[$0.id] }), source.isOpen
     else { return next(nil) }
-    factory.copyTerms(from: source, to: newest, next)
+    factory.copyConfiguration(from: source, to: newest, next)
   }
 
   private func closeOlderSegments() {
@@ -290,7 +290,7 @@ final class QueueRecord: BatchFollower {
   private func finishRotation(_ failure: Problem?) {
     isRotating = false
     releaseSegments()
-    rotation.resumeAll(failure)
+    rotationWaiters.resumeAll(failure)
   }
 
   // MARK: Consumers
@@ -322,12 +322,13 @@ final class QueueRecord: BatchFollower {
     guard !isDropped else { return false }
     let now = registry.worked.now
     chain.releasable(at: now).forEach(deadLetters.copier.prepareRelease)
-    let released = chain.release(upTo: CoordinatorLimits.droppedAtOnce, at: now, where: deadLetters.copier.mayRelease)
+    let released = chain.release(
+      upTo: CoordinatorLimits.maxDeletionsPerTurn, at: now, where: deadLetters.copier.mayRelease)
     for id in released {
       if chain.holdsResults { registry.remove(id) } else { registry.unpin(id) }
     }
     updateAccount()
-    return released.count == CoordinatorLimits.droppedAtOnce
+    return released.count == CoordinatorLimits.maxDeletionsPerTurn
   }
 
   /// Makes the queue reject further requests. `QueueRemoval` then cancels and deletes its segments.
@@ -340,6 +341,6 @@ final class QueueRecord: BatchFollower {
   /// Calls `body` when no rotation is in progress.
   func whenSettled(_ body: @escaping (Problem?) -> Void) {
     guard isRotating else { return body(nil) }
-    rotation.wait { [self] failure in isRotating && failure != nil ? body(failure) : whenSettled(body) }
+    rotationWaiters.wait { [self] failure in isRotating && failure != nil ? body(failure) : whenSettled(body) }
   }
 }

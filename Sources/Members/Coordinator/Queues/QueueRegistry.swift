@@ -6,14 +6,14 @@ import Net
 /// All queues of the coordinator. A queue is a chain of batches (segments), and a rotation replaces its open segment
 /// with a new one. Its failed tasks are copied to separate logs as dead letters.
 ///
-/// The journal stores only the segments, so this registry learns of queues from the `BatchBook`, both at startup and
-/// while running.
+/// The journal stores only the segments, so this registry learns of queues from the `BatchRegistry`, both at startup
+/// and while running.
 ///
 /// Guarded by: the loop's thread.
 final class QueueRegistry {
   let deadLetters: DeadLetterStore
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let controller: BatchController
   private let keeper: ResultKeeper
   private let loop: EventLoop
@@ -21,15 +21,15 @@ final class QueueRegistry {
   private let copier: DeadLetterCopier
   private let factory: SegmentFactory
   /// Includes the queues that are being removed.
-  private var queues: [UUIDv7: QueueRecord] = [:]
-  private var named: [String: QueueRecord] = [:]
+  private var queuesByID: [UUIDv7: QueueRecord] = [:]
+  private var queuesByName: [String: QueueRecord] = [:]
   private var segments: [UUIDv7: (queue: QueueRecord, number: Int)] = [:]
   /// The requests that wait for a queue's first segment to be created, by queue name.
   private var creations: [String: WaitList] = [:]
   private var removals: [UUIDv7: QueueRemoval] = [:]
 
   init(
-    factory: SegmentFactory, dispatcher: Dispatcher, registry: BatchBook, controller: BatchController,
+    factory: SegmentFactory, dispatcher: Dispatcher, registry: BatchRegistry, controller: BatchController,
     keeper: ResultKeeper, fencing: Fencing, loop: EventLoop, log: Log
   ) {
     self.factory = factory
@@ -46,14 +46,14 @@ final class QueueRegistry {
     deadLetters.onDropped = { [weak self] in self?.reportDropped($1, of: $0, $2) }
   }
 
-  subscript(name: String) -> QueueRecord? { named[name] }
+  subscript(name: String) -> QueueRecord? { queuesByName[name] }
   /// All queues, in no particular order.
-  var all: some Collection<QueueRecord> { named.values }
+  var all: some Collection<QueueRecord> { queuesByName.values }
   var segmentCount: Int { segments.count }
-  var sortedByName: [QueueRecord] { named.values.sorted { $0.name < $1.name } }
+  var sortedByName: [QueueRecord] { queuesByName.values.sorted { $0.name < $1.name } }
 
   /// The size of the finished segments that retention may not delete.
-  var pinnedBytes: Int { named.values.reduce(0) { $0 + $1.chain.finished.pinnedBytes } }
+  var pinnedBytes: Int { queuesByName.values.reduce(0) { $0 + $1.chain.finished.pinnedBytes } }
 
   func isSegment(_ batch: UUIDv7) -> Bool { segments[batch] != nil }
 
@@ -69,25 +69,26 @@ final class QueueRegistry {
   ///
   /// - Precondition: no queue has the name.
   func create(
-    _ name: String, holds: Bool, options: String, _ terms: SegmentFactory.Terms,
+    _ name: String, holds: Bool, options: String, _ configuration: SegmentFactory.Configuration,
     _ completion: @escaping (_ isCreator: Bool, Problem?) -> Void
   ) {
     if let creation = creations[name] { return creation.wait { completion(false, $0) } }
-    guard named.count + creations.count < CoordinatorLimits.queues else {
+    guard queuesByName.count + creations.count < CoordinatorLimits.maxQueues else {
       return completion(false, QueueProblem.tooManyQueues)
     }
     let creation = WaitList(on: loop)
     creations[name] = creation
     creation.wait { completion(true, $0) }
-    factory.create(terms, membership: { QueueMembership(queue: $0, name: name, holdsResults: holds, options: options) })
-    {
+    factory.create(
+      configuration, membership: { QueueMembership(queue: $0, name: name, holdsResults: holds, options: options) }
+    ) {
       [self] created in
       creations[name] = nil
       switch created {
       case .failure(let problem): creation.resumeAll(problem)
       case .success(let segment):
-        named[name] = queues[segment.id]
-        named[name]?.start()
+        queuesByName[name] = queuesByID[segment.id]
+        queuesByName[name]?.start()
         creation.resumeAll(nil)
       }
     }
@@ -97,7 +98,7 @@ final class QueueRegistry {
   ///
   /// - Precondition: no rotation of the queue is in progress.
   func drop(_ queue: QueueRecord, _ report: @escaping (QueueRemoval.Progress) -> Void = { _ in }) {
-    if named[queue.name] === queue { named[queue.name] = nil }
+    if queuesByName[queue.name] === queue { queuesByName[queue.name] = nil }
     queue.markDropped()
     let removal = QueueRemoval(queue, registry, controller, on: loop) {
       [deadLetters, id = queue.membership.queue] progress in
@@ -113,16 +114,16 @@ final class QueueRegistry {
   func segmentAdded(_ id: UUIDv7, _ record: SegmentRecord) {
     let (membership, number) = (record.membership, record.membership.number)
     let queue =
-      queues[membership.queue]
+      queuesByID[membership.queue]
       ?? QueueRecord(
         membership, owner: record.owner, factory, deadLetters, copier, dispatcher: dispatcher, registry: registry,
         controller: controller, keeper: keeper, loop: loop)
-    queues[membership.queue] = queue
+    queuesByID[membership.queue] = queue
     // A segment number is reused if its batch is unreadable. Once that batch is repaired, two segments have the same
     // number, and the one that was added first becomes an ordinary batch.
-    if let twin = queue.chain[number] {
-      segments[twin.id] = nil
-      queue.expel(number)
+    if let duplicate = queue.chain[number] {
+      segments[duplicate.id] = nil
+      queue.detachSegment(number)
     }
     segments[id] = (queue, number)
     queue.insert(id, record)
@@ -145,14 +146,16 @@ final class QueueRegistry {
     guard let (queue, number) = segments.removeValue(forKey: id) else { return }
     copier.segmentRemoved(id)
     queue.remove(number)
-    if queue.chain.segments.isEmpty { (queues[queue.membership.queue], removals[queue.membership.queue]) = (nil, nil) }
+    if queue.chain.segments.isEmpty {
+      (queuesByID[queue.membership.queue], removals[queue.membership.queue]) = (nil, nil)
+    }
   }
 
   // MARK: Dead letters
 
   /// The newest segment that has dead letters, even if the segment itself was deleted.
   var lastSegmentWithDeadLetters: UUIDv7? {
-    queues.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
+    queuesByID.values.compactMap { $0.deadLetters.segments(in: $0.chain).last?.id }.max()
   }
 
   /// The number of pending dead letters of a segment, even if the segment itself was deleted.
@@ -163,18 +166,18 @@ final class QueueRegistry {
   /// Returns the queue of a segment, even if only the segment's dead letter log remains. Retention may delete a segment
   /// while a batch that retries its tasks is being created.
   func queue(withDeadLettersOf batch: UUIDv7) -> QueueRecord? {
-    locate(batch)?.queue ?? deadLetters[batch].flatMap { queues[$0.name.queue] }
+    locate(batch)?.queue ?? deadLetters[batch].flatMap { queuesByID[$0.name.queue] }
   }
 
   /// Call this once all batches are restored, and before retention can delete a batch that has retried a segment's
   /// tasks.
   func restoreDeadLetters() {
-    for queue in queues.values {
+    for queue in queuesByID.values {
       for segment in queue.deadLetters.segments(in: queue.chain) {
         copier.trackRetries(of: segment.id, owner: queue.owner)
       }
     }
-    deadLetters.start(queues: Set(queues.keys))
+    deadLetters.start(queues: Set(queuesByID.keys))
   }
 
   /// Copies a segment's failed tasks to its dead letter log, and resolves the dead letters that other batches have
@@ -188,7 +191,7 @@ final class QueueRegistry {
   }
 
   private func reportDropped(_ count: Int, of name: DeadLetterLogName, _ cause: String) {
-    guard count > 0, let queue = queues[name.queue] else { return }
+    guard count > 0, let queue = queuesByID[name.queue] else { return }
     queue.deadLetters.recordDropped(count)
     log.warning(
       "dead_letters_dropped", ["queue": queue.name, "batch": name.segment.text, "tasks": "\(count)", "cause": cause])
@@ -201,14 +204,14 @@ final class QueueRegistry {
     // A cancelled newest segment means that the queue was dropped. If some batches are unreadable, one of them may be a
     // newer segment, so no queue is dropped.
     let isComplete = registry.unreadablePaths.isEmpty
-    for (_, queue) in queues.sorted(by: { $0.key < $1.key }) {
+    for (_, queue) in queuesByID.sorted(by: { $0.key < $1.key }) {
       if queue.wasCancelled, isComplete {
         drop(queue)
-      } else if let displaced = named.updateValue(queue, forKey: queue.name) {
+      } else if let displaced = queuesByName.updateValue(queue, forKey: queue.name) {
         dissolve(displaced)
       }
     }
-    for queue in named.values {
+    for queue in queuesByName.values {
       queue.keys.restore(from: queue.chain)
       queue.start()
     }
@@ -221,16 +224,16 @@ final class QueueRegistry {
     queue.markDropped()
     for segment in queue.chain.segments {
       segments[segment.id] = nil
-      queue.expel(segment.number)
+      queue.detachSegment(segment.number)
     }
-    queues[queue.membership.queue] = nil
+    queuesByID[queue.membership.queue] = nil
     if registry.unreadablePaths.isEmpty { deadLetters.queueRemoved(queue.membership.queue) }
   }
 
   /// Shuts down. Waiting consumers get an empty page of results, because a proxy would report a closed connection as an
   /// error.
   func close() {
-    for queue in named.values { queue.endWaits() }
+    for queue in queuesByName.values { queue.endWaits() }
     copier.close()
     deadLetters.close()
   }
@@ -242,7 +245,7 @@ final class QueueRegistry {
     copier.sweep()
     deadLetters.sweep()
     var hasMore = false
-    for queue in named.values {
+    for queue in queuesByName.values {
       hasMore = queue.releaseSegments() || hasMore
       queue.maintain()
     }

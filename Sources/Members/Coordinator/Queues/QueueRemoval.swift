@@ -16,14 +16,14 @@ final class QueueRemoval {
   }
 
   private let queue: QueueRecord
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let controller: BatchController
   private let loop: EventLoop
   private let report: (Progress) -> Void
   private var deletionsInProgress = 0
 
   init(
-    _ queue: QueueRecord, _ registry: BatchBook, _ controller: BatchController, on loop: EventLoop,
+    _ queue: QueueRecord, _ registry: BatchRegistry, _ controller: BatchController, on loop: EventLoop,
     _ report: @escaping (Progress) -> Void
   ) {
     self.queue = queue
@@ -35,11 +35,11 @@ final class QueueRemoval {
 
   func start() {
     let segments = queue.unfinished
-    var left = segments.count
+    var remaining = segments.count
     for segment in segments {
       controller.cancel(segment) { [report] in
-        left -= 1
-        if left == 0 { report(.durable) }
+        remaining -= 1
+        if remaining == 0 { report(.durable) }
       }
     }
     proceed()
@@ -50,7 +50,7 @@ final class QueueRemoval {
     guard deletionsInProgress == 0 else { return }
     let segments = queue.chain.segments
     let candidates = segments.count == 1 ? segments[...] : segments.dropLast()
-    let finished = Array(candidates.lazy.filter { $0.end != nil }.prefix(CoordinatorLimits.droppedAtOnce))
+    let finished = Array(candidates.lazy.filter { $0.end != nil }.prefix(CoordinatorLimits.maxDeletionsPerTurn))
     deletionsInProgress = finished.count
     for segment in finished { registry.remove(segment.id) { [self] in deleted() } }
   }

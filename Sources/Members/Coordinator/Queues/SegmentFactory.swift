@@ -11,7 +11,7 @@ import Net
 struct SegmentFactory {
   /// The initial settings of a segment, apart from its `QueueMembership` (the queue's identity and the segment's
   /// number).
-  struct Terms {
+  struct Configuration {
     var owner: String?
     var defaults: [UInt8]?
     var trace: TraceParent?
@@ -43,16 +43,18 @@ struct SegmentFactory {
   /// Creates a segment. Its secrets are made durable first, so that no accepted segment lacks them.
   ///
   /// - Parameter membership: called with the new batch's ID.
-  func create(_ terms: Terms, membership: (UUIDv7) -> QueueMembership, _ completion: @escaping Completion) {
-    if let trouble = journal.engine.trouble { return completion(.failure(.noSpace(trouble))) }
+  func create(
+    _ configuration: Configuration, membership: (UUIDv7) -> QueueMembership, _ completion: @escaping Completion
+  ) {
+    if let failure = journal.engine.failure { return completion(.failure(.noSpace(failure))) }
     let draft = creator.makeDraft()
-    draft.change = terms.change
+    draft.change = configuration.change
     var manifest = BatchManifest(id: draft.id, createdAt: WallClock.now)
     manifest.queue = membership(draft.id)
-    (manifest.name, manifest.isOpen, manifest.owner) = (manifest.queue?.name, true, terms.owner)
-    (manifest.defaults, manifest.trace) = (terms.defaults, terms.trace)
-    manifest.secretNames = Set(terms.secretNames + terms.secrets.names).sorted()
-    secrets.store(terms.secrets, for: draft.id) { [manifest] failure in
+    (manifest.name, manifest.isOpen, manifest.owner) = (manifest.queue?.name, true, configuration.owner)
+    (manifest.defaults, manifest.trace) = (configuration.defaults, configuration.trace)
+    manifest.secretNames = Set(configuration.secretNames + configuration.secrets.names).sorted()
+    secrets.store(configuration.secrets, for: draft.id) { [manifest] failure in
       if let failure {
         return journal.drop(draft.id) { completion(.failure(.secretsNotStored(failure))) }
       }
@@ -68,16 +70,18 @@ struct SegmentFactory {
 
   func createSuccessor(of segment: BatchRecord, _ membership: QueueMembership, _ completion: @escaping Completion) {
     let manifest = segment.manifest
-    let terms = Terms(
+    let configuration = Configuration(
       owner: manifest.owner, defaults: manifest.defaults, trace: manifest.trace, change: segment.change.inheritable,
       secrets: secrets[segment.id] ?? Secrets(), secretNames: manifest.secretNames)
-    create(terms, membership: { _ in membership }, completion)
+    create(configuration, membership: { _ in membership }, completion)
   }
 
   /// Copies the secrets, the changed settings and the paused state from `segment` to `successor`.
   ///
   /// - Parameter completion: called once the copy is durable.
-  func copyTerms(from segment: BatchRecord, to successor: BatchRecord, _ completion: @escaping (Problem?) -> Void) {
+  func copyConfiguration(
+    from segment: BatchRecord, to successor: BatchRecord, _ completion: @escaping (Problem?) -> Void
+  ) {
     // A successor receives tasks only after its configuration is durable, so one that has tasks needs no copy.
     guard successor.isOpen, successor.total == 0 else { return completion(nil) }
     let changed = secrets[segment.id].flatMap { $0 == secrets[successor.id] ? nil : $0 }

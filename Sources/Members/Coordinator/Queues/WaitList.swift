@@ -7,20 +7,20 @@ import Net
 /// Guarded by: the loop's thread.
 final class WaitList {
   private let loop: EventLoop
-  private let deadline: Duration
+  private let waitTimeout: Duration
   private var waiters: [Int: (timer: LoopTimer, resume: (Problem?) -> Void)] = [:]
   private var lastNumber = 0
 
-  init(on loop: EventLoop, within deadline: Duration = CoordinatorLimits.changeAnswer) {
+  init(on loop: EventLoop, within waitTimeout: Duration = CoordinatorLimits.changeResponseTimeout) {
     self.loop = loop
-    self.deadline = deadline
+    self.waitTimeout = waitTimeout
   }
 
   /// - Parameter resume: called with nil on success, with the operation's error on failure, or with a 503 error on
   ///   timeout.
   func wait(_ resume: @escaping (Problem?) -> Void) {
     lastNumber += 1
-    let timer = loop.schedule(after: deadline) { [self, lastNumber] in
+    let timer = loop.schedule(after: waitTimeout) { [self, lastNumber] in
       waiters.removeValue(forKey: lastNumber)?.resume(Self.timeout)
     }
     waiters[lastNumber] = (timer, resume)

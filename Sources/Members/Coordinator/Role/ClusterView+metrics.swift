@@ -8,8 +8,8 @@ import Net
 /// The coordinator's Prometheus metrics.
 extension ClusterView {
   /// The maximum number of task types in the backlog metric, which bounds the number of time series.
-  private static let backlogTypes = 100
-  private static let reasons = [
+  private static let maxBacklogTypes = 100
+  private static let waitReasons = [
     "capacity", "limit", "backoff", "task_type", "where", "node_suspect", "delay", "paused", "dns", "connection",
     "host_down",
   ]
@@ -24,7 +24,7 @@ extension ClusterView {
     }
     metrics.gauge("ignareo_batch_tasks_waiting", "Queued tasks of running batches, by wait reason.") {
       let waiting = RunningTotals(of: service.registry.running, service.dispatcher).waiting
-      for reason in Self.reasons { $0.sample(waiting[reason] ?? 0, ["reason": reason]) }
+      for reason in Self.waitReasons { $0.sample(waiting[reason] ?? 0, ["reason": reason]) }
     }
     writeBacklog(into: &metrics)
     writeNodes(into: &metrics)
@@ -49,11 +49,11 @@ extension ClusterView {
       "ignareo_journal_commit_duration_seconds", "Time to make a group of journal writes durable."
     ) { $0.sample(engine.commitTimes) }
     groupMetrics.write(isActive: true, into: &metrics)
-    metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", engine.trouble == nil ? 0 : 1)
+    metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", engine.failure == nil ? 0 : 1)
     metrics.gauge("ignareo_unready", "Why new batches are rejected: 1 for each reason that applies.") {
       $0.sample(membership.nameConflict == nil ? 0 : 1, ["reason": "name_taken"])
-      for trouble in [JournalTrouble.full, .failing("")] {
-        $0.sample(engine.trouble?.code == trouble.code ? 1 : 0, ["reason": trouble.code])
+      for failure in [JournalFailure.full, .failing("")] {
+        $0.sample(engine.failure?.code == failure.code ? 1 : 0, ["reason": failure.code])
       }
       $0.sample(service.registry.refusesBatches() ? 1 : 0, ["reason": "full"])
       $0.sample(service.isDraining ? 1 : 0, ["reason": "draining"])
@@ -89,7 +89,7 @@ extension ClusterView {
       // Emit nothing while batches are being restored. Their tasks are not counted yet, and a zero would make an
       // autoscaler remove nodes.
       guard service.dispatcher.recoveringBatches == 0 else { return }
-      for (type, tasks) in service.dispatcher.scheduler.backlog(maxTypes: Self.backlogTypes) {
+      for (type, tasks) in service.dispatcher.scheduler.backlog(maxTypes: Self.maxBacklogTypes) {
         $0.sample(tasks.runnable, ["task_type": type, "state": "runnable"])
         $0.sample(tasks.blocked, ["task_type": type, "state": "blocked"])
         $0.sample(tasks.dispatched, ["task_type": type, "state": "dispatched"])

@@ -16,7 +16,7 @@ final class ClusterView: @unchecked Sendable {
   let membership: Membership
   var groupMetrics = GroupMetrics()
   let resources = ResourceMonitor()
-  private let board: LoadPoller
+  private let poller: LoadPoller
   private let nodes: NodesEndpoint
   private let keys: KeysEndpoint
   private let watch: NodeWatch
@@ -31,33 +31,33 @@ final class ClusterView: @unchecked Sendable {
   ///   directory has the original's identity but lacks its later idempotency keys.
   init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
     (self.service, self.membership, self.journalID) = (service, membership, journalID)
-    board = LoadPoller(
-      membership: membership, client: service.client, requestBuilder: service.calls, mode: .continuous)
+    poller = LoadPoller(
+      membership: membership, client: service.client, requestBuilder: service.requestBuilder, mode: .continuous)
     watch = NodeWatch(
-      membership: membership, board: board, dispatcher: service.dispatcher, nodes: service.nodes, loop: service.loop,
+      membership: membership, poller: poller, dispatcher: service.dispatcher, nodes: service.nodes, loop: service.loop,
       log: service.log)
     nodes = NodesEndpoint(
-      membership: membership, poller: board, ownResources: resources,
+      membership: membership, poller: poller, ownResources: resources,
       diagnoses: { [dispatcher = service.dispatcher, known = service.nodes, watch] members in
         let scheduler = dispatcher.scheduler
-        var faults: [String: NodeDiagnosis] = Dictionary(minimumCapacity: members.count)
-        for node in scheduler.ejectedNodes { faults[node.name, default: NodeDiagnosis()].ejection = node.cause }
-        for node in scheduler.impairedNodes { faults[node.name, default: NodeDiagnosis()].impairment = node.problem }
+        var diagnoses: [String: NodeDiagnosis] = Dictionary(minimumCapacity: members.count)
+        for node in scheduler.ejectedNodes { diagnoses[node.name, default: NodeDiagnosis()].ejection = node.cause }
+        for node in scheduler.impairedNodes { diagnoses[node.name, default: NodeDiagnosis()].impairment = node.problem }
         for (name, text) in scheduler.declinedPrograms {
-          faults[name, default: NodeDiagnosis()].programLoadFailure = text
+          diagnoses[name, default: NodeDiagnosis()].programLoadFailure = text
         }
         // The nodes whose tasks may still turn out to be lost.
         let unsettled = dispatcher.query { $0.unsettledNodes }
         for member in members {
           if let text = watch.gossipProblem(of: member) {
-            faults[member.name, default: NodeDiagnosis()].gossipFailure = text
+            diagnoses[member.name, default: NodeDiagnosis()].gossipFailure = text
           }
           guard member.meta.role == .node else { continue }
-          faults[member.name, default: NodeDiagnosis()].losses = (
+          diagnoses[member.name, default: NodeDiagnosis()].losses = (
             known.lostTasks[member.name], !unsettled.contains(member.name)
           )
         }
-        return faults
+        return diagnoses
       })
     keys = KeysEndpoint(membership: membership)
     startedAt = service.loop.now
@@ -65,37 +65,37 @@ final class ClusterView: @unchecked Sendable {
       let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes
     }
-    service.nodes.findings = NodeFindings(board: board)
-    noteLag()
+    service.nodes.findings = NodeFindings(poller: poller)
+    recordLag()
   }
 
   /// When any node last responded to a poll, or the start time if none has.
-  var nodesSilentSince: Instant { board.lastResponse ?? startedAt }
+  var nodesSilentSince: Instant { poller.lastResponse ?? startedAt }
 
   func close() {
     service.loop.execute { [self] in
-      board.close()
+      poller.close()
       watch.close()
       timer?.cancel()
     }
   }
 
-  private func noteLag() {
+  private func recordLag() {
     lags.record(service.loop.lag)
-    timer = service.loop.schedule(after: .seconds(1)) { [weak self] in self?.noteLag() }
+    timer = service.loop.schedule(after: .seconds(1)) { [weak self] in self?.recordLag() }
   }
 
   /// The callbacks through which `CoordinatorAPI` serves the cluster-related routes.
-  var surroundings: CoordinatorAPI.Surroundings {
-    CoordinatorAPI.Surroundings(
+  var surroundings: CoordinatorAPI.Environment {
+    CoordinatorAPI.Environment(
       status: { self.status }, metrics: { self.write(into: &$0) }, nodes: { self.nodes.respond(to: $0) },
       node: { self.nodes.respond(to: $0, name: $1) }, keys: { self.keys.respond(to: $0) },
-      taskTypes: { self.answerTaskTypes($0) },
-      nodeDrain: { self.nodes.drain($0, name: $1, self.service.client, self.service.calls) },
+      taskTypes: { self.respondWithTaskTypes($0) },
+      nodeDrain: { self.nodes.drain($0, name: $1, self.service.client, self.service.requestBuilder) },
       report: { self.nodes.report },
-      unready: {
+      readinessProblem: {
         if let conflict = self.membership.nameConflict { return .nameTaken(conflict) }
-        if let trouble = self.service.journal.engine.trouble { return .unready(trouble) }
+        if let failure = self.service.journal.engine.failure { return .unready(failure) }
         return self.service.registry.refusesBatches() ? .full : nil
       }, hasDatabase: groupMetrics.hosts != nil)
   }
@@ -127,7 +127,7 @@ final class ClusterView: @unchecked Sendable {
       $0.member("standing_detail", ifPresent: fencing.standingDetail)
       $0.member("standby", false)
       $0.member("journal_id", journalID)
-      $0.member("open", service.isOpen)
+      $0.member("open", service.isExposedUnauthenticated)
       $0.member("connections", service.connectionCount)
       $0.member("loop_lag_ms", TaskResult.rounded(service.loop.lag.inMilliseconds))
       $0.member("rss_bytes", ResidentMemory.bytes)
@@ -137,32 +137,34 @@ final class ClusterView: @unchecked Sendable {
 
   /// Handles `GET /task-types`. Lists the task types that the live nodes can run, and fetches each type's description
   /// from a node that has it.
-  private func answerTaskTypes(_ exchange: HTTPExchange) {
-    let living = watch.liveNodes
-    let loads = board.loads
+  private func respondWithTaskTypes(_ exchange: HTTPExchange) {
+    let liveNodes = watch.liveNodes
+    let loads = poller.loads
     var nodesOfType: [String: [ClusterMember]] = [:]
-    for member in living {
+    for member in liveNodes {
       for type in loads[member.name]?.taskTypes ?? [] { nodesOfType[type, default: []].append(member) }
     }
     let list = TaskTypeList(nodes: nodesOfType.mapValues { $0.map(\.name) })
     // Greedily choose a small set of nodes that together have every type.
-    var asked: [ClusterMember] = []
+    var nodesToQuery: [ClusterMember] = []
     for (_, members) in nodesOfType.sorted(by: { $0.key < $1.key }) {
-      if !members.contains(where: { member in asked.contains { $0.name == member.name } }), let first = members.first {
-        asked.append(first)
+      if !members.contains(where: { member in nodesToQuery.contains { $0.name == member.name } }),
+        let first = members.first
+      {
+        nodesToQuery.append(first)
       }
     }
     let client = service.client
-    let calls = service.calls
-    let requests = asked.compactMap { member in
-      member.meta.http.map { calls.request("/task-types", of: member.name, at: $0) }
+    let requestBuilder = service.requestBuilder
+    let requests = nodesToQuery.compactMap { member in
+      member.meta.http.map { requestBuilder.request("/task-types", of: member.name, at: $0) }
     }
     service.loop.spawn {
       var described = list
       for var request in requests {
         request.timeout = .seconds(2)
         guard let response = try? await client.fetch(request), response.status == 200 else { continue }
-        described.take(response.body)
+        described.addDescriptions(response.body)
       }
       exchange.respond(json: described.bytes)
     }

@@ -8,7 +8,7 @@ package struct CoordinatorConfiguration: Sendable {
 
   package var cluster: ClusterOptions
   /// The directory that holds the journal and the saved list of peers.
-  package var dataFolder: String
+  package var dataDirectory: String
   package var journal: JournalKind
   /// The retention limits for finished batches (`--keep`).
   package var keep: Retention
@@ -20,7 +20,7 @@ package struct CoordinatorConfiguration: Sendable {
   /// Creates a configuration with the documented defaults.
   package init(cluster: ClusterOptions = ClusterOptions(role: .coordinator)) {
     self.cluster = cluster
-    dataFolder = "ignareo-data"
+    dataDirectory = "ignareo-data"
     journal = .files
     keep = .standard
   }
@@ -28,9 +28,9 @@ package struct CoordinatorConfiguration: Sendable {
   /// - Throws: a usage error that names the flag.
   package init(flags: ScannedFlags) throws(UsageError) {
     self.init(cluster: try ClusterFlags.options(from: flags, role: .coordinator))
-    if let folder = flags.text("data") {
-      guard !folder.isEmpty else { throw flags.error("data", "requires a directory") }
-      dataFolder = folder
+    if let directory = flags.text("data") {
+      guard !directory.isEmpty else { throw flags.error("data", "requires a directory") }
+      dataDirectory = directory
     }
     journal = try Self.journal(flags)
     if let text = flags.text("keep") { keep = try Retention(text) }

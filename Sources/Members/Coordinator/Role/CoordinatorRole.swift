@@ -19,9 +19,9 @@ package enum CoordinatorRole {
       }
       let opening = try open(configuration)
       let service = CoordinatorService(
-        try engine(opening, configuration, lifecycle), configuration, lifecycle, folder: opening?.folder,
+        try engine(opening, configuration, lifecycle), configuration, lifecycle, directory: opening?.directory,
         secrets: opening.map {
-          SecretFiles(directory: "\($0.folder.path)/secrets", on: lifecycle.loop, log: lifecycle.log)
+          SecretFiles(directory: "\($0.directory.path)/secrets", on: lifecycle.loop, log: lifecycle.log)
         })
       do {
         return try await start(service, opening, configuration, lifecycle)
@@ -37,7 +37,7 @@ package enum CoordinatorRole {
   private static func open(_ configuration: CoordinatorConfiguration) throws(StartError) -> JournalOpening? {
     guard case .files = configuration.journal else { return nil }
     do throws(JournalOpening.Refusal) {
-      return try JournalOpening(configuration.dataFolder)
+      return try JournalOpening(configuration.dataDirectory)
     } catch {
       throw StartError(error.text, exitStatus: 1)
     }
@@ -50,7 +50,7 @@ package enum CoordinatorRole {
       lifecycle.log.warning("batches_in_memory", ["why": "--journal memory: all batches are lost on restart"])
       return try MemoryEngine(on: lifecycle.loop)
     }
-    return try DurableEngine(folder: opening.folder, on: lifecycle.loop, log: lifecycle.log)
+    return try DurableEngine(directory: opening.directory, on: lifecycle.loop, log: lifecycle.log)
   }
 
   private static func start(
@@ -58,16 +58,16 @@ package enum CoordinatorRole {
     _ lifecycle: RoleLifecycle
   ) async throws -> RoleLifecycle.Running {
     let http = try await lifecycle.listen { address throws(LoopError) in
-      try service.listen(address, names: configuration.cluster.hostNames, lockedBy: lifecycle.credentials)
+      try service.listen(address, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
     }
     if let opening {
       let found = try await BlockingCall.run("journal-open", on: lifecycle.loop) { opening.readBatches() }
       service.restore(found)
     }
     let membership = try await Membership.start(
-      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataFolder,
+      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataDirectory,
       on: lifecycle.loop, log: lifecycle.log)
-    service.isOpen = lifecycle.isExposedUnauthenticated(at: http)
+    service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
     let view = ClusterView(service: service, membership: membership)
     service.serve(
       view.surroundings, term: try await beginTerm(opening, membership.name, lifecycle),
@@ -97,18 +97,19 @@ package enum CoordinatorRole {
 }
 
 extension CoordinatorService {
-  /// Creates a service from the command-line configuration. `folder` is the directory of the journal's files, or nil
+  /// Creates a service from the command-line configuration. `directory` is the directory of the journal's files, or nil
   /// for an in-memory journal.
   convenience init(
     _ engine: any JournalEngine, _ configuration: CoordinatorConfiguration, _ lifecycle: RoleLifecycle,
-    folder: JournalFolder?, secrets: (any SecretVault)?
+    directory: JournalDirectory?, secrets: (any SecretVault)?
   ) {
-    var keep = configuration.keep
-    if !engine.isDurable { keep.limit(toMemory: configuration.cluster.memory) }
+    var retention = configuration.keep
+    if !engine.isDurable { retention.limit(toMemory: configuration.cluster.memory) }
     self.init(
-      loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
+      loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: retention,
       callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
-      calls: lifecycle.credentials.requestBuilder, targets: lifecycle.targetGuard, secrets: secrets, folder: folder)
+      requestBuilder: lifecycle.credentials.requestBuilder, targets: lifecycle.targetGuard, secrets: secrets,
+      directory: directory)
     dispatcher.setGrace(configuration.cluster.grace)
   }
 }

@@ -11,15 +11,15 @@ extension CoordinatorService {
     // Retention measures age by the cumulative running time of all coordinators, not by the wall clock.
     registry.worked = WorkedTime(before: contents.workedTime, on: loop)
     registry.unreadablePaths = contents.unreadable.map(\.path)
-    for left in contents.unreadable {
-      let (path, why, effect) = (left.path, left.why, "it is left as it is and not served")
-      switch left.kind {
-      case .batch: log.error("batch_unreadable", ["path": path, "cause": why, "effect": effect])
-      case .pool: log.error("pool_unreadable", ["path": path, "cause": why, "effect": effect])
+    for entry in contents.unreadable {
+      let (path, reason, effect) = (entry.path, entry.reason, "it is left as it is and not served")
+      switch entry.kind {
+      case .batch: log.error("batch_unreadable", ["path": path, "cause": reason, "effect": effect])
+      case .pool: log.error("pool_unreadable", ["path": path, "cause": reason, "effect": effect])
       }
     }
     // Recovery has truncated these logs. A copy of the removed bytes exists if they were corrupt.
-    for cut in contents.cuts {
+    for cut in contents.truncations {
       let fields: Log.Fields = [
         "path": cut.path, "from_byte": "\(cut.offset)", "cut_bytes": "\(cut.bytes)", "copy": cut.copy ?? "none",
       ]
@@ -36,10 +36,12 @@ extension CoordinatorService {
         ["by_s": "\(change / 1_000)", "effect": "none for batches created since the machine booted"])
     }
     // Restore the `Retry-After` pauses and rate limit intervals that have not elapsed yet.
-    for (key, left) in contents.pauses { dispatcher.feed(.keyPaused(key, left: left)) }
-    for (key, left, interval) in contents.paces { dispatcher.feed(.keyPaced(key, left: left, interval: interval)) }
+    for (key, remaining) in contents.pauses { dispatcher.feed(.keyPaused(key, left: remaining)) }
+    for (key, remaining, interval) in contents.paces {
+      dispatcher.feed(.keyPaced(key, left: remaining, interval: interval))
+    }
     secrets.restore(
-      Set(contents.batches.compactMap { if case .running = $0.found { $0.id } else { nil } }))
+      Set(contents.batches.compactMap { if case .running = $0.state { $0.id } else { nil } }))
     restorePools(contents)
     for batch in contents.batches { restore(batch, contents) }
     pools.endRestoring()
@@ -60,7 +62,7 @@ extension CoordinatorService {
       }
     }
     let running = contents.batches.compactMap { batch in
-      if case .running(let recovery) = batch.found, recovery.manifest?.poolJoin != nil { recovery } else { nil }
+      if case .running(let recovery) = batch.state, recovery.manifest?.poolJoin != nil { recovery } else { nil }
     }
     queues.deadLetters.restore(contents.pools.map(\.recovery))
     pools.restore(
@@ -72,27 +74,30 @@ extension CoordinatorService {
     for (kind, bytes) in batch.bytes {
       journal.engine.adopt(LogID(batch.id, kind), bytes: bytes)
     }
-    switch batch.found {
-    case .ended(let kept):
-      let record = BatchRecord(kept, journal: journal.restore(kept), now: loop.now)
+    switch batch.state {
+    case .ended(let endedBatch):
+      let record = BatchRecord(endedBatch, journal: journal.restore(endedBatch), now: loop.now)
       registry.add(record)
-      registry.bindKey(of: kept.manifest)
+      registry.bindKey(of: endedBatch.manifest)
       callbacks.watch(record)
-    case .shelved(let shelved, let key, let retry, let segment):
+    case .evicted(let evicted, let key, let retry, let segment):
       // The batch has ended, and stays evicted (on disk only) until a client requests it.
-      registry.add(shelved, batch.id, retry, segment)
+      registry.add(evicted, batch.id, retry, segment)
       if let key { registry.bind(key, to: batch.id) }
     case .gone(let key, let endedAt):
       // The batch was deleted, and only its idempotency key remains.
-      registry.remember(key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
+      registry.remember(
+        key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.idempotencyKeyRetentionMilliseconds)
     // The database has lost the request that used this idempotency key.
     case .lost(let key, let time): registry.lostKeys.insert(key, record: batch.id, lostAt: time)
     case .running(let recovery):
       guard let manifest = recovery.manifest else { return }
-      let kept = journal.restore(batch.id, recovery)
-      let time = contents.time(sinceBirth: manifest.createdAt)
-      let record = BatchRecord(manifest, journal: kept, recovered: recovery, now: loop.now, time: time)
-      if let damage = record.damage { log.error("batch_damaged", ["batch": batch.id.text, "what": damage]) }
+      let batchJournal = journal.restore(batch.id, recovery)
+      let time = contents.time(sinceCreation: manifest.createdAt)
+      let record = BatchRecord(manifest, journal: batchJournal, recovered: recovery, now: loop.now, time: time)
+      if let corruption = record.corruption {
+        log.error("batch_damaged", ["batch": batch.id.text, "what": corruption])
+      }
       registry.add(record)
       registry.bindKey(of: manifest)
       callbacks.watch(record)
@@ -101,7 +106,7 @@ extension CoordinatorService {
       }
       // Nodes detect a stale copy of the journal by the length of its results log. Include the bytes of a truncated
       // corrupt tail, which was reported above and must not make the journal look stale.
-      let cut = contents.cuts.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
+      let cut = contents.truncations.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
       fencing.inherit(manifest, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
       dispatcher.restore(record, recovery)
       pools.restore(record, recovery)

@@ -11,7 +11,7 @@ import Role
 /// Guarded by: the loop's thread; each entry point either asserts this, or is async and hops to the loop.
 final class CoordinatorService: @unchecked Sendable {
   let loop: EventLoop
-  let registry: BatchBook
+  let registry: BatchRegistry
   let nodes: NodeRegistry
   /// Writes task results to the journal.
   let keeper: ResultKeeper
@@ -28,7 +28,7 @@ final class CoordinatorService: @unchecked Sendable {
   let dispatcher: Dispatcher
   let renderer: BatchRenderer
   let creator: BatchCreator
-  let calls: MemberRequestBuilder
+  let requestBuilder: MemberRequestBuilder
   private let journalEffects: JournalEffects
   /// The client for short requests, such as load polls and cancellations. Shards use a separate client, so that they
   /// cannot delay these requests.
@@ -37,16 +37,16 @@ final class CoordinatorService: @unchecked Sendable {
   let log: Log
   let journal: Journal
   let callbacks: Callbacks
-  let pools: PoolBook
+  let pools: PoolRegistry
   let queues: QueueRegistry
-  private var retention: LoopTimer?
+  private var retentionTimer: LoopTimer?
   /// Lazy only because the endpoints need the other parts. The initializer creates it.
   private lazy var api = CoordinatorAPI(
-    Endpoints(of: self, memory: memory, folder: folder), registry: registry, pools: pools, fencing: fencing,
+    Endpoints(of: self, memory: memory, directory: directory), registry: registry, pools: pools, fencing: fencing,
     renderer: renderer, log: log)
   /// The memory budget, in bytes.
   private let memory: Int
-  private let folder: JournalFolder?
+  private let directory: JournalDirectory?
   private let serverLimits: HTTPServerLimits
   private let isEmbedded: Bool
   private var server: HTTPServer?
@@ -54,43 +54,45 @@ final class CoordinatorService: @unchecked Sendable {
   /// Called when a node has rejected this coordinator because another coordinator has taken over.
   var onDeposed: () -> Void = {}
   /// Whether the API is reachable from other machines without authentication.
-  var isOpen = false
+  var isExposedUnauthenticated = false
 
   init(
     loop: EventLoop, journal: Journal, log: Log, keep: Retention, callbacks rules: CallbackRules = CallbackRules(),
-    memory: Int = .max, calls: MemberRequestBuilder = MemberRequestBuilder(), targets: TargetGuard? = nil,
-    secrets vault: (any SecretVault)? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
+    memory: Int = .max, requestBuilder: MemberRequestBuilder = MemberRequestBuilder(), targets: TargetGuard? = nil,
+    secrets vault: (any SecretVault)? = nil, directory: JournalDirectory? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()
     self.loop = loop
     self.log = log
     self.journal = journal
-    self.calls = calls
+    self.requestBuilder = requestBuilder
     self.memory = memory
-    self.folder = folder
+    self.directory = directory
     self.isEmbedded = isEmbedded
     var configuration = HTTPClientConfiguration()
     configuration.isInProcess = isEmbedded
     client = HTTPClient(loop: loop, configuration: configuration)
-    configuration.maxConnectionsPerHost = CoordinatorLimits.exchangesPerNode
+    configuration.maxConnectionsPerHost = CoordinatorLimits.maxConnectionsPerNode
     shardClient = HTTPClient(loop: loop, configuration: configuration)
     serverLimits = HTTPServerLimits(memory: memory)
 
-    let registry = BatchBook(journal: journal, keep: keep, worked: WorkedTime(on: loop), log: log)
+    let registry = BatchRegistry(journal: journal, retentionPolicy: keep, worked: WorkedTime(on: loop), log: log)
     self.registry = registry
     nodes = NodeRegistry()
     keeper = ResultKeeper(loop: loop, log: log, writer: journal.writer) { registry.worked.now }
     secrets = SecretStore(vault)
     keyNames = KeyNames(registry)
-    fencing = Fencing(registry: registry, nodes: nodes, client: client, calls: calls, loop: loop, log: log)
+    fencing = Fencing(
+      registry: registry, nodes: nodes, client: client, requestBuilder: requestBuilder, loop: loop, log: log)
     leases = LeaseBroker(
-      on: loop, client: client, calls: calls, log: log, sender: { [weak fencing] in fencing?.sender },
+      on: loop, client: client, requestBuilder: requestBuilder, log: log, sender: { [weak fencing] in fencing?.sender },
       expectedNodes: { [weak nodes] in nodes?.expectedNodes() },
       onRefused: { [weak fencing] in fencing?.feed(.refused(by: $0, $1)) })
     controller = BatchController(registry: registry, leases: leases, loop: loop, log: log)
     transport = ShardTransport(
       registry: registry, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing, leases: leases,
-      controller: controller, calls: calls, loop: loop, log: log, client: shardClient, control: client)
+      controller: controller, requestBuilder: requestBuilder, loop: loop, log: log, client: shardClient, control: client
+    )
     dispatcher = Dispatcher(
       registry: registry, keeper: keeper, secrets: secrets, nodes: nodes, fencing: fencing, leases: leases,
       controller: controller, transport: transport, loop: loop, log: log)
@@ -100,7 +102,7 @@ final class CoordinatorService: @unchecked Sendable {
       loop: loop)
     callbacks = Callbacks(
       rules: rules, targets: targets, renderer: renderer, fencing: fencing, journal: journal, loop: loop, log: log)
-    pools = PoolBook(dispatcher: dispatcher, registry: registry, fencing: fencing, loop: loop, log: log)
+    pools = PoolRegistry(dispatcher: dispatcher, registry: registry, fencing: fencing, loop: loop, log: log)
     creator = BatchCreator(registry: registry, callbacks: callbacks, loop: loop, log: log)
     queues = QueueRegistry(
       factory: SegmentFactory(
@@ -128,7 +130,7 @@ final class CoordinatorService: @unchecked Sendable {
         "tasks_damaged",
         ["batch": id.text, "tasks_lost": "\(count)", "first": "\(first)", "effect": "they cannot be run again"])
     }
-    journal.engine.onTrouble = { [dispatcher, api] in
+    journal.engine.onFailureChanged = { [dispatcher, api] in
       dispatcher.journalChanged()
       api.journalChanged()
     }
@@ -138,18 +140,18 @@ final class CoordinatorService: @unchecked Sendable {
   ///
   /// - Parameters:
   ///   - names: the host names by which clients address this coordinator.
-  ///   - locks: the TLS and authentication settings. If nil, every client is accepted.
+  ///   - credentials: the TLS and authentication settings. If nil, every client is accepted.
   /// - Throws: if the address cannot be bound.
   func listen(
-    _ address: SocketAddress, names: [String] = [], lockedBy locks: MemberCredentials? = nil
+    _ address: SocketAddress, names: [String] = [], securedBy credentials: MemberCredentials? = nil
   ) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(loop: loop, address: address, hostNames: names, limits: serverLimits, handler: api)
     self.server = server
     // Prioritize the server's connections, except in an embedded coordinator, which has one node and shares its event
     // loop with the job.
     if !isEmbedded { server.makeUrgent() }
-    locks?.secure(server)
-    dispatcher.authenticatesClients = locks?.requiresAuthentication ?? false
+    credentials?.secure(server)
+    dispatcher.authenticatesClients = credentials?.requiresAuthentication ?? false
     return server.localAddress
   }
 
@@ -174,7 +176,7 @@ final class CoordinatorService: @unchecked Sendable {
   ///   - surroundings: the handlers of the cluster-related routes.
   ///   - term: the record of this process's ownership of the journal, used for fencing.
   ///   - raiseEpoch: durably stores an updated term.
-  func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
+  func serve(_ surroundings: CoordinatorAPI.Environment, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     fencing.onChanged = { [weak self] in self?.standingChanged() }
     fencing.inheritedData = DataDoubt(
       lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max(),
@@ -182,31 +184,31 @@ final class CoordinatorService: @unchecked Sendable {
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
     queues.start()
     api.serve(surroundings)
-    watchRetention()
+    scheduleRetention()
   }
 
   /// Called when the fencing state changes.
   private func standingChanged() {
     callbacks.mayCall = fencing.sendsWebhooks
     guard fencing.isFenced else { return }
-    for batch in Array(registry.all) { batch.tellFollowers() }
+    for batch in Array(registry.all) { batch.notifyFollowers() }
     guard fencing.standing.isDeposed else { return }
     pools.drain()
     dispatcher.depose()
     onDeposed()
   }
 
-  private func watchRetention(hasMore: Bool = false) {
-    let pause = hasMore ? CoordinatorLimits.retentionStep : registry.keep.interval
-    retention = loop.schedule(after: pause) { [weak self] in
+  private func scheduleRetention(hasMore: Bool = false) {
+    let pause = hasMore ? CoordinatorLimits.retentionStep : registry.retentionPolicy.interval
+    retentionTimer = loop.schedule(after: pause) { [weak self] in
       guard let self else { return }
       let hasMoreSegments = !fencing.isFenced && queues.sweep()
       let hasMore = registry.dropOld() || hasMoreSegments
       // Even an idle coordinator must delete a batch that exceeds the size limit once the batch is no longer protected.
-      _ = registry.makeRoom()
+      _ = registry.freeSpace()
       pools.dropOld(at: registry.worked.now)
-      journal.engine.keep(workedTime: registry.worked.now)
-      watchRetention(hasMore: hasMore)
+      journal.engine.save(workedTime: registry.worked.now)
+      scheduleRetention(hasMore: hasMore)
     }
   }
 
@@ -224,15 +226,15 @@ final class CoordinatorService: @unchecked Sendable {
         }
       }
     } onCancel: {
-      loop.execute { [self] in givesUpWaiting = true }
+      loop.execute { [self] in isDrainCancelled = true }
     }
   }
 
-  private var givesUpWaiting = false
+  private var isDrainCancelled = false
 
   private func waitForBatches(_ done: @escaping () -> Void) {
-    let isBusy = dispatcher.busyBatches > 0 || keeper.readers > 0 || callbacks.callsUnderWay > 0
-    guard isBusy, !givesUpWaiting else { return done() }
+    let isBusy = dispatcher.busyBatches > 0 || keeper.readers > 0 || callbacks.callsInFlight > 0
+    guard isBusy, !isDrainCancelled else { return done() }
     // The last node may have left since the drain began. Notify the clients that stream results again, so that they do
     // not delay the shutdown.
     if keeper.readers > 0, dispatcher.busyBatches == 0 { dispatcher.drain() }
@@ -259,11 +261,11 @@ final class CoordinatorService: @unchecked Sendable {
           let effect = journal.engine.isDurable ? "they resume at the next start" : "they are lost"
           log.warning("batches_cut_off", ["batches": "\(dispatcher.runningBatches)", "effect": effect])
         }
-        if let retention {
-          retention.cancel()
+        if let retentionTimer {
+          retentionTimer.cancel()
           // Save the cumulative running time. The timer is nil after a failed startup, which may not have read the
           // stored value and so must not overwrite it.
-          journal.engine.keep(workedTime: registry.worked.now)
+          journal.engine.save(workedTime: registry.worked.now)
         }
         pools.close()
         feed.close()
@@ -293,7 +295,7 @@ final class CoordinatorService: @unchecked Sendable {
   /// Breaks reference cycles. A coordinator that returns to standby keeps running, and must not retain the memory and
   /// threads of its former service.
   private func breakCycles() {
-    journal.engine.onTrouble = {}
+    journal.engine.onFailureChanged = {}
     journal.writer.dropRequests()
     api.close()
     pools.detachBatches()

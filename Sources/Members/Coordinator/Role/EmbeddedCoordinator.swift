@@ -34,16 +34,16 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
       throw StartError(error.embeddedText ?? error.text)
     }
     let engine: any JournalEngine =
-      if let opening { try DurableEngine(folder: opening.folder, on: loop, log: log) } else {
+      if let opening { try DurableEngine(directory: opening.directory, on: loop, log: log) } else {
         try MemoryEngine(on: loop)
       }
     // No retention limit is needed, because the command deletes the whole journal when its job has ended.
-    var keep = Retention.forever
-    if opening == nil { keep.limit(toMemory: memory) }
+    var retention = Retention.forever
+    if opening == nil { retention.limit(toMemory: memory) }
     // A loopback client reads results as they arrive and may run for months, so finished batches are kept only briefly.
-    if case .loopback = access { keep.age = .seconds(600) }
+    if case .loopback = access { retention.age = .seconds(600) }
     service = CoordinatorService(
-      loop: loop, journal: Journal(engine), log: log, keep: keep, memory: memory, isEmbedded: true)
+      loop: loop, journal: Journal(engine), log: log, keep: retention, memory: memory, isEmbedded: true)
     switch access {
     case .inProcess(let port): address = try service.listen(.inProcess(port: port))
     case .loopback(let tokens):
@@ -51,11 +51,12 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
     }
     service.nodes.expectedNodes = { [weak self] in self?.node.map { [$0.name] } }
     if let opening { service.restore(opening.readBatches()) }
-    let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
+    let respondNotFound = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
     service.serve(
-      CoordinatorAPI.Surroundings(
-        status: { Array("{}".utf8) }, metrics: { _ in }, nodes: absent, node: { exchange, _ in absent(exchange) },
-        keys: absent, taskTypes: { [weak self] in $0.respond(json: self?.taskTypes ?? []) }),
+      CoordinatorAPI.Environment(
+        status: { Array("{}".utf8) }, metrics: { _ in }, nodes: respondNotFound,
+        node: { exchange, _ in respondNotFound(exchange) },
+        keys: respondNotFound, taskTypes: { [weak self] in $0.respond(json: self?.taskTypes ?? []) }),
       term: .transient(identity: Self.name, now: WallClock.now, token: .random(in: 0 ... .max)), raiseEpoch: { $1(nil) }
     )
   }
@@ -74,7 +75,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
 
   /// Whether the node has tasks whose results cannot be read yet.
   package var hasTasksInFlight: Bool {
-    service.transport.hasShards || service.registry.all.contains { $0.unseen.total > 0 }
+    service.transport.hasShards || service.registry.all.contains { $0.unpublished.total > 0 }
   }
 
   /// Returns once all results that have arrived are in the journal.

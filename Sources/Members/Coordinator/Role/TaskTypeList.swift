@@ -10,7 +10,7 @@ struct TaskTypeList: Sendable {
   init(nodes: [String: [String]]) { self.nodes = nodes }
 
   /// Adds the descriptions from a node's response to `GET /task-types`. An invalid response is ignored.
-  mutating func take(_ body: [UInt8]) {
+  mutating func addDescriptions(_ body: [UInt8]) {
     guard let list = try? JSONValue.parse(body) else { return }
     for type in list["task_types"]?.elements ?? [] {
       guard let name = type["name"]?.string, nodes[name] != nil, descriptions[name] == nil else { continue }

@@ -30,10 +30,10 @@ final class ActiveTerm: @unchecked Sendable {
 
   /// Calls `check` once a second, and steps down if it returns a reason.
   func watch(_ store: PostgresStore, check: @escaping (StepDownPolicy.Health) -> StepDownPolicy.Reason?) {
-    watchdog = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in
+    watchdog = loop.schedule(after: DatabaseLimits.renewalInterval) { [weak self] in
       guard let self else { return }
       let reachesNode = loop.now - (view?.nodesSilentSince ?? loop.now) < DatabaseLimits.lease
-      if reachesNode || writer.trouble != nil { offerAcceptedSince = nil } else { offerLease() }
+      if reachesNode || writer.failure != nil { offerAcceptedSince = nil } else { offerLease() }
       let health = StepDownPolicy.Health(
         leaseEnd: writer.leaseEnd, isObstructed: writer.obstacle != nil,
         reachesNode: reachesNode, offerAcceptedSince: offerAcceptedSince, cacheStalledSince: store.cacheStalledSince)
@@ -81,7 +81,7 @@ final class ActiveTerm: @unchecked Sendable {
   /// Starts serving clients.
   ///
   /// - Parameter cache: the local copy of the journal. `term` is also written there, so that backups include it.
-  func serve(_ view: ClusterView, _ term: JournalTerm, cache: JournalFolder) {
+  func serve(_ view: ClusterView, _ term: JournalTerm, cache: JournalDirectory) {
     self.view = view
     let copy = TermFile(directory: cache.path).raiseEpoch(on: loop)
     copy(term) { _ in }

@@ -62,7 +62,7 @@ final class Candidate: @unchecked Sendable {
       policy.recordOutage(at: loop.now)
       throw error
     }
-    note(head)
+    recordHead(head)
     policy.observe(head)
     // Catch up before claiming, so that the standby with the most up-to-date cache wins.
     guard try await follower.follow(to: head, on: loop) else { return .catchingUp }
@@ -78,7 +78,7 @@ final class Candidate: @unchecked Sendable {
       return .catchingUp
     }
     let claimed = try await database.claim(token: token, address: address, keyID: keyID)
-    note(claimed)
+    recordHead(claimed)
     guard claimed.token == token else { return .waiting }
     defer { token = FencedWriter.makeToken() }
     return .elected(Mandate(head: claimed, token: token, mayBeCopy: !policy.hasFencedPredecessor(claimed)))
@@ -105,7 +105,7 @@ final class Candidate: @unchecked Sendable {
     throw .journal(obstacle.text)
   }
 
-  private func note(_ head: JournalHead) {
+  private func recordHead(_ head: JournalHead) {
     self.head = head
     // A lease with this coordinator's own address belongs to an earlier process that has died.
     active = head.isLeased && head.address != address ? head.address : nil

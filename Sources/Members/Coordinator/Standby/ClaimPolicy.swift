@@ -7,7 +7,7 @@ import Clockwork
 /// active coordinator.
 struct ClaimPolicy {
   /// A database outage can make a healthy owner's lease expire. The owner has until this time to renew it.
-  private var patientUntil: Instant?
+  private var renewalDeadline: Instant?
   private var lastHead: JournalHead?
   /// The token of the last owner that was seen renewing its lease in this same copy of the database.
   private var witnessedOwner: String?
@@ -29,7 +29,7 @@ struct ClaimPolicy {
   }
 
   /// Call this when the database is unreachable, or lets no coordinator commit.
-  mutating func recordOutage(at now: Instant) { patientUntil = now + DatabaseLimits.renewalChance }
+  mutating func recordOutage(at now: Instant) { renewalDeadline = now + DatabaseLimits.renewalGracePeriod }
 
   /// - Parameters:
   ///   - token: this standby's own token.
@@ -39,6 +39,6 @@ struct ClaimPolicy {
     // A claim whose response was lost may have succeeded.
     if head.token == token { return true }
     if head.offer == .accepted, !acceptsOffer { return false }
-    return !head.isLeased && (head.token == nil || patientUntil.map { now >= $0 } ?? true)
+    return !head.isLeased && (head.token == nil || renewalDeadline.map { now >= $0 } ?? true)
   }
 }

@@ -26,8 +26,8 @@ final class GroupMember: @unchecked Sendable {
   /// The standby's HTTP server. Nil while the active service uses the port.
   private var server: HTTPServer?
   /// Set once the coordinator is active, or knows that it must stand by. Startup waits for this.
-  private var hasSettled = false
-  private var stepDown = StepDownPolicy()
+  private var hasInitialRole = false
+  private var stepDownPolicy = StepDownPolicy()
   /// The ID of the group's key for encrypting secrets, as of the last comparison with this coordinator's key.
   private var comparedKeyID: String?
 
@@ -38,10 +38,10 @@ final class GroupMember: @unchecked Sendable {
   {
     (self.configuration, self.options, self.lifecycle) = (configuration, options, lifecycle)
     database = try JournalDatabase(options.url, name: options.name, on: lifecycle.loop)
-    opening = try JournalOpening("\(configuration.dataFolder)/cache")
+    opening = try JournalOpening("\(configuration.dataDirectory)/cache")
     follower = JournalFollower(
-      database, try JournalCache(opening.folder, on: lifecycle.loop, log: lifecycle.log),
-      dataDirectory: configuration.dataFolder, log: lifecycle.log)
+      database, try JournalCache(opening.directory, on: lifecycle.loop, log: lifecycle.log),
+      dataDirectory: configuration.dataDirectory, log: lifecycle.log)
   }
 
   /// Returns once the coordinator is either active or a standby.
@@ -66,25 +66,26 @@ final class GroupMember: @unchecked Sendable {
     try await database.create(identity: "\(options.name)-\(FencedWriter.makeToken())")
     try await checkSetup()
     let membership = try await Membership.start(
-      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataFolder, on: loop,
+      lifecycle.options.membership, role: .coordinator, http: http, dataDirectory: configuration.dataDirectory,
+      on: loop,
       log: log)
     let address =
       membership.meta.http.map { lifecycle.credentials.url(of: membership.name, at: $0) } ?? "http://\(http)"
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)
-    let nodes = NodeProbe(membership, calls: lifecycle.credentials.requestBuilder, on: loop)
+    let nodes = NodeProbe(membership, requestBuilder: lifecycle.credentials.requestBuilder, on: loop)
     candidate.reachesNode = nodes.reachesNode
     (api.name, api.active) = (membership.name, { candidate.active })
     api.forwarder = Forwarder(
-      membership, calls: lifecycle.credentials.requestBuilder, address: address, on: loop, log: log)
+      membership, requestBuilder: lifecycle.credentials.requestBuilder, address: address, on: loop, log: log)
     api.expiries = { membership.meta.expiries }
     api.groupMetrics = GroupMetrics(journal: options.name, hosts: database.hosts)
     membership.updateMeta { $0.isStandby = true }
-    let life = loop.spawn { [self] in await live(candidate, membership, at: http) }
-    while !hasSettled, (try? await loop.sleep(for: .milliseconds(5))) != nil {}
+    let electionTask = loop.spawn { [self] in await runElectionLoop(candidate, membership, at: http) }
+    while !hasInitialRole, (try? await loop.sleep(for: .milliseconds(5))) != nil {}
     // A graceful shutdown does not wait for batches to end, because the next active coordinator continues them.
     let handOver: @Sendable () async -> Void = {
-      life.cancel()
-      await life.value
+      electionTask.cancel()
+      await electionTask.value
     }
     return RoleLifecycle.Running(membership: membership, http: http, drain: handOver) { [self] in
       await handOver()
@@ -109,11 +110,11 @@ final class GroupMember: @unchecked Sendable {
           "way_out": "set synchronous_standby_names, unless the database's storage is replicated",
         ])
     }
-    if try !JournalFolder(path: configuration.dataFolder).owners.isEmpty {
+    if try !JournalDirectory(path: configuration.dataDirectory).owners.isEmpty {
       log.warning(
         "data_not_served",
         [
-          "path": configuration.dataFolder, "effect": "the batches in this directory are ignored",
+          "path": configuration.dataDirectory, "effect": "the batches in this directory are ignored",
           "way_out": "`ignareo import` copies them into the database; delete them afterwards",
         ])
     }
@@ -145,10 +146,10 @@ final class GroupMember: @unchecked Sendable {
   // MARK: Standing by
 
   /// Polls the lease, and serves whenever this coordinator is elected. Runs until its task is cancelled.
-  private func live(_ candidate: Candidate, _ membership: Membership, at http: SocketAddress) async {
-    var known: String?
+  private func runElectionLoop(_ candidate: Candidate, _ membership: Membership, at http: SocketAddress) async {
+    var lastKnownActive: String?
     while !Task.isCancelled {
-      var pause = DatabaseLimits.poll
+      var pause = DatabaseLimits.pollInterval
       do {
         if server == nil { try listen(http) }
         let progress = try await candidate.step()
@@ -156,31 +157,31 @@ final class GroupMember: @unchecked Sendable {
         api.journalID = candidate.head?.groupID
         switch progress {
         case .catchingUp: pause = .zero
-        case .waiting: hasSettled = true
+        case .waiting: hasInitialRole = true
         case .elected(let mandate):
           try await serve(mandate, membership, at: http)
           // Wait before claiming again, so that another standby, which may be healthier, gets the first chance.
-          pause = DatabaseLimits.renewal
+          pause = DatabaseLimits.renewalInterval
           if !Task.isCancelled { try listen(http) }
         }
-        api.trouble = nil
+        api.failure = nil
       } catch is CancellationError {
         break
       } catch {
-        report(StartError(journal: error).text)
-        pause = DatabaseLimits.retry
+        reportFailure(StartError(journal: error).text)
+        pause = DatabaseLimits.retryDelay
       }
-      if let active = candidate.active, active != known { log.info("standing_by", ["active": active]) }
-      known = candidate.active
-      api.forwarder?.observe(known)
-      if known != nil { hasSettled = true }
+      if let active = candidate.active, active != lastKnownActive { log.info("standing_by", ["active": active]) }
+      lastKnownActive = candidate.active
+      api.forwarder?.observe(lastKnownActive)
+      if lastKnownActive != nil { hasInitialRole = true }
       try? await loop.sleep(for: pause)
     }
   }
 
-  private func report(_ cause: String) {
-    if cause != api.trouble { log.warning("standby_failing", ["cause": cause, "effect": "it keeps trying"]) }
-    (api.trouble, hasSettled) = (cause, true)
+  private func reportFailure(_ cause: String) {
+    if cause != api.failure { log.warning("standby_failing", ["cause": cause, "effect": "it keeps trying"]) }
+    (api.failure, hasInitialRole) = (cause, true)
   }
 
   // MARK: Serving
@@ -193,7 +194,8 @@ final class GroupMember: @unchecked Sendable {
     let writer = try FencedWriter(database, head: head, token: mandate.token, on: loop)
     // Report the writer's failures here until `PostgresStore` takes over this callback. The writer needs a new
     // connection, which a frozen PostgreSQL server never accepts.
-    writer.onTrouble = { [self, weak writer] in if writer?.isOpen == true, let cause = writer?.trouble { report(cause) }
+    writer.onFailureChanged = { [self, weak writer] in
+      if writer?.isOpen == true, let cause = writer?.failure { reportFailure(cause) }
     }
     let term = ActiveTerm(writer, database, on: loop, log: log)
     defer { membership.updateMeta { $0.isStandby = true } }
@@ -203,25 +205,25 @@ final class GroupMember: @unchecked Sendable {
       let collector = try GarbageCollector(database.hosts, journal: head.id, on: loop)
       let store = PostgresStore(writer, follower.cache, collector, on: loop)
       let service = CoordinatorService(
-        try DurableEngine(store, on: loop, log: log), configuration, lifecycle, folder: opening.folder,
+        try DurableEngine(store, on: loop, log: log), configuration, lifecycle, directory: opening.directory,
         secrets: succession.secrets)
       term.adopt(service)
       term.watch(store) { [self] health in
         let hasPeer = membership.members.contains {
           $0.meta.role == .coordinator && $0.isAlive && $0.name != membership.name
         }
-        return stepDown.check(health, hasPeer: hasPeer, at: loop.now)
+        return stepDownPolicy.check(health, hasPeer: hasPeer, at: loop.now)
       }
       server.take()?.close()
-      _ = try service.listen(http, names: configuration.cluster.hostNames, lockedBy: lifecycle.credentials)
-      service.isOpen = lifecycle.isExposedUnauthenticated(at: http)
+      _ = try service.listen(http, names: configuration.cluster.hostNames, securedBy: lifecycle.credentials)
+      service.isExposedUnauthenticated = lifecycle.isExposedUnauthenticated(at: http)
       service.restore(succession.contents)
       let view = ClusterView(service: service, membership: membership, journalID: head.groupID)
       view.groupMetrics = api.groupMetrics
-      term.serve(view, succession.term, cache: opening.folder)
+      term.serve(view, succession.term, cache: opening.directory)
       membership.updateMeta { $0.isStandby = false }
       log.info("active", ["journal": options.name, "epoch": "\(succession.term.epoch)"])
-      (api.trouble, hasSettled) = (nil, true)
+      (api.failure, hasInitialRole) = (nil, true)
     }
   }
 }

@@ -9,27 +9,27 @@ import Net
 /// Guarded by: the loop's thread.
 final class NodeProbe: @unchecked Sendable {
   private let client: HTTPClient
-  private let board: LoadPoller
+  private let poller: LoadPoller
   private let loop: EventLoop
   private var nextRefresh = Instant.zero
 
-  init(_ membership: Membership, calls: MemberRequestBuilder, on loop: EventLoop) {
+  init(_ membership: Membership, requestBuilder: MemberRequestBuilder, on loop: EventLoop) {
     (client, self.loop) = (HTTPClient(loop: loop, configuration: HTTPClientConfiguration()), loop)
-    board = LoadPoller(membership: membership, client: client, requestBuilder: calls, mode: .onDemand)
+    poller = LoadPoller(membership: membership, client: client, requestBuilder: requestBuilder, mode: .onDemand)
   }
 
   /// Returns whether a node has responded recently, and starts a new poll if one is due. The result reflects only
   /// earlier polls.
   func reachesNode() -> Bool {
     if loop.now >= nextRefresh {
-      nextRefresh = loop.now + DatabaseLimits.renewal
-      board.refresh {}
+      nextRefresh = loop.now + DatabaseLimits.renewalInterval
+      poller.refresh {}
     }
-    return board.lastResponse.map { loop.now - $0 < DatabaseLimits.offerLifetime } ?? false
+    return poller.lastResponse.map { loop.now - $0 < DatabaseLimits.offerLifetime } ?? false
   }
 
   func close() {
-    board.close()
+    poller.close()
     client.close()
   }
 }

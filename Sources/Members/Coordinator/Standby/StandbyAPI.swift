@@ -18,7 +18,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   /// Nil until the coordinator has joined its cluster.
   var forwarder: Forwarder?
   /// Why this standby is currently unable to take over; nil if it is healthy.
-  var trouble: String?
+  var failure: String?
   var expiries: () -> [CertificateExpiry] = { [] }
   var groupMetrics = GroupMetrics()
   private lazy var description = CoordinatorDescription.json()
@@ -73,7 +73,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   private func problem(status: Int) -> Problem {
     let detail =
       active().map { "The active coordinator is at \($0)." }
-      ?? trouble.map { "It cannot take over: \($0)." } ?? "No coordinator is active yet; try again in a second."
+      ?? failure.map { "It cannot take over: \($0)." } ?? "No coordinator is active yet; try again in a second."
     return Problem(
       status: status, code: "standby", title: "This coordinator is a standby", detail: detail,
       retryAfter: status == 503 ? 1 : nil)
@@ -89,13 +89,13 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
       $0.member("journal_id", ifPresent: journalID)
       $0.key("active")
       if let active = active() { $0.string(active) } else { $0.null() }
-      $0.member("journal_error", ifPresent: trouble)
+      $0.member("journal_error", ifPresent: failure)
     }
     return writer.bytes
   }
 
   private func write(into metrics: inout MetricsWriter) {
-    metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", trouble == nil ? 0 : 1)
+    metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", failure == nil ? 0 : 1)
     groupMetrics.write(isActive: false, into: &metrics)
     expiries().write(into: &metrics)
   }

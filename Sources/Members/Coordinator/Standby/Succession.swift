@@ -20,7 +20,7 @@ struct Succession {
     writer: FencedWriter, key: JournalKey?, on loop: EventLoop, log: Log
   ) async throws {
     var head = mandate.head
-    var isInDoubt = head.hasUnhandledLoss
+    var hasLostCommits = head.hasUnhandledLoss
     let inventory = try await Self.catchUp(to: head, follower, on: loop)
     let scans = await follower.takeScans(on: loop)
     let verdict = follower.hasRebuilt ? .matches : try await inventory.verify(with: database, at: head)
@@ -30,10 +30,10 @@ struct Succession {
     if let recovered {
       result = recovered
     } else {
-      log.warning("cache_corrupt", ["path": opening.folder.path, "effect": "it is rebuilt from the database"])
+      log.warning("cache_corrupt", ["path": opening.directory.path, "effect": "it is rebuilt from the database"])
       if verdict == .hasExtraBytes {
         // The cache has commits that the database has lost. Record their idempotency keys before discarding the cache.
-        isInDoubt = true
+        hasLostCommits = true
         for group in try await follower.lostKeys(at: head) { try await writer.commit(group) }
         head = try await database.head()
       }
@@ -48,7 +48,7 @@ struct Succession {
     term.isElected = true
     if mandate.mayBeCopy { term.mayBeCopy = true }
     // A database that has lost commits is like a restored backup: tasks may have run without a record.
-    if isInDoubt { term.isRestored = true }
+    if hasLostCommits { term.isRestored = true }
     self.term = term
     try await writer.commit([.term(term)] + result.changes.map { .change($0) })
   }
@@ -61,8 +61,8 @@ struct Succession {
   ) async throws -> CacheInventory {
     while try await !follower.advance(to: head) { try Task.checkCancellation() }
     await follower.cache.settle()
-    let folder = follower.cache.folder
-    return try await BlockingCall.run("journal-open", on: loop) { Result { try CacheInventory(folder) } }.get()
+    let directory = follower.cache.journalDirectory
+    return try await BlockingCall.run("journal-open", on: loop) { Result { try CacheInventory(directory) } }.get()
   }
 
   private static func recover(
@@ -72,7 +72,7 @@ struct Succession {
     var contents = try await BlockingCall.run("journal-open", on: loop) { opening.readBatches(continuing: scans) }
     contents.workedTime = head.workedTime
     let changes = try await BlockingCall.run("journal-open", on: loop) {
-      Result { try inventory.changes(in: opening.folder) }
+      Result { try inventory.changes(in: opening.directory) }
     }
     return (contents, try changes.get())
   }
@@ -80,12 +80,12 @@ struct Succession {
 
 extension JournalOpening.Contents {
   fileprivate var hasCorruption: Bool {
-    !unreadable.isEmpty || cuts.contains { $0.copy != nil }
+    !unreadable.isEmpty || truncations.contains { $0.copy != nil }
       || batches.contains {
-        switch $0.found {
+        switch $0.state {
         case .running(let recovery): !recovery.corruptionReports.isEmpty
-        case .ended(let kept): kept.outcome.corruptionReport != nil
-        case .shelved, .gone, .lost: false
+        case .ended(let endedBatch): endedBatch.outcome.corruptionReport != nil
+        case .evicted, .gone, .lost: false
         }
       }
   }

@@ -73,7 +73,7 @@ import Testing
   func activity() {
     var generator = SplitMix64(seed: 1)
     let ids = (0..<6).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &generator) }
-    var room = ActivityRoom(100)
+    var room = ActivityBudget(100)
     for id in ids[..<4] { #expect(room.add(id, 25).isEmpty) }
     #expect(room.add(ids[4], 25) == Array(ids[..<2]) && room.total == 75)
     room.remove(ids[2])
@@ -82,11 +82,11 @@ import Testing
 
   @Test("only changed rows are sent, state changes first, and rows that do not fit are sent in the next frame")
   func rows() {
-    typealias Row = ToldRows<Int>.Row
+    typealias Row = DeltaRows<Int>.Row
     func row(_ state: Int, _ text: String) -> Row { Row(state: state, json: Array(text.utf8)) }
-    var rows = ToldRows<Int>()
+    var rows = DeltaRows<Int>()
     rows.replace(by: (0..<4).map { ($0, row(0, "aaaa\($0)")) })
-    rows.noteAllTold()
+    rows.markAllSent()
     #expect(rows.takeChanges(upTo: 100).rows.isEmpty)
     rows.replace(by: (0..<3).map { ($0, row($0 == 2 ? 1 : 0, "bbbb\($0)")) })
     var (new, gone) = rows.takeChanges(upTo: 13)

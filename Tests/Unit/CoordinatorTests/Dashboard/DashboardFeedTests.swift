@@ -60,10 +60,10 @@ import Testing
       let path = try await coordinator.submit("[\(task),\(task),\(task)]")
       _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
       let service = coordinator.service
-      let watch = Endpoints(of: service, memory: .max, folder: nil).problems
+      let watch = Endpoints(of: service, memory: .max, directory: nil).problems
       let start = coordinator.loop.now
       func problems(after seconds: Int) throws -> [JSONValue] {
-        watch.look(at: start + .seconds(seconds))
+        watch.refresh(at: start + .seconds(seconds))
         return try JSONValue.parse(watch.summary.json).elements ?? []
       }
       for seconds in [0, 9] { #expect(try problems(after: seconds).isEmpty) }

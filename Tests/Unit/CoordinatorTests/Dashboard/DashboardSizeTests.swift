@@ -35,14 +35,14 @@ import Testing
       let service = coordinator.service
       var frame = DashboardFrame(
         dispatcher: service.dispatcher, registry: service.registry, keeper: service.keeper, fencing: service.fencing)
-      frame.take(Self.cluster(round: 0), problems: DashboardFrame.Problems(), at: service.loop.now)
-      let first = frame.everything
+      frame.update(Self.cluster(round: 0), problems: DashboardFrame.Problems(), at: service.loop.now)
+      let first = frame.fullState
       #expect(first.count < 100_000)
       #expect(try JSONValue.parse(first)["nodes"]?.elements?.count == 1_000)
-      frame.noteAllTold()
+      frame.markAllSent()
       var told: Set<Int> = []
       for round in 1...6 {
-        frame.take(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)
+        frame.update(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)
         let changes = frame.takeChanges()
         #expect(changes.count <= 8 << 10)
         let first = try JSONValue.parse(changes)["usage"]?.elements?.first?.elements?.prefix(2).map(\.int)
@@ -52,7 +52,7 @@ import Testing
       #expect(told.count == 1_000 - 1, "the dead one stays as it was")
       var usage: [Int] = []
       for round in 7...16 {
-        frame.take(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)
+        frame.update(Self.cluster(round: round), problems: DashboardFrame.Problems(), at: service.loop.now)
         usage +=
           try JSONValue.parse(frame.takeChanges())["usage"]?.elements?.compactMap { $0.elements?.first?.int } ?? []
       }

@@ -28,12 +28,12 @@ import Testing
     tally.note([Self.end(100, at: shop)], at: Self.second(335))
     tally.noteFailure(at: shop, status: 503, Self.second(335))
     let row = try #require(tally[shop])
-    let lately = row.lately(at: Self.second(340))
+    let lately = row.recentStatistics(at: Self.second(340))
     #expect(row.example == 100 && lately.times.count == 101 && lately.span == .seconds(40))
     #expect(lately.times.quantile(0.5) ?? 0 < 2 && lately.times.quantile(1) ?? 0 > 400)
-    #expect([lately.failures, lately.tooMany, lately.unavailable] == [2, 1, 1])
-    let later = row.lately(at: Self.second(365))
-    #expect(later.times.count == 1 && [later.failures, later.tooMany, later.unavailable] == [1, 0, 1])
+    #expect([lately.failures, lately.tooManyRequests, lately.unavailable] == [2, 1, 1])
+    let later = row.recentStatistics(at: Self.second(365))
+    #expect(later.times.count == 1 && [later.failures, later.tooManyRequests, later.unavailable] == [1, 0, 1])
     #expect(Array(tally.keys(at: Self.second(389))) == [shop])
     #expect(Array(tally.keys(at: Self.second(390))).isEmpty)
   }
@@ -44,9 +44,9 @@ import Testing
     var tally = KeyTally()
     tally.note((0..<50).map { Self.end($0, at: quick) }, at: Self.second(300))
     tally.note([Self.end(50, at: slow, took: 8_000)], at: Self.second(300))
-    #expect(try 7...9 ~= #require(tally.usualTime(of: slow, at: Self.second(310))))
-    #expect(try #require(tally.usualTime(of: quick, at: Self.second(310))) < 0.01)
-    #expect(tally.usualTime(of: TaskKey("new".utf8), at: Self.second(310)) == nil)
+    #expect(try 7...9 ~= #require(tally.medianDuration(of: slow, at: Self.second(310))))
+    #expect(try #require(tally.medianDuration(of: quick, at: Self.second(310))) < 0.01)
+    #expect(tally.medianDuration(of: TaskKey("new".utf8), at: Self.second(310)) == nil)
   }
 
   @Test("with very many keys, the busy ones keep their statistics and capacity for new ones is soon freed")
@@ -57,7 +57,7 @@ import Testing
     tally.note((0..<10_000).map { Self.end($0, at: key($0)) }, at: Self.second(10))
     #expect(tally[key(9_999)] == nil)
     tally.note([Self.end(1, at: key(9_999))], at: Self.second(16))
-    #expect(tally[key(9_999)] != nil && tally[key(7)]?.lately(at: Self.second(16)).times.count == 11)
+    #expect(tally[key(9_999)] != nil && tally[key(7)]?.recentStatistics(at: Self.second(16)).times.count == 11)
     #expect(Array(tally.keys(at: Self.second(16))).count < 4_096)
   }
 }

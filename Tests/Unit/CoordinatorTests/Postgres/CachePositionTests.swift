@@ -20,26 +20,26 @@ import Testing
 
   @Test("a cache whose commits are all in the database's history stays usable")
   func continues() {
-    #expect(Self.position(20, by: "c").standing(at: Self.head(seq: 20)) == .current)
-    #expect(Self.position(20, part: 3, by: "c").standing(at: Self.head(seq: 20)) == .behind)
-    #expect(Self.position(10, by: "a").standing(at: Self.head(seq: 20)) == .behind)
+    #expect(Self.position(20, by: "c").status(at: Self.head(seq: 20)) == .current)
+    #expect(Self.position(20, part: 3, by: "c").status(at: Self.head(seq: 20)) == .behind)
+    #expect(Self.position(10, by: "a").status(at: Self.head(seq: 20)) == .behind)
   }
 
   @Test("a cache with commits that the database never got has diverged, even after the database has passed it")
   func diverges() {
-    #expect(Self.position(21, by: "c").standing(at: Self.head(seq: 20)) == .diverged)
-    #expect(Self.position(12, by: "a").standing(at: Self.head(seq: 20)) == .diverged)
-    #expect(Self.position(5, by: "a").standing(at: Self.head(seq: 20, identity: "other")) == .diverged)
+    #expect(Self.position(21, by: "c").status(at: Self.head(seq: 20)) == .diverged)
+    #expect(Self.position(12, by: "a").status(at: Self.head(seq: 20)) == .diverged)
+    #expect(Self.position(5, by: "a").status(at: Self.head(seq: 20, identity: "other")) == .diverged)
   }
 
   @Test("a cache that may have missed deletions is outdated, but a cache that is being rebuilt is not")
   func outdated() {
     let far = Self.head(seq: 2 * DatabaseLimits.horizon)
-    #expect(Self.position(20, by: "c").standing(at: far) == .outdated)
-    #expect(Self.position(5, by: "a").standing(at: Self.head(seq: 20, from: 1)) == .outdated)
+    #expect(Self.position(20, by: "c").status(at: far) == .outdated)
+    #expect(Self.position(5, by: "a").status(at: Self.head(seq: 20, from: 1)) == .outdated)
     var rebuilt = CachePosition(startingAt: far)
     rebuilt.advance(to: 20, by: "c")
-    #expect(rebuilt.standing(at: far) == .behind)
+    #expect(rebuilt.status(at: far) == .behind)
   }
 
   @Test("a position round-trips through its text form, and truncated text is rejected")

@@ -45,16 +45,16 @@ import Testing
     return try await loop.spawn {
       let opening = try JournalOpening(folder.path)
       defer { opening.close() }
-      let cache = CacheDirectory(folder: opening.folder)
+      let cache = CacheDirectory(journalDirectory: opening.directory)
       try cache.apply(early)
-      let readAhead = try await ReadAhead(opening.folder, on: loop)
+      let readAhead = try await ReadAhead(opening.directory, on: loop)
       for change in changes {
         try cache.apply([change])
         readAhead.note([change])
       }
       let scans = await readAhead.finish(on: loop)
       try cache.apply(late)
-      guard case .running(let recovery)? = opening.readBatches(continuing: scans).batches.first?.found else {
+      guard case .running(let recovery)? = opening.readBatches(continuing: scans).batches.first?.state else {
         return (scans[id]?.recovery.table.count, nil)
       }
       return (scans[id]?.recovery.table.count, recovery.sent.keys.sorted())

@@ -83,14 +83,14 @@ import Testing
   func retries() {
     var pacing = CommitPacing()
     let first = pacing.timeout(isRenewal: false)
-    #expect(pacing.doubt(in: ["any warning"]) != nil)
+    #expect(pacing.retryCause(in: ["any warning"]) != nil)
     pacing.recordFailure()
-    #expect(!pacing.isFailing && pacing.retryDelay == .zero && pacing.doubt(in: ["any warning"]) == nil)
+    #expect(!pacing.isFailing && pacing.retryDelay == .zero && pacing.retryCause(in: ["any warning"]) == nil)
     for _ in 0..<1_000 { pacing.recordFailure() }
     #expect(pacing.isFailing && pacing.retryDelay > .zero)
-    #expect(pacing.timeout(isRenewal: false) == DatabaseLimits.longestTimeout)
+    #expect(pacing.timeout(isRenewal: false) == DatabaseLimits.maxTimeout)
     #expect(pacing.timeout(isRenewal: true) <= DatabaseLimits.lease / 2)
-    #expect(pacing.doubt(in: ["canceling wait for synchronous replication due to user request"]) != nil)
+    #expect(pacing.retryCause(in: ["canceling wait for synchronous replication due to user request"]) != nil)
     pacing.beginCommit()
     #expect(!pacing.isFailing && pacing.timeout(isRenewal: false) == first)
   }
@@ -99,7 +99,7 @@ import Testing
   func groups() {
     var pacing = CommitPacing()
     for _ in 0..<10 { pacing.record(duration: .seconds(2)) }
-    #expect(pacing.groupBytes == DatabaseLimits.smallestGroupBytes)
+    #expect(pacing.groupBytes == DatabaseLimits.minGroupBytes)
     for _ in 0..<100 { pacing.record(duration: .milliseconds(5)) }
     #expect(pacing.groupBytes == DatabaseLimits.groupBytes)
   }

@@ -11,7 +11,7 @@ import Net
 /// Guarded by: the loop's thread.
 struct CursorCheck {
   let queue: QueueRecord
-  let book: BatchBook
+  let registry: BatchRegistry
 
   func verify(_ cursor: QueueCursor, _ completion: @escaping (Result<QueueCursor, Problem>) -> Void) {
     let (marks, verified) = queue.chain.verification(of: cursor)
@@ -22,8 +22,8 @@ struct CursorCheck {
     guard let mark = marks.first else { return completion(nil) }
     let proceed = { verify(marks.dropFirst(), completion) }
     // If the segment was deleted in the meantime, continue. `QueueChain` reports that when the cursor is used.
-    let readFailed = { book.isThere(mark.segment) ? completion(.unreadable) : proceed() }
-    book.find(mark.segment) { segment in
+    let readFailed = { registry.contains(mark.segment) ? completion(.unreadable) : proceed() }
+    registry.find(mark.segment) { segment in
       guard let segment else { return readFailed() }
       segment.journal.readResults(after: mark.seq - 1, through: mark.seq, upTo: 1) { read in
         guard case .success(let lines) = read else { return readFailed() }

@@ -22,9 +22,9 @@ final class DeadLetterRemoval {
   private let settlement: WaitList
   private var removed = 0
   /// The number of selected dead letters that could not be removed.
-  private var left = 0
+  private var remaining = 0
   /// The error that stopped the removal. Once it is set, the remaining chunks are only counted.
-  private var obstacle: Problem?
+  private var failure: Problem?
 
   init(in queue: QueueRecord, _ exchange: HTTPExchange, journal: Journal, fencing: Fencing, log: Log) throws(Problem) {
     self.queue = queue
@@ -33,7 +33,7 @@ final class DeadLetterRemoval {
     self.log = log
     choice = try RetryChoice(ofDeadLetters: RequestQuery(exchange))
     settlement = WaitList(on: exchange.loop, within: CoordinatorLimits.deadLetterWait)
-    if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
+    if let failure = journal.engine.failure { throw .noSpace(failure) }
   }
 
   func discard() throws(Problem) {
@@ -51,7 +51,7 @@ final class DeadLetterRemoval {
       $0.taskToRetry
     } remove: { [self] log, piece, next in
       let tasks = piece.compactMap { item, task in task.map { (item: item, task: $0) } }
-      left += piece.count - tasks.count
+      remaining += piece.count - tasks.count
       guard !tasks.isEmpty else { return next() }
       // Load the queue's idempotency keys first, as a client's request does. Adding tasks may rotate the queue (start a
       // new segment and close the one that holds the keys).
@@ -71,8 +71,8 @@ final class DeadLetterRemoval {
     try queue.deadLetters.lock(scan.remainingSegments, owner: queue.owner)
     log.audit(action, queue.name, detail: choice.text, by: exchange)
     scan.start { [self] log, piece, next in
-      guard obstacle != nil else { return remove(log, piece) { next(nil) } }
-      left += piece.count
+      guard failure != nil else { return remove(log, piece) { next(nil) } }
+      remaining += piece.count
       next(nil)
     } done: { [self] interruption in
       queue.deadLetters.unlock()
@@ -88,7 +88,7 @@ final class DeadLetterRemoval {
     // Rotate before checking for space, because only a closed segment can finish and free its space.
     queue.rotateIfDue()
     let footprint = tasks.reduce(Footprint.zero) { $0 + Footprint(task: $1.task.bytes) }
-    if let problem = admission.obstacle(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
+    if let problem = admission.rejection(to: footprint, for: target) { return refuse(tasks.count, problem, next) }
     queue.withOpenSegment(.ordinary) { [self] found in
       switch found.map(\.intake) {
       case .failure(let problem): refuse(tasks.count, problem, next)
@@ -106,33 +106,33 @@ final class DeadLetterRemoval {
   }
 
   private func refuse(_ count: Int, _ problem: Problem, _ next: () -> Void) {
-    left += count
-    obstacle = problem
+    remaining += count
+    failure = problem
     next()
   }
 
   private func awaitSettlement(_ next: @escaping () -> Void) {
     settlement.wait { [self] problem in
-      obstacle = problem
+      failure = problem
       next()
     }
   }
 
   /// Responds with an error only if nothing was removed, because clients repeat a request that failed.
   private func respond(counting name: String, _ interruption: Problem?, unavailable: Int) {
-    let left = left + unavailable
-    if removed == 0, var problem = interruption ?? obstacle {
-      if interruption == nil { problem.detail = "Dead letters left: \(left). \(problem.detail)" }
+    let remaining = remaining + unavailable
+    if removed == 0, var problem = interruption ?? failure {
+      if interruption == nil { problem.detail = "Dead letters left: \(remaining). \(problem.detail)" }
       return exchange.respond(problem)
     }
     var writer = JSONWriter()
     writer.object {
       $0.member(name, removed)
-      guard left > 0 || interruption != nil || obstacle != nil else { return }
-      $0.member("left", interruption == nil ? left : queue.deadLetterCount)
+      guard remaining > 0 || interruption != nil || failure != nil else { return }
+      $0.member("left", interruption == nil ? remaining : queue.deadLetterCount)
       let unreadable = unavailable > 0 ? "Their segments or logs cannot be read or copied now." : nil
       let lost = "Their tasks are invalid or lost, so they can only be discarded."
-      $0.member("reason", interruption.map { "\($0.title)." } ?? obstacle?.detail ?? unreadable ?? lost)
+      $0.member("reason", interruption.map { "\($0.title)." } ?? failure?.detail ?? unreadable ?? lost)
     }
     exchange.respond(json: writer.bytes)
   }

@@ -61,7 +61,7 @@ struct DeadLetterReport {
     scan.start { log, piece, next in
       counts.tasks += piece.count
       counts.mayHaveExecuted += piece.count(where: \.value)
-      let isInDoubt = log.isDamaged || fencing.dataDoubt.covers(segment: log.name.segment)
+      let isInDoubt = log.isCorrupt || fencing.dataDoubt.covers(segment: log.name.segment)
       if isInDoubt { counts.inDoubt += piece.count }
       next(nil)
     } done: { problem in

@@ -43,19 +43,19 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
   func start(visit: @escaping Visit, done: @escaping (Problem?) -> Void) {
     self.visit = visit
     self.done = done
-    if let obstacle { return finish(obstacle) }
+    if let stopReason { return finish(stopReason) }
     deadLetters.whenReady { [self] problem in if let problem { finish(problem) } else { updateNext() } }
   }
 
   /// The reason why the scan must stop, if any.
-  private var obstacle: Problem? {
+  private var stopReason: Problem? {
     guard exchange.isOpen else { return .submitterLeft }
     return queue.isDropped ? QueueProblem.missing(queue.name) : fencing.refusal
   }
 
   private func updateNext() {
     guard let (id, through) = segments.popFirst() else { return finish(nil) }
-    if let obstacle { return finish(obstacle) }
+    if let stopReason { return finish(stopReason) }
     deadLetters.copier.update(id, through: through) { [self] problem in
       if problem != nil { unavailable += deadLetters.copier.uncopied(in: id) }
       guard let log = deadLetters.store[id] else { return proceed() }
@@ -71,7 +71,7 @@ final class DeadLetterScan<Value: Sendable>: @unchecked Sendable {
       $0.seq <= seq ? select($0) : nil
     }
     walk.start { [self] piece, next in
-      interruption = obstacle
+      interruption = stopReason
       if let interruption { return next(interruption) }
       visit(log, piece) { problem in
         interruption = problem

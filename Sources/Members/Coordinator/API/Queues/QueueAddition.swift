@@ -15,7 +15,7 @@ import Net
 struct QueueAddition: AdditionTarget {
   let queue: QueueRecord
   let dispatcher: Dispatcher
-  let registry: BatchBook
+  let registry: BatchRegistry
   let loop: EventLoop
 
   func start(_ exchange: HTTPExchange, _ admission: TaskAddition.Admission) throws(Problem) {
@@ -32,10 +32,10 @@ struct QueueAddition: AdditionTarget {
     let key = options.scopedKey(of: exchange)
     if let key {
       switch queue.keys[key] {
-      case .reading?: throw .keyInUse
-      case .taken(let earlier, let segment)?:
+      case .inProgress?: throw .keyInUse
+      case .accepted(let earlier, let segment)?:
         return options.compareBody(of: exchange, with: earlier.digest) { isSame in
-          guard isSame else { return exchange.respond(.otherBody) }
+          guard isSame else { return exchange.respond(.keyReused) }
           exchange.respond(json: QueueDocument(queue, dispatcher).bytes(receipt: earlier.receipt, in: segment))
         }
       case nil: try registry.lostKeys.check(key.within(queue: queue.name))
@@ -102,7 +102,7 @@ struct QueueAddition: AdditionTarget {
   }
 
   func didRefuse(_ request: Footprint, with problem: Problem) {
-    guard problem.code == Problem.full.code || problem.code == JournalTrouble.full.code else { return }
+    guard problem.code == Problem.full.code || problem.code == JournalFailure.full.code else { return }
     queue.backpressure.recordRefusal(of: request, at: loop.now)
   }
 

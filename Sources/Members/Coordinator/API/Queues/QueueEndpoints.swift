@@ -14,12 +14,12 @@ import Net
 /// Guarded by: the loop's thread.
 final class QueueEndpoints {
   /// The maximum `?wait=` of a long poll, in seconds.
-  private static let longestWait = 300.0
+  private static let maxWaitSeconds = 300.0
   /// A page of the queue list ends with the queue that brings its total number of segments to this limit.
-  private static let listedSegments = 10_000
+  private static let maxSegmentsPerPage = 10_000
 
   private let queues: QueueRegistry
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let dispatcher: Dispatcher
   private let keeper: ResultKeeper
   /// Reports whether another coordinator has taken over, in which case this one's data is stale.
@@ -29,7 +29,7 @@ final class QueueEndpoints {
   private let log: Log
 
   init(
-    queues: QueueRegistry, registry: BatchBook, dispatcher: Dispatcher, keeper: ResultKeeper, fencing: Fencing,
+    queues: QueueRegistry, registry: BatchRegistry, dispatcher: Dispatcher, keeper: ResultKeeper, fencing: Fencing,
     changer: BatchChanger, admission: TaskAddition.Admission, log: Log
   ) {
     self.queues = queues
@@ -84,7 +84,7 @@ final class QueueEndpoints {
 
   /// Reads a short body, and responds with the problem that `handle` throws.
   private func withBody(_ exchange: HTTPExchange, _ handle: @escaping ([UInt8]) throws(Problem) -> Void) {
-    exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { result in
+    exchange.collectBody(upTo: CoordinatorLimits.maxChangeBytes) { result in
       do throws(Problem) { try handle(try result.mapError { Problem($0) }.get()) } catch { exchange.respond(error) }
     }
   }
@@ -98,18 +98,18 @@ final class QueueEndpoints {
   /// Lists the queues in name order. `next` in the response is the `?after=` of the following page.
   private func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
-    let limit = try query.whole(
-      "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
-    let rest = queues.sortedByName.drop { $0.name <= query["after"] ?? "" }
+    let limit = try query.integer(
+      "limit", in: 1...CoordinatorLimits.maxPageSize, fallback: CoordinatorLimits.defaultPageSize)
+    let remaining = queues.sortedByName.drop { $0.name <= query["after"] ?? "" }
     var segments = 0
-    let page = rest.prefix(limit).prefix { queue in
+    let page = remaining.prefix(limit).prefix { queue in
       defer { segments += queue.chain.segments.count }
-      return segments < Self.listedSegments
+      return segments < Self.maxSegmentsPerPage
     }
     var writer = JSONWriter()
     writer.object { document in
       document.array("queues") { for queue in page { $0.object { QueueDocument(queue, dispatcher).write(into: &$0) } } }
-      if rest.count > page.count { document.member("next", ifPresent: page.last?.name) }
+      if remaining.count > page.count { document.member("next", ifPresent: page.last?.name) }
     }
     exchange.respond(json: writer.bytes)
   }
@@ -120,7 +120,8 @@ final class QueueEndpoints {
       let options = try QueueOptions(of: name, exchange, body: body)
       guard queues[name] == nil else { return try confirm(name, options, isNew: false, exchange) }
       try registry.admitBatch(of: exchange.caller)
-      queues.create(name, holds: options.holds, options: options.digest, options.terms) { [self] isNew, failure in
+      queues.create(name, holds: options.holdsResults, options: options.digest, options.terms) {
+        [self] isNew, failure in
         if let failure { return exchange.respond(failure) }
         do throws(Problem) { try confirm(name, options, isNew: isNew, exchange) } catch { exchange.respond(error) }
       }
@@ -157,7 +158,7 @@ final class QueueEndpoints {
       response.wait { if let problem = $0 { exchange.respond(problem) } else { exchange.respond(status: 204) } }
       queues.drop(queue) { [loop = exchange.loop] progress in
         guard progress == .durable else { return response.resumeAll(nil) }
-        loop.schedule(after: CoordinatorLimits.cancelAnswer) { response.resumeAll(nil) }
+        loop.schedule(after: CoordinatorLimits.cancelResponseTimeout) { response.resumeAll(nil) }
       }
     }
   }
@@ -189,8 +190,8 @@ final class QueueEndpoints {
       throw .badRequest("?\(other.name)= is not a known parameter; a queue's results accept ?after= and ?wait=.")
     }
     let wait = query["wait"] ?? "0"
-    guard let seconds = Double(wait), (0...Self.longestWait).contains(seconds) else {
-      throw .badParameter("wait", wait, "from 0 to \(Int(Self.longestWait)) seconds")
+    guard let seconds = Double(wait), (0...Self.maxWaitSeconds).contains(seconds) else {
+      throw .badParameter("wait", wait, "from 0 to \(Int(Self.maxWaitSeconds)) seconds")
     }
     let after = query["after"] ?? ""
     guard let cursor = after.isEmpty ? queue.chain.oldestCursor : QueueCursor(after) else {
@@ -198,7 +199,7 @@ final class QueueEndpoints {
     }
     // With stale data, a valid cursor could be rejected as not belonging to this queue.
     if let refusal = fencing.refusal { throw refusal }
-    CursorCheck(queue: queue, book: registry).verify(cursor) { [self] checked in
+    CursorCheck(queue: queue, registry: registry).verify(cursor) { [self] checked in
       switch checked {
       case .failure(let problem): exchange.respond(problem)
       case .success(let cursor):

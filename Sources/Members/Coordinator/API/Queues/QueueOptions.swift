@@ -9,9 +9,9 @@ import Net
 /// accepts more tasks after its submission). A queue is a chain of such batches (segments).
 struct QueueOptions {
   /// Whether the queue retains results until a consumer acknowledges them.
-  let holds: Bool
+  let holdsResults: Bool
   /// The settings with which the queue's segments are created.
-  private(set) var terms = SegmentFactory.Terms()
+  private(set) var terms = SegmentFactory.Configuration()
 
   private static let fields = ["hold", "defaults", "secrets", "stop_after", "name", "open", "tasks"]
 
@@ -30,9 +30,9 @@ struct QueueOptions {
     }
     if let hold = value["hold"], !hold.isNull {
       guard let flag = hold.bool else { throw .badRequest("hold must be true or false.", pointer: "/hold") }
-      holds = flag
+      holdsResults = flag
     } else {
-      holds = try query.flag("hold")
+      holdsResults = try query.flag("hold")
     }
     let defaults = try document.defaults(over: options.defaults)
     do { try QueueAddition.check(type: defaults?.task, hasOnce: defaults?.once != nil) } catch {
@@ -51,7 +51,7 @@ struct QueueOptions {
   /// only the names of secrets, not their values.
   var digest: String {
     let json = JSONValue.object { object in
-      object.member("hold", holds)
+      object.member("hold", holdsResults)
       object.member("stop_after", terms.change.stopAfter ?? 0)
       object.member("secrets", terms.secrets.names.sorted())
       object.key("defaults")
@@ -90,11 +90,11 @@ struct QueueOptions {
   }
 
   private static func unsupported(_ field: String) -> Problem {
-    let fault =
+    let reason =
       QueueSettings.fields.contains(field)
       ? "Set \(field) with PATCH once the queue exists" : "A queue does not support \(field)"
     return .badRequest(
-      "\(fault); its options are hold, defaults, secrets and stop_after.",
+      "\(reason); its options are hold, defaults, secrets and stop_after.",
       pointer: JSONPointer(tokens: [field]).description)
   }
 }

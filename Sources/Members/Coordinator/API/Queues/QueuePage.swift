@@ -11,12 +11,12 @@ import Net
 /// Guarded by: the loop's thread. The pending read or timer keeps this object alive.
 final class QueuePage: QueueConsumer {
   /// A page ends with the result that brings it to this size.
-  private static let pageBytes = 512 << 10
+  private static let maxPageBytes = 512 << 10
   /// A longer result becomes its own element of `parts` instead of being copied into `buffer`.
-  private static let copiedBytes = 8 << 10
+  private static let maxCopiedBytes = 8 << 10
 
   private let queue: QueueRecord
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let keeper: ResultKeeper
   /// Reports whether another coordinator has taken over, in which case this one's data is stale.
   private let fencing: Fencing
@@ -31,7 +31,7 @@ final class QueuePage: QueueConsumer {
   private var byteCount = 0
 
   init(
-    of queue: QueueRecord, after cursor: QueueCursor, wait: Duration, _ exchange: HTTPExchange, registry: BatchBook,
+    of queue: QueueRecord, after cursor: QueueCursor, wait: Duration, _ exchange: HTTPExchange, registry: BatchRegistry,
     keeper: ResultKeeper, fencing: Fencing
   ) {
     self.queue = queue
@@ -50,7 +50,7 @@ final class QueuePage: QueueConsumer {
     guard !queue.isDropped else { return fail(QueueProblem.missing(queue.name)) }
     let next: QueueChain.Read?
     do { next = try queue.chain.nextRead(&cursor) } catch { return fail(QueueProblem.cursor(error, of: queue)) }
-    if let next, byteCount < Self.pageBytes { return fetch(next) }
+    if let next, byteCount < Self.maxPageBytes { return fetch(next) }
     // If the queue is rejecting producers for too many unacknowledged results, respond even with an empty page, because
     // acknowledging the new cursor frees space.
     let freesSpace = cursor != start && queue.exceedsShare && queue.chain.isWorthAcknowledging(cursor)
@@ -93,7 +93,7 @@ final class QueuePage: QueueConsumer {
   /// - Parameter completion: gets nil if the journal cannot be read.
   private func lines(of segment: BatchRecord, _ next: QueueChain.Read, _ completion: @escaping ([ResultLine]?) -> Void)
   {
-    let bytes = Self.pageBytes - byteCount
+    let bytes = Self.maxPageBytes - byteCount
     if let lines = keeper.recent.lines(of: segment.id, after: next.after, upTo: bytes) {
       return completion(lines)
     }
@@ -117,7 +117,7 @@ final class QueuePage: QueueConsumer {
 
   /// If the segment was deleted in the meantime, reads again so that the chain reports the deletion.
   private func fetchFailed(_ next: QueueChain.Read) {
-    if registry.isThere(next.segment) { fail(.unreadable) } else { read() }
+    if registry.contains(next.segment) { fail(.unreadable) } else { read() }
   }
 
   private func append(_ lines: [ResultLine], of segment: UUIDv7) {
@@ -127,11 +127,11 @@ final class QueuePage: QueueConsumer {
       byteCount += line.bytes.count
       buffer += opening
       // The result's members, without its opening brace and its newline.
-      let rest = line.bytes.dropFirst().dropLast()
-      if rest.count > Self.copiedBytes {
-        parts += [Swift.exchange(&buffer, with: [])[...], rest]
+      let members = line.bytes.dropFirst().dropLast()
+      if members.count > Self.maxCopiedBytes {
+        parts += [Swift.exchange(&buffer, with: [])[...], members]
       } else {
-        buffer += rest
+        buffer += members
       }
     }
   }

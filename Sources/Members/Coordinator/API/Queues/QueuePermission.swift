@@ -12,7 +12,7 @@ enum QueuePermission {
     switch self {
     case .add: try Self.check(caller, isAmong: queue.settings.producers, "producer", of: queue)
     case .acknowledge: try Self.check(caller, isAmong: queue.settings.consumers, "consumer", of: queue)
-    case .manage: throw .others("queue", caller)
+    case .manage: throw .notOwner("queue", caller)
     }
   }
 
@@ -20,7 +20,7 @@ enum QueuePermission {
     throws(Problem)
   {
     if names?.contains(caller.name) == true { return }
-    var problem = Problem.others("queue", caller)
+    var problem = Problem.notOwner("queue", caller)
     problem.detail =
       "'\(caller.name)' is not a \(kind) of this queue. Its owner or an operator sets the whole list with "
       + "`ignareo queue \(queue.name) change --\(kind) NAME --\(kind) NAME`."

@@ -17,7 +17,7 @@ final class QueuePurge {
     let indexes: [Int]
   }
 
-  private static let poll = Duration.milliseconds(20)
+  private static let pollInterval = Duration.milliseconds(20)
 
   private let exchange: HTTPExchange
   private let dispatcher: Dispatcher
@@ -47,7 +47,7 @@ final class QueuePurge {
     isInDoubt = segments.contains { $0.pendingDoubt != nil }
     commit = WaitList(on: exchange.loop)
     unvisited = segments.reversed().map { ($0, 0..<$0.total) }
-    if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
+    if let failure = journal.engine.failure { throw .noSpace(failure) }
     if segments.contains(where: { dispatcher.isRecovering($0.id) }) { throw .recovering }
     cancelledBefore = cancelled
     log.audit(.purgeQueue, queue.name, by: exchange)
@@ -68,10 +68,10 @@ final class QueuePurge {
   /// for another reason is queued again without its cancellation.
   private func revisit(_ slices: [Slice]) {
     if let slice = slices.last { return cancel(slice) { self.revisit(slices.dropLast()) } }
-    let deadline = deadline ?? exchange.loop.now + CoordinatorLimits.nodeAnswer
+    let deadline = deadline ?? exchange.loop.now + CoordinatorLimits.nodeResponseTimeout
     self.deadline = deadline
     guard !atNodes.isEmpty, exchange.loop.now < deadline else { return respond() }
-    exchange.loop.schedule(after: Self.poll) { [self] in visitNext() }
+    exchange.loop.schedule(after: Self.pollInterval) { [self] in visitNext() }
   }
 
   /// - Parameter next: called in a later event loop iteration, once the results so far are durable.
@@ -84,7 +84,7 @@ final class QueuePurge {
     }
     if !undecided.isEmpty { atNodes.append(Slice(segment: segment, indexes: undecided)) }
     commit.wait { [self] problem in problem.map { exchange.respond($0) } ?? later(next) }
-    keeper.mark(segment) { [commit] in commit.resumeAll(nil) }
+    keeper.whenDurable(segment) { [commit] in commit.resumeAll(nil) }
     keeper.flush(segment)
   }
 

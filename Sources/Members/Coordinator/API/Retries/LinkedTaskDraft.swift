@@ -22,7 +22,7 @@ final class LinkedTaskDraft: LineDraft {
 
   init(_ batch: BatchDraft) { self.batch = batch }
 
-  var reader: LineReading<Line>.Reader {
+  var reader: LineParser<Line>.Reader {
     { [readTask = batch.tasks.reader] line in
       readTask(line).map(Line.task).flatMapError { error in
         guard let json = try? JSONValue.parse(line), json["retry_of"] != nil else { return .failure(error) }
@@ -32,8 +32,8 @@ final class LinkedTaskDraft: LineDraft {
     }
   }
 
-  var isHopeless: Bool { batch.tasks.isHopeless }
-  var bytesBesideEach: Int { batch.tasks.bytesBesideEach }
+  var hasReachedErrorLimit: Bool { batch.tasks.hasReachedErrorLimit }
+  var sharedBytesPerValue: Int { batch.tasks.sharedBytesPerValue }
 
   var problem: Problem? {
     guard batch.retryLinks.contains(where: { $0.targetEnd > batch.total }) else { return batch.tasks.problem }
@@ -56,6 +56,6 @@ final class LinkedTaskDraft: LineDraft {
     }
   }
 
-  func add(_ value: JSONValue, at place: JSONPointer) { batch.tasks.add(value, at: place) }
+  func add(_ value: JSONValue, at pointer: JSONPointer) { batch.tasks.add(value, at: pointer) }
   func add(_ error: TaskSpecError, line: Int?) { batch.tasks.add(error, line: line) }
 }

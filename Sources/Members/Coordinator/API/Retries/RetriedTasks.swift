@@ -18,45 +18,45 @@ final class RetriedTasks: @unchecked Sendable {
   private let draft: BatchDraft
   private let exchange: HTTPExchange
   /// The sequence number of the last result to consider.
-  private let last: Int
+  private let lastSeq: Int
   /// The sequence number of the last result that was read.
   private var seq = 0
   /// When results are read in task index order, the index of the next task.
   private var nextIndex = 0
   /// The indexes of selected tasks that are still to be read. They are read a few at a time, because each task may be
   /// as large as a megabyte.
-  private var wanted: ArraySlice<Int> = []
+  private var pendingIndexes: ArraySlice<Int> = []
   /// The selected tasks whose journal records are corrupt: their number and the first index.
   private var lost: (count: Int, first: Int)?
   /// How many of the results read so far have the status `unknown`, which means that the task may have taken effect.
-  private var unknown = 0
+  private var unknownCount = 0
   /// Maps the original task indexes to the new ones. Nil once the indexes are too scattered to record.
   private var links: RetryLink.Builder? = RetryLink.Builder()
-  private let obstacle: () -> Problem?
+  private let checkCapacity: () -> Problem?
   private let done: (Problem?) -> Void
 
   /// - Parameters:
-  ///   - obstacle: returns an error if there is no capacity for more tasks.
+  ///   - checkCapacity: returns an error if there is no capacity for more tasks.
   ///   - done: called once, with an error if the new batch cannot be created.
   init(
     of batch: BatchRecord, _ choice: RetryChoice, _ list: RetryList?, for draft: BatchDraft, _ exchange: HTTPExchange,
-    obstacle: @escaping () -> Problem?, _ done: @escaping (Problem?) -> Void
+    checkCapacity: @escaping () -> Problem?, _ done: @escaping (Problem?) -> Void
   ) {
     (self.batch, self.choice, self.draft, self.exchange, self.done) = (batch, choice, draft, exchange, done)
-    (self.obstacle, self.list, wanted) = (obstacle, list, list?.indexes[...] ?? [])
-    last = batch.resultCount
+    (self.checkCapacity, self.list, pendingIndexes) = (checkCapacity, list, list?.indexes[...] ?? [])
+    lastSeq = batch.resultCount
   }
 
   func read() {
     guard exchange.isOpen else { return done(.submitterLeft) }
-    if let problem = obstacle() { return done(problem) }
-    guard wanted.isEmpty else { return readTasks() }
+    if let problem = checkCapacity() { return done(problem) }
+    guard pendingIndexes.isEmpty else { return readTasks() }
     guard list == nil else { return finish() }
     guard !choice.isResendableOnly else { return readByIndex() }
-    guard seq < last else { return finish() }
-    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
+    guard seq < lastSeq else { return finish() }
+    batch.journal.readResults(after: seq, through: lastSeq, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let lines) = read else { return done(.unreadable) }
-      seq = lines.last?.seq ?? last
+      seq = lines.last?.seq ?? lastSeq
       choose(from: lines)
     }
   }
@@ -67,19 +67,19 @@ final class RetriedTasks: @unchecked Sendable {
     batch.journal.readResults(of: nextIndex..<end, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let (lines, next)) = read else { return done(.unreadable) }
       nextIndex = next
-      choose(from: lines.filter { $0.seq <= last })
+      choose(from: lines.filter { $0.seq <= lastSeq })
     }
   }
 
   private func choose(from lines: [ResultLine]) {
-    unknown += lines.reduce(0) { $0 + ($1.status == .unknown ? 1 : 0) }
-    wanted = lines.compactMap { choice.index(of: $0) }.sorted()[...]
-    goOn()
+    unknownCount += lines.reduce(0) { $0 + ($1.status == .unknown ? 1 : 0) }
+    pendingIndexes = lines.compactMap { choice.index(of: $0) }.sorted()[...]
+    scheduleNextRead()
   }
 
   private func readTasks() {
-    let indexes = Array(wanted.prefix(Self.tasksPerRead(of: batch)))
-    wanted = wanted.dropFirst(indexes.count)
+    let indexes = Array(pendingIndexes.prefix(Self.tasksPerRead(of: batch)))
+    pendingIndexes = pendingIndexes.dropFirst(indexes.count)
     batch.journal.readTasks(indexes) { [self] read in
       guard case .success(let tasks) = read else { return done(.unreadable) }
       for index in indexes {
@@ -96,20 +96,21 @@ final class RetriedTasks: @unchecked Sendable {
           lost = ((lost?.count ?? 0) + 1, lost?.first ?? index)
         }
       }
-      guard !draft.tasks.isHopeless else { return done(draft.tasks.problem) }
+      guard !draft.tasks.hasReachedErrorLimit else { return done(draft.tasks.problem) }
       // Backpressure: if tasks are read faster than they are written, wait for the disk.
       if draft.journal.pendingBytes > JournalLimits.submissionBytes {
-        draft.journal.makeTasksDurable { [self] in goOn() }
+        draft.journal.makeTasksDurable { [self] in scheduleNextRead() }
       } else {
-        goOn()
+        scheduleNextRead()
       }
     }
   }
 
   static func tasksPerRead(of batch: BatchRecord) -> Int {
-    let log = batch.journal.engine.end(of: batch.journal.tasks)
+    let logBytes = batch.journal.engine.end(of: batch.journal.tasks)
     return min(
-      max(1, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, log)), CoordinatorLimits.pooledTasksAtOnce)
+      max(1, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, logBytes)),
+      CoordinatorLimits.pooledTasksAtOnce)
   }
 
   private func add(_ task: ArraySlice<UInt8>, from index: Int) {
@@ -122,12 +123,14 @@ final class RetriedTasks: @unchecked Sendable {
   private func finish() {
     if let lost {
       batch.journal.onLostTasks(batch.id, lost.count, lost.first)
-      draft.journal.missing =
+      draft.journal.missingTasksMessage =
         "\(lost.count) of the tasks to retry are lost: their journal records in batch "
         + "\(batch.id.text) are corrupt, starting with task \(lost.first)"
     }
     guard draft.tasks.count == 0, list == nil else { return inheritHistory() }
-    done(.nothingToRetry(choice, draft.journal.missing, unknown: choice.statuses.contains(.unknown) ? 0 : unknown))
+    done(
+      .nothingToRetry(
+        choice, draft.journal.missingTasksMessage, unknown: choice.statuses.contains(.unknown) ? 0 : unknownCount))
   }
 
   /// Copies the state that a retry inherits, such as deduplication keys and uploaded code, to the new batch.
@@ -137,7 +140,7 @@ final class RetriedTasks: @unchecked Sendable {
     draft.inheritHistory(of: draft.ancestor ?? batch, amendment: list?.amendment, done)
   }
 
-  private func goOn() { exchange.loop.execute { self.read() } }
+  private func scheduleNextRead() { exchange.loop.execute { self.read() } }
 }
 
 extension Problem {

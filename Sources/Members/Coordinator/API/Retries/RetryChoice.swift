@@ -14,32 +14,34 @@ struct RetryChoice: Sendable {
   /// The hosts to select, as `/batches/{id}/errors` reports them. Nil selects any host.
   private let hosts: Set<String>?
   /// The failures to skip because they were already retried. Nil if those are selected too.
-  private let ranAgain: RanAgain?
+  private let alreadyRetried: RetriedFailures?
   /// Whether to select only tasks that pass `ResendSafety.isResendable`. They are retried in index order, so that the
   /// client can match the new tasks to the old ones.
   let isResendableOnly: Bool
   /// The index of the only task to select. Nil selects any task.
   private let onlyIndex: Int?
 
-  var skipsRetried: Bool { ranAgain != nil }
+  var skipsRetried: Bool { alreadyRetried != nil }
   /// How many tasks of a segment are skipped because its queue has already retried them.
-  var retriedByQueue: Int { ranAgain?.byQueue.count ?? 0 }
+  var retriedByQueue: Int { alreadyRetried?.byQueue.count ?? 0 }
 
   static let filters = ["status", "code", "host"]
-  private static let words: [String: TaskState] = ["error": .error, "cancelled": .cancelled, "unknown": .unknown]
+  private static let statusesByName: [String: TaskState] = [
+    "error": .error, "cancelled": .cancelled, "unknown": .unknown,
+  ]
 
   /// Tasks with the status `unknown` may have taken effect, so they are selected only if the query explicitly asks for
   /// them.
-  init(_ query: RequestQuery, _ ranAgain: RanAgain) throws(Problem) {
+  init(_ query: RequestQuery, _ alreadyRetried: RetriedFailures) throws(Problem) {
     var (statuses, codes, hosts): (Set<TaskState>, Set<ErrorCode>, Set<String>) = ([], [], [])
-    self.ranAgain = try query.flag("new") ? ranAgain : nil
+    self.alreadyRetried = try query.flag("new") ? alreadyRetried : nil
     isResendableOnly = try query.flag("resendable")
-    onlyIndex = query["index"] == nil ? nil : try query.whole("index", in: 0...TaskTable.maxCount, otherwise: 0)
+    onlyIndex = query["index"] == nil ? nil : try query.integer("index", in: 0...TaskTable.maxCount, fallback: 0)
     for item in query.items {
       for word in item.value.split(separator: ",", omittingEmptySubsequences: false).map(String.init) {
         switch item.name {
         case "status":
-          guard let status = Self.words[word] else {
+          guard let status = Self.statusesByName[word] else {
             throw .badParameter("status", item.value, "error, cancelled or unknown")
           }
           statuses.insert(status)
@@ -57,8 +59,8 @@ struct RetryChoice: Sendable {
       }
     }
     // A task that misses its deadline ends as `cancelled`, never as `error`.
-    let usual: Set<TaskState> = codes.contains(.deadline) ? [.error, .cancelled] : [.error]
-    self.statuses = statuses.isEmpty ? usual : statuses
+    let defaultStatuses: Set<TaskState> = codes.contains(.deadline) ? [.error, .cancelled] : [.error]
+    self.statuses = statuses.isEmpty ? defaultStatuses : statuses
     self.codes = codes.isEmpty ? nil : codes
     self.hosts = hosts.isEmpty ? nil : hosts
   }
@@ -68,7 +70,7 @@ struct RetryChoice: Sendable {
     if let other = query.items.first(where: { !Self.filters.contains($0.name) }) {
       throw .badRequest("?\(other.name)= is not a known parameter; dead letters accept ?status=, ?code= and ?host=.")
     }
-    try self.init(query, RanAgain([]))
+    try self.init(query, RetriedFailures([]))
     guard statuses == [.cancelled] else { return }
     throw .badParameter("status", "cancelled", "error or unknown, because a cancelled task is no dead letter")
   }
@@ -86,14 +88,14 @@ struct RetryChoice: Sendable {
   private func index(of line: JSONValue, _ status: TaskState, seq: Int) -> Int? {
     if isResendableOnly, !ResendSafety.isResendable(line) { return nil }
     let code = line["error"]?["code"]?.string
-    let host = hosts == nil && ranAgain == nil ? nil : line["error"].flatMap { ErrorSource($0).host }
+    let host = hosts == nil && alreadyRetried == nil ? nil : line["error"].flatMap { ErrorSource($0).host }
     if let hosts, !hosts.contains(host ?? "") { return nil }
     if let codes {
       guard let code = code.flatMap(ErrorCode.init), codes.contains(code) else { return nil }
     }
-    if ranAgain?.contains(status.name, code: code, host: host, seq: seq) == true { return nil }
+    if alreadyRetried?.contains(status.name, code: code, host: host, seq: seq) == true { return nil }
     guard let index = line["index"]?.int, onlyIndex ?? index == index else { return nil }
-    return ranAgain?.contains(index: index) == true ? nil : index
+    return alreadyRetried?.contains(index: index) == true ? nil : index
   }
 
   /// Describes this retry for the new batch's manifest.
@@ -108,29 +110,29 @@ struct RetryChoice: Sendable {
 
   /// A description of the filter for error messages and the audit log.
   var text: String {
-    let ends = statuses.map(\.name).sorted().joined(separator: " or ")
+    let statusNames = statuses.map(\.name).sorted().joined(separator: " or ")
     let codes = codes?.map(\.rawValue).sorted().joined(separator: " or ")
-    return ends + (codes.map { " with the code \($0)" } ?? "")
+    return statusNames + (codes.map { " with the code \($0)" } ?? "")
       + (hosts.map { " at \($0.sorted().joined(separator: " or "))" } ?? "")
       + (onlyIndex.map { " at the index \($0)" } ?? "") + (isResendableOnly ? " and is safe to resend" : "")
-      + (ranAgain == nil ? "" : " and has not been retried yet")
+      + (alreadyRetried == nil ? "" : " and has not been retried yet")
   }
 }
 
-extension BatchBook {
+extension BatchRegistry {
   /// Calls `body` with the request's retry filter for a batch, or responds with an error. If the batch is a segment,
   /// this may first have to read which of its tasks the queue has already retried.
   func withRetryChoice(
     of batch: BatchRecord, _ exchange: HTTPExchange, _ body: @escaping (RetryChoice) throws(Problem) -> Void
   ) throws(Problem) {
     let query = RequestQuery(exchange)
-    let choice = try RetryChoice(query, retries.ranAgain(of: batch.manifest))
+    let choice = try RetryChoice(query, retries.retriedFailures(of: batch.manifest))
     guard choice.skipsRetried, let queue = queues?.queue(withDeadLettersOf: batch.id) else { return try body(choice) }
     queue.deadLetters.findRetried(in: batch.id) { [self] found in
       do throws(Problem) {
-        var ranAgain = retries.ranAgain(of: batch.manifest)
-        ranAgain.byQueue = try found.get()
-        try body(RetryChoice(query, ranAgain))
+        var alreadyRetried = retries.retriedFailures(of: batch.manifest)
+        alreadyRetried.byQueue = try found.get()
+        try body(RetryChoice(query, alreadyRetried))
       } catch { exchange.respond(error) }
     }
   }

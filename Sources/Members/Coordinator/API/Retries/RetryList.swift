@@ -4,8 +4,8 @@ import Net
 
 /// The body of a retry request with `?listed=true`: the indexes of the tasks to retry, and optional changes to them.
 struct RetryList {
-  static let bodyBytes = 2 << 20
-  private static let mostIndexes = 100_000
+  static let maxBodyBytes = 2 << 20
+  private static let maxIndexes = 100_000
 
   let indexes: [Int]
   let amendment: TaskAmendment?
@@ -16,10 +16,10 @@ struct RetryList {
         status: 409, code: "batch_runs", title: "The batch is still running",
         detail: "A listed task might run twice at once; wait for the batch to end, or cancel it.")
     }
-    let rule = "indexes must list 1 to \(Self.mostIndexes) indexes below \(batch.total), in ascending order."
+    let rule = "indexes must list 1 to \(Self.maxIndexes) indexes below \(batch.total), in ascending order."
     var indexes: [Int] = []
     try body?["indexes"]?.forEachElement { element throws(Problem) in
-      guard let index = element.int, index > indexes.last ?? -1, index < batch.total, indexes.count < Self.mostIndexes
+      guard let index = element.int, index > indexes.last ?? -1, index < batch.total, indexes.count < Self.maxIndexes
       else { throw .badRequest(rule, pointer: "/indexes") }
       indexes.append(index)
     }

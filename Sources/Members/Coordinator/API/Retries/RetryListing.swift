@@ -9,18 +9,18 @@ import Net
 ///
 /// A retry usually outlives its source, so the source batch may already have been deleted.
 enum RetryListing {
-  private static let batchesPerPage = 1_000
+  private static let maxBatchesPerPage = 1_000
 
-  static func respond(to exchange: HTTPExchange, source: UUIDv7?, _ book: BatchBook) throws(Problem) {
-    let all = source.map { book.retries.retries(of: $0, for: exchange.caller?.name) } ?? []
-    guard let source, book.isThere(source) || !all.isEmpty else { throw .noBatch(exchange.request.path) }
-    var rest = all.filter { book.isThere($0.id) }[...]
+  static func respond(to exchange: HTTPExchange, source: UUIDv7?, _ registry: BatchRegistry) throws(Problem) {
+    let all = source.map { registry.retries.retries(of: $0, for: exchange.caller?.name) } ?? []
+    guard let source, registry.contains(source) || !all.isEmpty else { throw .noBatch(exchange.request.path) }
+    var remaining = all.filter { registry.contains($0.id) }[...]
     if let text = RequestQuery(exchange)["after"] {
       guard let after = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
-      rest = rest.drop { $0.id <= after }
+      remaining = remaining.drop { $0.id <= after }
     }
     var runs = 0
-    let page = rest.prefix(batchesPerPage).prefix { entry in
+    let page = remaining.prefix(maxBatchesPerPage).prefix { entry in
       defer { runs += entry.record.links.reduce(0) { $0 + $1.runCount } }
       return runs < RetryLink.maxRunsPerBatch
     }
@@ -34,7 +34,7 @@ enum RetryListing {
           }
         }
       }
-      if page.count < rest.count { object.member("next", ifPresent: page.last?.id.text) }
+      if page.count < remaining.count { object.member("next", ifPresent: page.last?.id.text) }
     }
     exchange.respond(json: writer.bytes)
   }

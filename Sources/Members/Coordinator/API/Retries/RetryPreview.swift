@@ -14,33 +14,33 @@ final class RetryPreview: @unchecked Sendable {
   private let choice: RetryChoice
   private let exchange: HTTPExchange
   /// The sequence number of the last result to consider.
-  private let last: Int
+  private let lastSeq: Int
   /// The sequence number of the last result that was read.
   private var seq = 0
   /// The indexes of tasks whose results do not rule out a side effect. Each must be read to see whether it is
   /// repeatable.
-  private var doubtful: ArraySlice<Int> = []
+  private var undecidedIndexes: ArraySlice<Int> = []
   private var tasks = 0
   private var mayHaveExecuted = 0
 
-  static func start(of batch: BatchRecord, _ book: BatchBook, _ exchange: HTTPExchange) throws(Problem) {
-    try book.withRetryChoice(of: batch, exchange) { RetryPreview(of: batch, $0, exchange).read() }
+  static func start(of batch: BatchRecord, _ registry: BatchRegistry, _ exchange: HTTPExchange) throws(Problem) {
+    try registry.withRetryChoice(of: batch, exchange) { RetryPreview(of: batch, $0, exchange).read() }
   }
 
   private init(of batch: BatchRecord, _ choice: RetryChoice, _ exchange: HTTPExchange) {
     self.choice = choice
-    (self.batch, self.exchange, last) = (batch, exchange, batch.resultCount)
+    (self.batch, self.exchange, lastSeq) = (batch, exchange, batch.resultCount)
   }
 
   private func read() {
     guard exchange.isOpen else { return }
-    guard doubtful.isEmpty else { return readTasks() }
-    guard seq < last else { return respond() }
-    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
+    guard undecidedIndexes.isEmpty else { return readTasks() }
+    guard seq < lastSeq else { return respond() }
+    batch.journal.readResults(after: seq, through: lastSeq, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
-      seq = lines.last?.seq ?? last
+      seq = lines.last?.seq ?? lastSeq
       lines.forEach(count)
-      doubtful.sort()
+      undecidedIndexes.sort()
       exchange.loop.execute { self.read() }
     }
   }
@@ -51,7 +51,7 @@ final class RetryPreview: @unchecked Sendable {
     switch Self.mayHaveExecuted(JSONValue(trusted: line.bytes.dropLast()), line.status) {
     case true?: mayHaveExecuted += 1
     case false?: break
-    case nil: doubtful.append(index)
+    case nil: undecidedIndexes.append(index)
     }
   }
 
@@ -67,8 +67,8 @@ final class RetryPreview: @unchecked Sendable {
   }
 
   private func readTasks() {
-    let indexes = Array(doubtful.prefix(RetriedTasks.tasksPerRead(of: batch)))
-    doubtful = doubtful.dropFirst(indexes.count)
+    let indexes = Array(undecidedIndexes.prefix(RetriedTasks.tasksPerRead(of: batch)))
+    undecidedIndexes = undecidedIndexes.dropFirst(indexes.count)
     batch.journal.readTasks(indexes) { [self] read in
       guard case .success(let records) = read else { return exchange.respond(.unreadable) }
       mayHaveExecuted += indexes.count { records[$0].map { !Self.isRepeatable(JSONValue(trusted: $0.bytes)) } == true }

@@ -2,7 +2,7 @@ import Clockwork
 import Glibc
 import Loop
 
-/// Records the offset between the wall clock (`calendar`) and the kernel's boot clock since the host booted. The wall
+/// Records the offset between the wall clock (`wallClock`) and the kernel's boot clock since the host booted. The wall
 /// clock can be stepped while no coordinator runs, but the boot clock cannot. This history therefore gives the true age
 /// of a restored batch, so that its delays and deadlines do not expire early. All times are in milliseconds.
 struct ClockHistory: Sendable, Equatable {
@@ -11,9 +11,9 @@ struct ClockHistory: Sendable, Equatable {
     /// The kernel's boot ID, which changes with each boot.
     var boot: String
     var sinceBoot: Int64
-    var calendar: Int64
+    var wallClock: Int64
 
-    var offset: Int64 { calendar - sinceBoot }
+    var offset: Int64 { wallClock - sinceBoot }
   }
 
   /// A period during which the wall clock was not stepped. `first` and `last` are its first and last boot clock
@@ -26,7 +26,7 @@ struct ClockHistory: Sendable, Equatable {
 
   /// A change in the offset up to this size is treated as drift, not as a step of the wall clock.
   private static let tolerance: Int64 = 5_000
-  private static let spansKept = 100
+  private static let maxSpans = 100
 
   private var boot = ""
   private var spans: [Span] = []
@@ -45,24 +45,24 @@ struct ClockHistory: Sendable, Equatable {
       return nil
     }
     spans.append(Span(first: reading.sinceBoot, last: reading.sinceBoot, offset: reading.offset))
-    if spans.count > Self.spansKept { spans.removeFirst() }
+    if spans.count > Self.maxSpans { spans.removeFirst() }
     return change
   }
 
   /// Returns the time elapsed since the wall clock timestamp `birth`, corrected for clock steps. A timestamp from
   /// before the current boot cannot be corrected, because the boot clock does not reach back that far.
   func age(of birth: Int64, at now: Reading) -> Int64 {
-    guard now.boot == boot else { return max(0, now.calendar - birth) }
-    for place in spans.indices.reversed() {
-      let sinceBoot = birth - spans[place].offset
+    guard now.boot == boot else { return max(0, now.wallClock - birth) }
+    for index in spans.indices.reversed() {
+      let sinceBoot = birth - spans[index].offset
       // A step happened at an unknown time between two readings, so a span may extend to its neighbors' readings.
-      let earliest = place > 0 ? spans[place - 1].last : 0
-      let latest = place + 1 < spans.count ? spans[place + 1].first : now.sinceBoot
+      let earliest = index > 0 ? spans[index - 1].last : 0
+      let latest = index + 1 < spans.count ? spans[index + 1].first : now.sinceBoot
       if sinceBoot >= earliest - Self.tolerance, sinceBoot <= latest + Self.tolerance {
         return max(0, now.sinceBoot - sinceBoot)
       }
     }
-    return max(0, now.calendar - birth)
+    return max(0, now.wallClock - birth)
   }
 
   // MARK: File format
@@ -91,6 +91,6 @@ extension ClockHistory.Reading {
     var time = timespec()
     guard !boot.isEmpty, clock_gettime(CLOCK_BOOTTIME, &time) == 0 else { return nil }
     let sinceBoot = Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000
-    return ClockHistory.Reading(boot: boot, sinceBoot: sinceBoot, calendar: WallClock.now.milliseconds)
+    return ClockHistory.Reading(boot: boot, sinceBoot: sinceBoot, wallClock: WallClock.now.milliseconds)
   }
 }

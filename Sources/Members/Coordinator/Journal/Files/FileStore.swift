@@ -7,10 +7,10 @@ import Loop
 ///
 /// Guarded by: the loop's thread.
 final class FileStore: JournalStore, @unchecked Sendable {
-  let directory: JournalFolder
+  let directory: JournalDirectory
   let groupBytes = JournalLimits.groupBytes
-  private(set) var trouble: JournalTrouble?
-  var onTrouble: () -> Void = {}
+  private(set) var failure: JournalFailure?
+  var onFailureChanged: () -> Void = {}
 
   private let loop: EventLoop
   private let log: Log
@@ -25,7 +25,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
   /// The batches and pools whose deletion failed. The set is bounded, because each entry still has files on disk.
   private var undeleted: Set<UUIDv7> = []
 
-  init(_ directory: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
+  init(_ directory: JournalDirectory, on loop: EventLoop, log: Log) throws(LoopError) {
     (self.directory, self.loop, self.log) = (directory, loop, log)
     (quick, bulk) = (try BackgroundThread("journal-quick"), try BackgroundThread("journal-bulk"))
     (remover, monitor) = (try BackgroundThread("journal-remove"), try BackgroundThread("journal-monitor"))
@@ -33,22 +33,22 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   private func monitorDisk() {
-    monitorTimer = loop.schedule(after: JournalLimits.diskLook) { [weak self] in
+    monitorTimer = loop.schedule(after: JournalLimits.diskCheckInterval) { [weak self] in
       guard let self else { return }
-      let isFailing = trouble != nil
-      monitor.run(on: loop, { [directory] in isFailing ? directory.probe() : directory.trouble }) { [weak self] found in
+      let isFailing = failure != nil
+      monitor.run(on: loop, { [directory] in isFailing ? directory.probe() : directory.failure }) { [weak self] found in
         guard let self, monitorTimer != nil else { return }
         // Only a successful probe (a test write) clears a failure. Do not overwrite a failure that a commit found
         // meanwhile.
-        if isFailing || trouble == nil { trouble = found }
-        onTrouble()
+        if isFailing || failure == nil { failure = found }
+        onFailureChanged()
         monitorDisk()
       }
     }
   }
 
-  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
-    let wasFailing = trouble != nil
+  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
+    let wasFailing = failure != nil
     (lane == .quick ? quick : bulk).run(on: loop) { [directory] in
       let failures = directory.write(group)
       // A batch whose write failed is rejected and dropped, which clears its own failure. So probe the disk to learn
@@ -56,21 +56,21 @@ final class FileStore: JournalStore, @unchecked Sendable {
       let probes = wasFailing || failures.contains { $0 != nil }
       return (failures: failures, didProbe: probes, lasting: probes ? directory.probe() : nil)
     } then: { [weak self] outcome in
-      if outcome.didProbe { self?.trouble = outcome.lasting }
+      if outcome.didProbe { self?.failure = outcome.lasting }
       then(outcome.failures)
     }
   }
 
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
-    afterWrites({ [directory] in try? directory.cut(log, at: offset) }, then: then)
+    afterWrites({ [directory] in try? directory.truncate(log, at: offset) }, then: then)
   }
 
-  func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
+  func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
     let remove: @Sendable () -> Bool = { [directory, log] in
       do throws(FileError) {
         // If even the tombstone cannot be written, delete everything. Free space matters more than remembering the
         // batch's idempotency key.
-        if leavesEnd, (try? directory.empty(owner)) != nil { return true }
+        if leavesTombstone, (try? directory.deleteLeavingEndedLog(owner)) != nil { return true }
         try directory.remove(owner)
         return true
       } catch {
@@ -90,7 +90,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
 
   func hasFailedToDrop(_ owner: UUIDv7) -> Bool { undeleted.contains(owner) }
 
-  func keep(workedTime: Int64) { monitor.run { [directory] in directory.keep(workedTime: workedTime) } }
+  func save(workedTime: Int64) { monitor.run { [directory] in directory.save(workedTime: workedTime) } }
 
   func close(_ then: @escaping () -> Void) {
     monitorTimer?.cancel()
@@ -105,7 +105,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
 }
 
 extension DurableEngine {
-  convenience init(folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
-    try self.init(try FileStore(folder, on: loop, log: log), on: loop, log: log)
+  convenience init(directory: JournalDirectory, on loop: EventLoop, log: Log) throws(LoopError) {
+    try self.init(try FileStore(directory, on: loop, log: log), on: loop, log: log)
   }
 }

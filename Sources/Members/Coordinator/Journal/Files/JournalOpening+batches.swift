@@ -11,25 +11,25 @@ extension JournalOpening {
   /// - Parameter scans: partial scans of running batches that this coordinator made while it was a standby.
   func readBatches(continuing scans: [UUIDv7: BatchScan] = [:]) -> Contents {
     var contents = Contents()
-    let work = folder.worked
+    let work = directory.worked
     (contents.workedTime, contents.clock, contents.now) = (work.workedTime, work.clock, .now)
     contents.clockChange = contents.now.flatMap { contents.clock.note($0) }
     do throws(FileError) {
-      try folder.removeHalfWritten()
-      try folder.endRemovals()
+      try directory.removeHalfWritten()
+      try directory.finishRemovals()
     } catch {
-      contents.unreadable.append(Unreadable(kind: .pool, path: folder.path, why: error.text))
+      contents.unreadable.append(Unreadable(kind: .pool, path: directory.path, reason: error.text))
     }
-    let neverMade = readPools(into: &contents)
+    let unacknowledgedPools = readPools(into: &contents)
     do throws(FileError) {
-      for id in try identifiers(in: folder.batches) { readBatch(id, scans[id], into: &contents) }
+      for id in try identifiers(in: directory.batches) { readBatch(id, scans[id], into: &contents) }
     } catch {
-      contents.unreadable.append(Unreadable(kind: .batch, path: folder.batches, why: error.text))
+      contents.unreadable.append(Unreadable(kind: .batch, path: directory.batches, reason: error.text))
     }
-    removePools(neverMade, &contents)
+    removePools(unacknowledgedPools, &contents)
     // Read the clocks again, because recovery may have taken seconds.
     contents.now = .now
-    folder.keep(workedTime: work.workedTime)
+    directory.save(workedTime: work.workedTime)
     return contents
   }
 
@@ -44,75 +44,78 @@ extension JournalOpening {
         contents.batches.append(ended)
       } else if let running = try readRunning(id, scan, &contents) {
         contents.batches.append(running)
-      } else if let why = try promise(of: id) {
-        contents.unreadable.append(Unreadable(kind: .batch, path: folder.path(of: id), why: "\(why); \(Self.wayOut)"))
+      } else if let reason = try evidenceOfAcceptance(of: id) {
+        contents.unreadable.append(
+          Unreadable(kind: .batch, path: directory.path(of: id), reason: "\(reason); \(Self.remedy)"))
       } else {
-        try folder.remove(id)
-        contents.removed.append(folder.path(of: id))
+        try directory.remove(id)
+        contents.removed.append(directory.path(of: id))
       }
     } catch {
-      contents.unreadable.append(Unreadable(kind: .batch, path: folder.path(of: id), why: error.text))
+      contents.unreadable.append(Unreadable(kind: .batch, path: directory.path(of: id), reason: error.text))
     }
   }
 
-  private static let wayOut =
+  private static let remedy =
     "restore the directory from a backup and restart, or read its remaining results with "
     + "`ignareo results ID --data DIR` and delete it"
 
   /// Reads an unfinished batch. Returns nil unless its task log records that it was accepted.
   private func readRunning(
-    _ id: UUIDv7, _ begun: BatchScan?, _ contents: inout Contents
+    _ id: UUIDv7, _ partialScan: BatchScan?, _ contents: inout Contents
   ) throws(FileError) -> Batch? {
-    var scan = begun ?? BatchScan(noteLimit: CoordinatorLimits.attemptsNoted)
+    var scan = partialScan ?? BatchScan(noteLimit: CoordinatorLimits.maxRecordedAttempts)
     let (tasks, results) = (LogID(id, .tasks), LogID(id, .results))
-    try folder.readPieces(of: tasks, scan.tasks.bytes..<Int.max) {
+    try directory.readPieces(of: tasks, scan.tasks.bytes..<Int.max) {
       scan.takeTasks($0)
       return true
     }
     let tasksEnd = scan.endTasks()
     guard let manifest = scan.recovery.manifest else { return nil }
-    try cut(tasks, at: tasksEnd, (scan.tasks.scanner, tasksEnd, scan.tasks.bytes), &contents)
-    try folder.readPieces(of: results, scan.results.bytes..<Int.max) {
+    try truncate(tasks, at: tasksEnd, (scan.tasks.scanner, tasksEnd, scan.tasks.bytes), &contents)
+    try directory.readPieces(of: results, scan.results.bytes..<Int.max) {
       scan.takeResults($0)
       return true
     }
     let resultsEnd = scan.endResults()
     contents.note(scan.recovery.keyPauses, of: manifest)
-    try cut(results, at: resultsEnd, (scan.results.scanner, resultsEnd, scan.results.bytes), &contents)
-    return Batch(id: id, found: .running(scan.recovery), bytes: [.tasks: tasksEnd, .results: resultsEnd])
+    try truncate(results, at: resultsEnd, (scan.results.scanner, resultsEnd, scan.results.bytes), &contents)
+    return Batch(id: id, state: .running(scan.recovery), bytes: [.tasks: tasksEnd, .results: resultsEnd])
   }
 
   /// Reads an ended batch. Returns nil unless its end is recorded.
   private func readEnded(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> Batch? {
-    guard let (batch, read) = try folder.readEnded(id) else { return nil }
+    guard let (batch, read) = try directory.readEnded(id) else { return nil }
     // Truncate a torn tail, so that later records are not appended after a partial one.
-    try cut(LogID(id, .ended), at: read.end, read, &contents)
+    try truncate(LogID(id, .ended), at: read.end, read, &contents)
     contents.note(batch.outcome.pauses, of: batch.manifest)
     let key = IdempotencyKey(batch.manifest)
     guard !batch.isGone else {
-      try folder.clearEmptied(id)
+      try directory.removeAllButEndedLog(id)
       guard let key else { return nil }
-      let (time, isLost) = (batch.outcome.workedAt, batch.outcome.corruptionReport == LostKeys.damage)
-      return Batch(id: id, found: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
+      let (time, isLost) = (batch.outcome.workedAt, batch.outcome.corruptionReport == LostKeys.corruptionMarker)
+      return Batch(id: id, state: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
     }
-    contents.poolsOfEnded.formUnion(batch.manifest.pools)
+    contents.poolsOfEndedBatches.formUnion(batch.manifest.pools)
     contents.takenPools.formUnion(batch.manifest.poolJoin?.sources.map(\.pool) ?? [])
-    let isTold = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
-    guard isTold, batch.outcome.corruptionReport == nil else { return Batch(id: id, found: .ended(batch), bytes: [:]) }
+    let isCallbackSettled = batch.manifest.callbackURL == nil || batch.callback?.isPending == false
+    guard isCallbackSettled, batch.outcome.corruptionReport == nil else {
+      return Batch(id: id, state: .ended(batch), bytes: [:])
+    }
     // The batch has no pending webhook and no corruption to report, so it stays on disk, evicted from memory.
-    let shelved = ShelvedBatch(
+    let evicted = EvictedBatch(
       endedAt: batch.outcome.workedAt, isCancelled: batch.outcome.progress.isCancelled, batch.bytes)
     let segment = SegmentRecord(
       batch.manifest, SegmentSummary(batch.outcome.progress, results: batch.outcome.resultCount))
-    return Batch(id: id, found: .shelved(shelved, key, RetryRecord(batch.manifest), segment), bytes: [:])
+    return Batch(id: id, state: .evicted(evicted, key, RetryRecord(batch.manifest), segment), bytes: [:])
   }
 
   /// Describes evidence that a batch may have been accepted although no log records that. Returns nil if the batch was
   /// certainly never accepted.
-  private func promise(of id: UUIDv7) throws(FileError) -> String? {
-    if let damage = try damage(of: LogID(id, .tasks)) { return damage }
+  private func evidenceOfAcceptance(of id: UUIDv7) throws(FileError) -> String? {
+    if let corruption = try corruption(of: LogID(id, .tasks)) { return corruption }
     for kind in [LogID.Kind.results, .ended] {
-      guard let bytes = try folder.byteCount(of: LogID(id, kind)), bytes > 0 else { continue }
+      guard let bytes = try directory.byteCount(of: LogID(id, kind)), bytes > 0 else { continue }
       return "tasks.log has no batch record, but there are \(bytes) bytes of its \(kind.rawValue)"
     }
     return nil
@@ -122,8 +125,8 @@ extension JournalOpening {
 
   /// Describes corruption in a log, which may hide acknowledged records. Returns nil if the log does not exist, or is
   /// intact except for a torn tail.
-  func damage(of log: LogID) throws(FileError) -> String? {
-    guard let read = try folder.scan(log, { _, _ in true }), let first = read.scanner.corruptRanges.first else {
+  func corruption(of log: LogID) throws(FileError) -> String? {
+    guard let read = try directory.scan(log, { _, _ in true }), let first = read.scanner.corruptRanges.first else {
       return nil
     }
     return
@@ -132,12 +135,13 @@ extension JournalOpening {
 
   /// Truncates a log at `end`. If the removed tail is corrupt, a copy of it is saved, because it may have held
   /// acknowledged records.
-  func cut(
+  func truncate(
     _ log: LogID, at end: Int, _ read: (scanner: RecordScanner, end: Int, bytes: Int), _ contents: inout Contents
   ) throws(FileError) {
     guard end < read.bytes else { return }
-    let copy = read.scanner.corruptionEnd > end ? try folder.setAside(log, from: end) : nil
-    try folder.cut(log, at: end)
-    contents.cuts.append(Cut(path: folder.path(of: log), offset: end, bytes: read.bytes - end, copy: copy))
+    let copy = read.scanner.corruptionEnd > end ? try directory.copyTail(log, from: end) : nil
+    try directory.truncate(log, at: end)
+    contents.truncations.append(
+      Truncation(path: directory.path(of: log), offset: end, bytes: read.bytes - end, copy: copy))
   }
 }

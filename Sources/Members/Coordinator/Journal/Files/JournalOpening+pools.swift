@@ -9,57 +9,58 @@ extension JournalOpening {
   ///
   /// - Returns: the pools whose logs show no sign that their creation was ever acknowledged to a client.
   func readPools(into contents: inout Contents) -> [UUIDv7] {
-    var neverMade: [UUIDv7] = []
+    var unacknowledged: [UUIDv7] = []
     do throws(FileError) {
-      for id in try identifiers(in: folder.pools) {
+      for id in try identifiers(in: directory.pools) {
         do throws(FileError) {
           if let pool = try readPool(id, &contents) {
             contents.pools.append(pool)
-          } else if let why = try promise(ofPool: id) {
-            leave(id, why, &contents)
+          } else if let reason = try evidenceOfAcceptance(ofPool: id) {
+            reportUnreadable(id, reason, &contents)
           } else {
-            neverMade.append(id)
+            unacknowledged.append(id)
           }
         } catch {
-          contents.unreadable.append(Unreadable(kind: .pool, path: folder.path(ofPool: id), why: error.text))
+          contents.unreadable.append(Unreadable(kind: .pool, path: directory.path(ofPool: id), reason: error.text))
         }
       }
     } catch {
-      contents.unreadable.append(Unreadable(kind: .pool, path: folder.pools, why: error.text))
+      contents.unreadable.append(Unreadable(kind: .pool, path: directory.pools, reason: error.text))
     }
-    return neverMade
+    return unacknowledged
   }
 
   /// Removes pools whose creation was never acknowledged. A pool that a batch refers to must have been acknowledged, so
   /// it is reported as unreadable instead. Nothing is removed while any batch is unreadable.
-  func removePools(_ neverMade: [UUIDv7], _ contents: inout Contents) {
-    guard !neverMade.isEmpty else { return }
-    var known = contents.poolsOfEnded
-    for case .running(let recovery) in contents.batches.lazy.map(\.found) {
+  func removePools(_ unacknowledged: [UUIDv7], _ contents: inout Contents) {
+    guard !unacknowledged.isEmpty else { return }
+    var known = contents.poolsOfEndedBatches
+    for case .running(let recovery) in contents.batches.lazy.map(\.state) {
       known.formUnion(recovery.manifest?.pools ?? [])
     }
-    let isSure = contents.unreadable.allSatisfy { $0.kind != .batch }
-    for id in neverMade {
+    let areAllBatchesReadable = contents.unreadable.allSatisfy { $0.kind != .batch }
+    for id in unacknowledged {
       if known.contains(id) {
-        leave(id, "items.log has no pool record, but batches take from the pool", &contents)
-      } else if isSure {
-        do throws(FileError) { try folder.remove(id) } catch {
-          contents.unreadable.append(Unreadable(kind: .pool, path: folder.path(ofPool: id), why: error.text))
+        reportUnreadable(id, "items.log has no pool record, but batches take from the pool", &contents)
+      } else if areAllBatchesReadable {
+        do throws(FileError) { try directory.remove(id) } catch {
+          contents.unreadable.append(Unreadable(kind: .pool, path: directory.path(ofPool: id), reason: error.text))
         }
       }
     }
   }
 
-  private func leave(_ id: UUIDv7, _ why: String, _ contents: inout Contents) {
-    let wayOut = "restore the directory from a backup and restart, or delete it"
-    contents.unreadable.append(Unreadable(kind: .pool, path: folder.path(ofPool: id), why: "\(why); \(wayOut)"))
+  private func reportUnreadable(_ id: UUIDv7, _ reason: String, _ contents: inout Contents) {
+    let remedy = "restore the directory from a backup and restart, or delete it"
+    contents.unreadable.append(
+      Unreadable(kind: .pool, path: directory.path(ofPool: id), reason: "\(reason); \(remedy)"))
   }
 
   /// Reads one pool. Returns nil unless its item log contains its manifest.
-  private func readPool(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> FoundPool? {
+  private func readPool(_ id: UUIDv7, _ contents: inout Contents) throws(FileError) -> RecoveredPool? {
     var recovery = PoolRecovery()
     let items = LogID(id, .items)
-    let read = try folder.scan(items) { offset, payload in
+    let read = try directory.scan(items) { offset, payload in
       recovery.applyItemRecord(payload, at: offset)
       return true
     }
@@ -67,31 +68,31 @@ extension JournalOpening {
     recovery.endItems(read.scanner)
     guard recovery.manifest?.id == id else { return nil }
     let end = min(read.end, recovery.committedEnd)
-    try cut(items, at: end, read, &contents)
+    try truncate(items, at: end, read, &contents)
     var bytes: [LogID.Kind: Int] = [.items: end, .uses: 0]
     let uses = LogID(id, .uses)
-    let found = try folder.scan(uses) { _, payload in
+    let found = try directory.scan(uses) { _, payload in
       recovery.applyUseRecord(payload)
       return true
     }
     if let found {
       recovery.endUses(found.scanner)
-      try cut(uses, at: found.end, found, &contents)
+      try truncate(uses, at: found.end, found, &contents)
       bytes[.uses] = found.end
     }
-    return FoundPool(recovery: recovery, bytes: bytes)
+    return RecoveredPool(recovery: recovery, bytes: bytes)
   }
 
   /// Describes evidence that a pool may have been acknowledged although its manifest is missing. Returns nil if the
   /// pool was certainly never acknowledged.
-  private func promise(ofPool id: UUIDv7) throws(FileError) -> String? {
-    if let damage = try damage(of: LogID(id, .items)) { return damage }
-    guard let bytes = try folder.byteCount(of: LogID(id, .uses)), bytes > 0 else { return nil }
+  private func evidenceOfAcceptance(ofPool id: UUIDv7) throws(FileError) -> String? {
+    if let corruption = try corruption(of: LogID(id, .items)) { return corruption }
+    guard let bytes = try directory.byteCount(of: LogID(id, .uses)), bytes > 0 else { return nil }
     return "items.log has no pool record, but there are \(bytes) bytes of its uses"
   }
 }
 
 extension JournalOpening.Contents {
   /// The pools, except for the internal ones that store a queue's dead letters (failed tasks).
-  var ordinaryPools: [JournalOpening.FoundPool] { pools.filter { $0.recovery.manifest?.holdsDeadLetters != true } }
+  var ordinaryPools: [JournalOpening.RecoveredPool] { pools.filter { $0.recovery.manifest?.holdsDeadLetters != true } }
 }

@@ -11,11 +11,11 @@ import Messages
 /// "Worked time" is the total time that coordinators have run with this journal, in milliseconds.
 struct JournalOpening: Sendable {
   /// The state of a batch, as recovered from its logs.
-  enum Found: Sendable {
+  enum RecoveredState: Sendable {
     /// The batch has ended, but has a pending webhook or corruption to report. Its task and result logs were not read.
-    case ended(KeptBatch)
+    case ended(StoredEndedBatch)
     /// The batch has ended, and is evicted: it stays on disk until a client requests it.
-    case shelved(ShelvedBatch, IdempotencyKey?, RetryRecord, SegmentRecord?)
+    case evicted(EvictedBatch, IdempotencyKey?, RetryRecord, SegmentRecord?)
     /// The batch was deleted, and only its idempotency key remains. `endedAt` is in worked time.
     case gone(IdempotencyKey, endedAt: Int64)
     /// The idempotency key of a request that was lost in a database failover; see `LostKeys`.
@@ -25,12 +25,12 @@ struct JournalOpening: Sendable {
 
   struct Batch: Sendable {
     let id: UUIDv7
-    let found: Found
+    let state: RecoveredState
     /// The length of each log, in bytes.
     let bytes: [LogID.Kind: Int]
   }
 
-  struct FoundPool: Sendable {
+  struct RecoveredPool: Sendable {
     var recovery: PoolRecovery
     /// The length of each log, in bytes.
     let bytes: [LogID.Kind: Int]
@@ -50,11 +50,11 @@ struct JournalOpening: Sendable {
   struct Contents: Sendable {
     /// Oldest first.
     var batches: [Batch] = []
-    var pools: [FoundPool] = []
+    var pools: [RecoveredPool] = []
     var unreadable: [Unreadable] = []
-    var cuts: [Cut] = []
+    var truncations: [Truncation] = []
     /// The pools that ended batches refer to.
-    var poolsOfEnded: Set<UUIDv7> = []
+    var poolsOfEndedBatches: Set<UUIDv7> = []
     /// The pools from which ended batches took items.
     var takenPools: Set<UUIDv7> = []
     /// The paths of the directories that interrupted submissions left, and that recovery has removed.
@@ -73,17 +73,18 @@ struct JournalOpening: Sendable {
     var clockChange: Int64?
 
     /// Adds the stored rate limit waits of a batch that have not expired yet to `pauses` and `paces`.
-    mutating func note(_ kept: StoredPauses, of manifest: BatchManifest) {
-      guard !kept.isEmpty else { return }
-      let now = time(sinceBirth: manifest.createdAt)
-      pauses += kept.remainingPauses(at: now)
-      paces += kept.remainingPaces(at: now)
+    mutating func note(_ stored: StoredPauses, of manifest: BatchManifest) {
+      guard !stored.isEmpty else { return }
+      let now = time(sinceCreation: manifest.createdAt)
+      pauses += stored.remainingPauses(at: now)
+      paces += stored.remainingPaces(at: now)
     }
 
-    /// The current time, as it would be if the wall clock had not been changed since a batch was created at `birth`.
-    func time(sinceBirth birth: Timestamp) -> Timestamp {
+    /// The current time, as it would be if the wall clock had not been changed since a batch was created at
+    /// `createdAt`.
+    func time(sinceCreation createdAt: Timestamp) -> Timestamp {
       guard let now else { return WallClock.now }
-      return Timestamp(milliseconds: birth.milliseconds + clock.age(of: birth.milliseconds, at: now))
+      return Timestamp(milliseconds: createdAt.milliseconds + clock.age(of: createdAt.milliseconds, at: now))
     }
   }
 
@@ -94,11 +95,11 @@ struct JournalOpening: Sendable {
     let kind: Kind
     let path: String
     /// The cause and, if known, the remedy.
-    let why: String
+    let reason: String
   }
 
   /// A tail that recovery removed from a log: a torn write, or records that were never acknowledged.
-  struct Cut: Sendable, Equatable {
+  struct Truncation: Sendable, Equatable {
     let path: String
     let offset: Int
     let bytes: Int
@@ -106,7 +107,7 @@ struct JournalOpening: Sendable {
     let copy: String?
   }
 
-  let folder: JournalFolder
+  let directory: JournalDirectory
   /// Held until the process ends.
   private let lock: File.DetachedLock
   /// Whether this process is the first to use the directory.
@@ -114,20 +115,21 @@ struct JournalOpening: Sendable {
 
   /// - Parameter path: the directory, which is created if it is missing.
   init(_ path: String) throws(Refusal) {
-    folder = JournalFolder(path: path)
+    directory = JournalDirectory(path: path)
     do throws(FileError) {
       try Directory.createWithParents(path)
-      try Directory.create(folder.batches)
-      lock = try Self.lock(folder)
+      try Directory.create(directory.batches)
+      lock = try Self.lock(directory)
     } catch {
       guard error.code == EWOULDBLOCK else { throw Refusal(text: error.text) }
       throw Refusal(
-        text: "another coordinator\(Self.owner(of: folder)) uses the directory \(path); give each its own with --data",
-        embeddedText: "another run\(Self.owner(of: folder)) uses the directory \(path); wait for it to end")
+        text:
+          "another coordinator\(Self.owner(of: directory)) uses the directory \(path); give each its own with --data",
+        embeddedText: "another run\(Self.owner(of: directory)) uses the directory \(path); wait for it to end")
     }
     do throws(Refusal) {
-      isNew = try Self.checkFormat(of: folder)
-      try Self.makeDurable(folder)
+      isNew = try Self.checkFormat(of: directory)
+      try Self.makeDurable(directory)
     } catch {
       lock.release()
       throw error
@@ -138,8 +140,8 @@ struct JournalOpening: Sendable {
 
   // MARK: The directory
 
-  private static func lock(_ folder: JournalFolder) throws(FileError) -> File.DetachedLock {
-    let file = try File("\(folder.path)/lock", [.readWrite, .create])
+  private static func lock(_ directory: JournalDirectory) throws(FileError) -> File.DetachedLock {
+    let file = try File("\(directory.path)/lock", [.readWrite, .create])
     let lock = try file.lockUntilReleased()
     try? file.truncate(to: 0)
     try? file.write(ArraySlice("\(getpid())\n".utf8))
@@ -147,15 +149,15 @@ struct JournalOpening: Sendable {
   }
 
   /// Returns text such as ` (process 123)` from the lock file, or an empty string if the file has no process ID.
-  private static func owner(of folder: JournalFolder) -> String {
-    Int32(File.text(at: "\(folder.path)/lock").prefix { $0.isNumber }).map { " (process \($0))" } ?? ""
+  private static func owner(of directory: JournalDirectory) -> String {
+    Int32(File.text(at: "\(directory.path)/lock").prefix { $0.isNumber }).map { " (process \($0))" } ?? ""
   }
 
   /// Checks the `format` file, or creates it if it is missing.
   ///
   /// - Returns: whether the file was created.
-  private static func checkFormat(of folder: JournalFolder) throws(Refusal) -> Bool {
-    let path = "\(folder.path)/format"
+  private static func checkFormat(of directory: JournalDirectory) throws(Refusal) -> Bool {
+    let path = "\(directory.path)/format"
     // An empty file counts as missing. It was left in a new directory by a process that died before writing it.
     if let text = try content(at: path), !text.isEmpty {
       guard text.split(separator: "\n").first.map(String.init) == format else {
@@ -174,7 +176,7 @@ struct JournalOpening: Sendable {
   /// identity stays the same if the coordinator's name changes, as a container's does at each start. A directory from
   /// an older release gets `name` unchanged, because nodes already know it by that name.
   func identity(as name: String) throws(Refusal) -> String {
-    let path = "\(folder.path)/identity"
+    let path = "\(directory.path)/identity"
     if let known = try Self.content(at: path)?.split(separator: "\n").first { return String(known) }
     let identity = isNew ? "\(name)-\(String(UInt32.random(in: .min ... .max), radix: 36))" : name
     try Self.write(identity, to: path)
@@ -197,7 +199,9 @@ struct JournalOpening: Sendable {
   /// Syncs the file system before anything is read. Unsynced writes of a killed process are still in the page cache,
   /// and a power failure could lose them after clients have read them. One call covers the whole file system, because
   /// the directory may hold a very large number of files.
-  private static func makeDurable(_ folder: JournalFolder) throws(Refusal) {
-    do throws(FileError) { try Directory(folder.path).file.syncFileSystem() } catch { throw Refusal(text: error.text) }
+  private static func makeDurable(_ directory: JournalDirectory) throws(Refusal) {
+    do throws(FileError) { try Directory(directory.path).file.syncFileSystem() } catch {
+      throw Refusal(text: error.text)
+    }
   }
 }

@@ -17,58 +17,58 @@ package enum JournalReader {
   package static func readResults(
     of id: UUIDv7, in path: String, after: Int, _ take: (ArraySlice<UInt8>) -> Bool
   ) throws(Failure) -> String? {
-    let folder = JournalFolder(path: path)
-    var found = FoundResults(after: after)
-    let read: JournalFolder.Scan?
+    let directory = JournalDirectory(path: path)
+    var filter = ResultFilter(after: after)
+    let read: JournalDirectory.Scan?
     // Read the end record before the results. A batch that ends in between then does not seem to be missing results.
-    let ended = try? folder.readEnded(id)?.batch
+    let ended = try? directory.readEnded(id)?.batch
     do throws(FileError) {
-      read = try folder.scan(LogID(id, .results)) { _, payload in found.take(payload, take) }
+      read = try directory.scan(LogID(id, .results)) { _, payload in filter.take(payload, take) }
     } catch {
       throw Failure(text: error.text)
     }
     // The results of a batch are readable even if its task log is lost.
-    guard read != nil || Directory.exists(folder.path(of: id)) else {
+    guard read != nil || Directory.exists(directory.path(of: id)) else {
       throw Failure(text: "\(path) contains no batch \(id.text); `ls \(path)/batches` lists its batches")
     }
     if ended?.isGone == true {
       throw Failure(text: "the results of batch \(id.text) were deleted by retention (--keep)")
     }
     // If the caller stopped early, corruption is not reported.
-    guard !found.isBrokenOff else { return nil }
-    var damage: [String] = []
+    guard !filter.isStopped else { return nil }
+    var problems: [String] = []
     if let scanner = read?.scanner {
       if let first = scanner.corruptRanges.first {
-        let place = "\(scanner.corruptBytes) bytes of results.log are corrupt, starting at byte \(first.offset)"
-        damage.append("\(place): their records are lost")
+        let location = "\(scanner.corruptBytes) bytes of results.log are corrupt, starting at byte \(first.offset)"
+        problems.append("\(location): their records are lost")
       }
     } else {
-      damage.append("results.log is missing")
+      problems.append("results.log is missing")
     }
     // Each task of an ended batch has exactly one result.
-    if let total = ended?.outcome.progress.counts.total, found.count < total {
-      damage.append("\(total - found.count) of \(total) results are missing")
+    if let total = ended?.outcome.progress.counts.total, filter.count < total {
+      problems.append("\(total - filter.count) of \(total) results are missing")
     }
-    return damage.isEmpty ? nil : damage.joined(separator: "; ")
+    return problems.isEmpty ? nil : problems.joined(separator: "; ")
   }
 }
 
 /// Extracts the results from the records of a log, in order and without duplicates.
-private struct FoundResults {
+private struct ResultFilter {
   let after: Int
-  private var newest = 0
+  private var lastSeq = 0
   private(set) var count = 0
-  private(set) var isBrokenOff = false
+  private(set) var isStopped = false
 
   init(after: Int) { self.after = after }
 
   mutating func take(_ payload: ArraySlice<UInt8>, _ take: (ArraySlice<UInt8>) -> Bool) -> Bool {
     // Results are logged in order of `seq`, so a result that is out of order is a duplicate.
-    guard case .result(let result)? = JournalRecord(payload), Int(result.seq) > newest else { return true }
-    newest = Int(result.seq)
+    guard case .result(let result)? = JournalRecord(payload), Int(result.seq) > lastSeq else { return true }
+    lastSeq = Int(result.seq)
     count += 1
-    guard newest > after else { return true }
-    isBrokenOff = !take(result.line)
-    return !isBrokenOff
+    guard lastSeq > after else { return true }
+    isStopped = !take(result.line)
+    return !isStopped
   }
 }

@@ -65,7 +65,7 @@ struct TermFile: Sendable {
 }
 
 extension JournalOpening {
-  var termFile: TermFile { TermFile(directory: folder.path) }
+  var termFile: TermFile { TermFile(directory: directory.path) }
 
   /// Begins the next term of this journal. Blocks.
   func beginTerm(as name: String) throws(Refusal) -> JournalTerm { try termFile.advance(identity: identity(as: name)) }

@@ -9,11 +9,11 @@ import Loop
 /// Changes are not synced when they are applied. After a crash they are replayed from the stored position, which is
 /// harmless for changes that had already reached the disk.
 struct CacheDirectory: Sendable {
-  let folder: JournalFolder
+  let journalDirectory: JournalDirectory
 
-  private var positionPath: String { "\(folder.path)/position" }
-  private var latestPath: String { "\(folder.path)/latest" }
-  private var timelinePath: String { "\(folder.path)/timeline" }
+  private var positionPath: String { "\(journalDirectory.path)/position" }
+  private var latestPath: String { "\(journalDirectory.path)/latest" }
+  private var timelinePath: String { "\(journalDirectory.path)/timeline" }
 
   /// The position in the database's commit sequence up to which the files are known to be synced.
   var position: CachePosition? { CachePosition(File.text(at: positionPath)) }
@@ -38,10 +38,12 @@ struct CacheDirectory: Sendable {
     for change in changes {
       switch change {
       case .write(let write): try apply(write)
-      case .drop(let owner, leavesEnd: false): try folder.beginRemoval(owner)
+      case .drop(let owner, leavesEnd: false): try journalDirectory.beginRemoval(owner)
       case .drop(let owner, leavesEnd: true):
         // A later drop may have deleted the batch's rows before they were replayed.
-        if try folder.byteCount(of: LogID(owner, .ended)) != nil { try folder.empty(owner) }
+        if try journalDirectory.byteCount(of: LogID(owner, .ended)) != nil {
+          try journalDirectory.deleteLeavingEndedLog(owner)
+        }
       }
     }
   }
@@ -58,15 +60,17 @@ struct CacheDirectory: Sendable {
 
   /// Opens or creates the log. Returns nil if the log does not exist and the write is empty.
   private func open(for write: JournalWrite) throws(FileError) -> File? {
-    if let file = try File.openIfExists(folder.path(of: write.log), .writeOnly) { return file }
+    if let file = try File.openIfExists(journalDirectory.path(of: write.log), .writeOnly) { return file }
     guard write.byteCount > 0 else { return nil }
-    for directory in [folder.pools, folder.folder(of: write.log)] { _ = try? Directory.create(directory) }
-    return try folder.create(write.log)
+    for directory in [journalDirectory.pools, journalDirectory.directoryPath(of: write.log)] {
+      _ = try? Directory.create(directory)
+    }
+    return try journalDirectory.create(write.log)
   }
 
   /// Syncs the files, then stores the position that they had reached before the call.
   func checkpoint(_ position: CachePosition) throws(FileError) {
-    try Directory(folder.path).file.syncFileSystem()
+    try Directory(journalDirectory.path).file.syncFileSystem()
     try replace(positionPath, with: position.text)
   }
 
@@ -76,11 +80,11 @@ struct CacheDirectory: Sendable {
   func reset(identity: String, archive: String?) throws(FileError) {
     // Remove the positions first, so that a crash during the reset leads to another reset.
     for path in [positionPath, latestPath] { try Directory.removeFile(path) }
-    try Directory(folder.path).sync()
+    try Directory(journalDirectory.path).sync()
     if let archive {
       guard try Directory.create(archive) else { throw FileError("create \(archive)", code: EEXIST) }
-      for name in try Directory.names(in: folder.path) where !["lock", "timeline"].contains(name) {
-        let (old, new) = ("\(folder.path)/\(name)", "\(archive)/\(name)")
+      for name in try Directory.names(in: journalDirectory.path) where !["lock", "timeline"].contains(name) {
+        let (old, new) = ("\(journalDirectory.path)/\(name)", "\(archive)/\(name)")
         guard name != "format" else {
           try replace(new, with: File.text(at: old))
           continue
@@ -90,11 +94,11 @@ struct CacheDirectory: Sendable {
       // Mark the archive as a restored backup, because the cluster continues without it and its data becomes stale.
       try replace("\(archive)/restored", with: "")
     }
-    _ = try? Directory.create(folder.batches)
-    try folder.endRemovals()
-    for id in try folder.owners { try folder.beginRemoval(id) }
-    try folder.endRemovals()
-    try replace("\(folder.path)/identity", with: "\(identity)\n")
+    _ = try? Directory.create(journalDirectory.batches)
+    try journalDirectory.finishRemovals()
+    for id in try journalDirectory.owners { try journalDirectory.beginRemoval(id) }
+    try journalDirectory.finishRemovals()
+    try replace("\(journalDirectory.path)/identity", with: "\(identity)\n")
   }
 
   private func replace(_ path: String, with text: String) throws(FileError) {

@@ -15,15 +15,15 @@ struct CacheInventory: Sendable {
   private var lengths: [LogID: Int] = [:]
 
   /// Blocks.
-  init(_ folder: JournalFolder) throws(FileError) {
-    for owner in try folder.owners {
+  init(_ directory: JournalDirectory) throws(FileError) {
+    for owner in try directory.owners {
       let ended = LogID(owner, .ended)
-      if let length = try folder.byteCount(of: ended), length > 0 {
+      if let length = try directory.byteCount(of: ended), length > 0 {
         lengths[ended] = length
         continue
       }
       for log in LogID.Kind.allCases.map({ LogID(owner, $0) }) {
-        lengths[log] = try folder.byteCount(of: log) ?? 0
+        lengths[log] = try directory.byteCount(of: log) ?? 0
       }
     }
   }
@@ -40,11 +40,11 @@ struct CacheInventory: Sendable {
   }
 
   /// Returns the truncations and deletions that have happened in the directory since the inventory was taken. Blocks.
-  func changes(in folder: JournalFolder) throws(FileError) -> [JournalChange] {
-    let removed = Set(lengths.keys.map(\.owner)).subtracting(try folder.owners)
+  func changes(in directory: JournalDirectory) throws(FileError) -> [JournalChange] {
+    let removed = Set(lengths.keys.map(\.owner)).subtracting(try directory.owners)
     var changes = removed.map { JournalChange.drop($0, leavesEnd: false) }
     for (log, before) in lengths where before > 0 && !removed.contains(log.owner) {
-      guard let now = try folder.byteCount(of: log), now < before else { continue }
+      guard let now = try directory.byteCount(of: log), now < before else { continue }
       changes.append(.write(JournalWrite(log: log, offset: now, parts: [])))
     }
     return changes

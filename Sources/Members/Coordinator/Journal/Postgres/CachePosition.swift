@@ -2,7 +2,7 @@
 /// commits. A commit consists of changes, each of which writes to a log or drops (deletes) the logs of a batch or pool.
 struct CachePosition: Sendable, Equatable {
   /// How a cache relates to the database.
-  enum Standing: Equatable {
+  enum Status: Equatable {
     case current
     case behind
     /// The cache may have missed drops, or its history cannot be verified. It must be rebuilt.
@@ -33,7 +33,7 @@ struct CachePosition: Sendable, Equatable {
     (self.seq, self.part, self.author) = (seq, part, author)
   }
 
-  func standing(at head: JournalHead) -> Standing {
+  func status(at head: JournalHead) -> Status {
     if seq > 0 {
       guard identity == head.identity, seq <= head.seq else { return .diverged }
       if let known = head.author(of: seq) {

@@ -7,7 +7,7 @@ struct CommitPacing {
 
   /// A single dropped connection is not an outage, so the first retry is immediate.
   var isFailing: Bool { failures > 1 }
-  var retryDelay: Duration { isFailing ? DatabaseLimits.retry : .zero }
+  var retryDelay: Duration { isFailing ? DatabaseLimits.retryDelay : .zero }
 
   mutating func beginCommit() { failures = 0 }
   mutating func recordFailure() { failures += 1 }
@@ -15,13 +15,13 @@ struct CommitPacing {
   /// The timeout doubles after every second failure. A renewal (an empty commit that only extends the active
   /// coordinator's lease) keeps the short timeout, because it must find a promoted replica before a standby does.
   func timeout(isRenewal: Bool) -> Duration {
-    min(DatabaseLimits.timeout * (1 << (isRenewal ? 0 : min(failures / 2, 8))), DatabaseLimits.longestTimeout)
+    min(DatabaseLimits.timeout * (1 << (isRenewal ? 0 : min(failures / 2, 8))), DatabaseLimits.maxTimeout)
   }
 
   /// Adapts `groupBytes` to how long an attempt with changes took, whatever its outcome.
   mutating func record(duration: Duration) {
-    let next = duration > DatabaseLimits.renewal ? groupBytes / 4 : groupBytes + groupBytes / 4
-    groupBytes = max(DatabaseLimits.smallestGroupBytes, min(next, DatabaseLimits.groupBytes))
+    let next = duration > DatabaseLimits.renewalInterval ? groupBytes / 4 : groupBytes + groupBytes / 4
+    groupBytes = max(DatabaseLimits.minGroupBytes, min(next, DatabaseLimits.groupBytes))
   }
 
   /// Returns the server warning, if any, that requires a successful commit to be sent again.
@@ -29,7 +29,7 @@ struct CommitPacing {
   /// A commit whose wait for the synchronous replica was canceled succeeds with a warning. The text may be localized,
   /// so any warning on the first attempt causes a retry. After that, only the English text does, because an unrelated
   /// warning on every write must not stall the journal.
-  func doubt(in warnings: [String]) -> String? {
+  func retryCause(in warnings: [String]) -> String? {
     warnings.first { failures == 0 || $0.contains("synchronous replication") }
   }
 }

@@ -27,9 +27,9 @@ final class FencedWriter: @unchecked Sendable {
   }
 
   /// The reason why commits are stalled or the lease may have expired; nil while the writer is healthy.
-  private(set) var trouble: String?
-  /// Called when `trouble` changes.
-  var onTrouble: () -> Void = {}
+  private(set) var failure: String?
+  /// Called when `failure` changes.
+  var onFailureChanged: () -> Void = {}
   /// Called once, with the reason, if a commit shows that this coordinator no longer owns the journal.
   var onDeposed: (String) -> Void = { _ in }
   /// The total time that coordinators have run with this journal, in milliseconds. It is stored with the next commit.
@@ -54,11 +54,11 @@ final class FencedWriter: @unchecked Sendable {
   /// The requests of the commit that is in flight or waits for its retry; nil if there is no such commit.
   private var inFlight: [Request]?
   /// The reason why the writer has stopped sending commits; nil while it is open.
-  private var end: String?
+  private var closeReason: String?
   private var lastError: String?
   /// The error text while a request that must not fail is blocked by a full database. Lease renewals still succeed in
   /// that state.
-  private var fullCause: String?
+  private var diskFullCause: String?
   private var isReserveReleased = false
   private var reserveFailedAt: Instant?
   private var nextSend: LoopTimer?
@@ -77,7 +77,7 @@ final class FencedWriter: @unchecked Sendable {
   /// promoted replica may issue the same number again.
   static func makeToken() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
 
-  var isOpen: Bool { end == nil }
+  var isOpen: Bool { closeReason == nil }
   /// Whether another coordinator may have been elected. Failing commits count too, because on a newly promoted replica
   /// the lease may expire before `leaseEnd`.
   var mayBeReplaced: Bool { !isOpen || pacing.isFailing || loop.now >= leaseEnd }
@@ -113,11 +113,11 @@ final class FencedWriter: @unchecked Sendable {
 
   // MARK: Sending
 
-  private func sendNext(mostRequests: Int = .max) {
-    guard end == nil else { return failQueued() }
+  private func sendNext(maxRequests: Int = .max) {
+    guard closeReason == nil else { return failQueued() }
     nextSend?.cancel()
     var (requests, operations, bytes) = ([Request](), [FencedCommit.Operation](), 0)
-    while requests.count < mostRequests, bytes < groupBytes, operations.count < DatabaseLimits.groupChanges,
+    while requests.count < maxRequests, bytes < groupBytes, operations.count < DatabaseLimits.maxGroupChanges,
       let next = queue.popFirst()
     {
       requests.append(next)
@@ -137,15 +137,15 @@ final class FencedWriter: @unchecked Sendable {
     let start = MonotonicClock.now
     let statements = (pacing.failures > 0 ? [.limitLockWait] : []) + commit.statements
     client.execute(statements, timeout: pacing.timeout(isRenewal: commit.operations.isEmpty)) { [self] result in
-      guard end == nil else { return }
+      guard closeReason == nil else { return }
       if !commit.operations.isEmpty { pacing.record(duration: MonotonicClock.now - start) }
-      if case .failure(let error) = result, error.isLockTimeout { return unblock(commit, after: error) }
+      if case .failure(let error) = result, error.isLockTimeout { return handleLockTimeout(commit, after: error) }
       obstacle = nil
       switch result {
       case .success(let result):
-        if let doubt = pacing.doubt(in: result.warnings) { return retry(commit, cause: doubt) }
+        if let doubt = pacing.retryCause(in: result.warnings) { return retry(commit, cause: doubt) }
         finish(commit, result.rows, sentAt: start)
-      case .failure(let error) where error.isDiskFull: refuse(error.advice)
+      case .failure(let error) where error.isDiskFull: handleDiskFull(error.advice)
       case .failure(let error): retry(commit, cause: error.advice)
       }
     }
@@ -153,9 +153,9 @@ final class FencedWriter: @unchecked Sendable {
 
   /// Finds out what blocks the commit, tries to end a stuck session that holds the row lock, and retries. A commit that
   /// waits for the replica keeps the row lock, so its own retry also ends up here.
-  private func unblock(_ commit: FencedCommit, after error: PostgresError) {
+  private func handleLockTimeout(_ commit: FencedCommit, after error: PostgresError) {
     client.execute([DatabaseObstacle.query], timeout: DatabaseLimits.timeout) { [self] result in
-      guard end == nil else { return }
+      guard closeReason == nil else { return }
       obstacle = DatabaseObstacle((try? result.get().rows) ?? [])
       let eviction = PostgresStatement.evictLockHolder(of: journal.name, token: token)
       client.execute([.limitLockWait, eviction], timeout: DatabaseLimits.timeout) { _ in }
@@ -182,52 +182,52 @@ final class FencedWriter: @unchecked Sendable {
     (seq, lastError) = (commit.seq, nil)
     watchLease(renewedAt: start)
     refillReserve()
-    if !commit.operations.isEmpty { fullCause = nil }
-    if MonotonicClock.now < leaseEnd { setTrouble(fullCause) }
+    if !commit.operations.isEmpty { diskFullCause = nil }
+    if MonotonicClock.now < leaseEnd { setFailure(diskFullCause) }
     for request in inFlight.take() ?? [] { request.completion(.success(commit.seq)) }
     guard inFlight == nil else { return }
-    guard queue.isEmpty, trouble == nil else { return sendNext() }
-    nextSend = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in self?.sendNext() }
+    guard queue.isEmpty, failure == nil else { return sendNext() }
+    nextSend = loop.schedule(after: DatabaseLimits.renewalInterval) { [weak self] in self?.sendNext() }
   }
 
   private func retry(_ commit: FencedCommit, cause: String) {
     lastError = cause
     pacing.recordFailure()
-    if pacing.isFailing { setTrouble(cause) }
+    if pacing.isFailing { setFailure(cause) }
     nextSend = loop.schedule(after: pacing.retryDelay) { [weak self] in self?.resend(commit) }
   }
 
   private func resend(_ commit: FencedCommit) {
     hosts.select { [self] failure in
-      guard end == nil else { return }
+      guard closeReason == nil else { return }
       if let failure { retry(commit, cause: failure.advice) } else { send(commit) }
     }
   }
 
   /// Handles a commit that was rolled back because the database is full. Fails the requests that may fail, and queues
   /// the others again.
-  private func refuse(_ cause: String) {
+  private func handleDiskFull(_ cause: String) {
     lastError = cause
     let requests = inFlight ?? []
-    var rest = FIFO<Request>()
-    for request in requests where !request.mayFail { rest.append(request) }
-    let kept = rest.count
-    while let next = queue.popFirst() { rest.append(next) }
-    (queue, inFlight) = (rest, [])
+    var newQueue = FIFO<Request>()
+    for request in requests where !request.mayFail { newQueue.append(request) }
+    let requeuedCount = newQueue.count
+    while let next = queue.popFirst() { newQueue.append(next) }
+    (queue, inFlight) = (newQueue, [])
     if isReserveReleased { reserveFailedAt = loop.now }
     refillReserve()
-    if kept > 0, reserveFailedAt.map({ loop.now - $0 > DatabaseLimits.reserveInterval }) ?? true {
+    if requeuedCount > 0, reserveFailedAt.map({ loop.now - $0 > DatabaseLimits.reserveInterval }) ?? true {
       isReserveReleased = true
       client.execute([.limitLockWait, JournalSchema.releaseReserve], timeout: DatabaseLimits.timeout) { _ in }
-      nextSend = loop.schedule(after: .zero) { [weak self] in self?.sendNext(mostRequests: kept) }
+      nextSend = loop.schedule(after: .zero) { [weak self] in self?.sendNext(maxRequests: requeuedCount) }
     } else {
       // Alternate between lease renewals and requests, so that a rejected one cannot starve the other kind.
-      nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self, wasRenewal = requests.isEmpty] in
-        if wasRenewal { self?.sendNext() } else { self?.sendNext(mostRequests: 0) }
+      nextSend = loop.schedule(after: DatabaseLimits.retryDelay) { [weak self, wasRenewal = requests.isEmpty] in
+        if wasRenewal { self?.sendNext() } else { self?.sendNext(maxRequests: 0) }
       }
-      if kept > 0 {
-        fullCause = cause
-        setTrouble(cause)
+      if requeuedCount > 0 {
+        diskFullCause = cause
+        setFailure(cause)
       }
     }
     for request in requests where request.mayFail { request.completion(.failure(Failure(text: cause))) }
@@ -247,28 +247,28 @@ final class FencedWriter: @unchecked Sendable {
     leaseTimer?.cancel()
     leaseEnd = start + (DatabaseLimits.lease - DatabaseLimits.leaseMargin)
     leaseTimer = loop.schedule(at: leaseEnd) { [weak self] in
-      self?.setTrouble(self?.lastError ?? "the database has not confirmed this coordinator's lease in time")
+      self?.setFailure(self?.lastError ?? "the database has not confirmed this coordinator's lease in time")
     }
   }
 
-  private func setTrouble(_ new: String?) {
-    guard new != trouble else { return }
-    trouble = new
-    onTrouble()
+  private func setFailure(_ new: String?) {
+    guard new != failure else { return }
+    failure = new
+    onFailureChanged()
   }
 
   /// Fails all requests that are not committed yet, and sends no more.
   func abandon(_ reason: String) {
-    guard end == nil else { return }
-    end = reason
+    guard closeReason == nil else { return }
+    closeReason = reason
     nextSend?.cancel()
     leaseTimer?.cancel()
-    setTrouble(reason)
+    setFailure(reason)
     for request in inFlight.take() ?? [] { request.completion(.failure(Failure(text: reason))) }
     failQueued()
   }
 
   private func failQueued() {
-    while let end, let request = queue.popFirst() { request.completion(.failure(Failure(text: end))) }
+    while let closeReason, let request = queue.popFirst() { request.completion(.failure(Failure(text: closeReason))) }
   }
 }

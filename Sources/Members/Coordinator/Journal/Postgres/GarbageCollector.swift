@@ -19,7 +19,8 @@ final class GarbageCollector: @unchecked Sendable {
 
   init(_ hosts: DatabaseHosts, journal: Int, on loop: EventLoop) throws(PostgresError) {
     (client, self.loop) = (try hosts.makeClient(), loop)
-    let oldest = "SELECT * FROM ignareo_garbage WHERE journal = $1 ORDER BY seq LIMIT \(DatabaseLimits.deletedRows)"
+    let oldest =
+      "SELECT * FROM ignareo_garbage WHERE journal = $1 ORDER BY seq LIMIT \(DatabaseLimits.maxRowsPerDelete)"
     let rowsOfDrop = """
       FROM ignareo_changes c WHERE c.journal = g.journal AND c.owner = g.owner AND c.seq <= g.seq AND c.kind <> 'drop'
         AND NOT (g.leaves_end AND c.kind IN ('ended', 'expire'))
@@ -28,8 +29,8 @@ final class GarbageCollector: @unchecked Sendable {
       """
       DELETE FROM ignareo_changes WHERE ctid = ANY (ARRAY (
         SELECT found.row FROM (\(oldest)) AS g,
-          LATERAL (SELECT c.ctid AS row \(rowsOfDrop) LIMIT \(DatabaseLimits.deletedRows)) AS found
-        LIMIT \(DatabaseLimits.deletedRows)))
+          LATERAL (SELECT c.ctid AS row \(rowsOfDrop) LIMIT \(DatabaseLimits.maxRowsPerDelete)) AS found
+        LIMIT \(DatabaseLimits.maxRowsPerDelete)))
       """,
       """
       DELETE FROM ignareo_garbage WHERE (journal, seq, owner, leaves_end) IN (
@@ -41,7 +42,7 @@ final class GarbageCollector: @unchecked Sendable {
         SELECT ctid FROM ignareo_changes WHERE journal = $1 AND kind = 'drop' AND seq < least(
           (SELECT seq - \(DatabaseLimits.horizon) FROM ignareo_journals WHERE id = $1),
           (SELECT min(seq) FROM ignareo_garbage WHERE journal = $1))
-        LIMIT \(16 * DatabaseLimits.deletedRows)))
+        LIMIT \(16 * DatabaseLimits.maxRowsPerDelete)))
       """,
       "SELECT EXISTS (SELECT FROM ignareo_garbage WHERE journal = $1)",
     ].map { PostgresStatement($0, [.integer(journal)]) }
@@ -54,7 +55,7 @@ final class GarbageCollector: @unchecked Sendable {
     isRunning = true
     // Limit the lock wait. A session that timed out may still hold locks while it waits for a synchronous replica, and
     // later sessions must not pile up waiting for those locks.
-    client.execute([.limitLockWait] + statements, timeout: DatabaseLimits.longestTimeout) { [self] result in
+    client.execute([.limitLockWait] + statements, timeout: DatabaseLimits.maxTimeout) { [self] result in
       // Errors are ignored here, because `FencedWriter` reports database failures.
       let hasMore = try? result.get().rows.first?.bool(0)
       loop.schedule(after: hasMore == nil ? DatabaseLimits.timeout : .zero) { [self] in

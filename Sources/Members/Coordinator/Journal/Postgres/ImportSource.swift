@@ -11,7 +11,7 @@ struct ImportSource {
   let workedTime: Int64
   let batchCount: Int
   let poolCount: Int
-  private let folder: JournalFolder
+  private let directory: JournalDirectory
   /// The IDs of all batches and pools (collections of input items).
   private let owners: [UUIDv7]
   /// The operations that store the batches' secrets and the journal's term (the record by which nodes recognize its
@@ -19,18 +19,19 @@ struct ImportSource {
   private var metadata: [FencedCommit.Operation]
 
   init(_ opening: JournalOpening, key: JournalKey?, on loop: EventLoop) throws {
-    folder = opening.folder
+    directory = opening.directory
     // Truncates torn writes, as the start of a coordinator does.
     let contents = opening.readBatches()
-    if let first = contents.unreadable.first { throw StartError("\(first.path) cannot be read: \(first.why)") }
+    if let first = contents.unreadable.first { throw StartError("\(first.path) cannot be read: \(first.reason)") }
     var term = try opening.beginTerm(as: HostName.current ?? "coordinator")
     term.isImported = true
     (identity, workedTime, metadata) = (term.identity, contents.workedTime, [.term(term)])
     batchCount = contents.batches.count
     poolCount = contents.ordinaryPools.count
-    owners = try folder.owners
-    let running = contents.batches.compactMap { if case .running = $0.found { $0.id } else { nil } }
-    for (batch, json) in SecretFiles(directory: "\(folder.path)/secrets", on: loop, log: .silent).load(Set(running)) {
+    owners = try directory.owners
+    let running = contents.batches.compactMap { if case .running = $0.state { $0.id } else { nil } }
+    for (batch, json) in SecretFiles(directory: "\(directory.path)/secrets", on: loop, log: .silent).load(Set(running))
+    {
       guard let key else { throw StartError("batch \(batch.text) has secrets; pass the group's --journal-key-file") }
       metadata.append(.secrets(of: batch, encrypted: key.encrypt(json, for: batch)))
     }
@@ -42,15 +43,15 @@ struct ImportSource {
   func send(_ commit: ([FencedCommit.Operation]) async throws -> Void) async throws -> Int {
     var (group, groupBytes, total) = (metadata, 0, 0)
     for log in owners.lazy.flatMap({ owner in LogID.Kind.allCases.map { LogID(owner, $0) } }) {
-      let size = try folder.byteCount(of: log) ?? 0
+      let size = try directory.byteCount(of: log) ?? 0
       for offset in stride(from: 0, to: size, by: DatabaseLimits.groupBytes) {
         let count = min(DatabaseLimits.groupBytes, size - offset)
-        guard let bytes = folder.read(log, from: offset, count: count), bytes.count == count else {
-          throw StartError("cannot read \(folder.path(of: log))")
+        guard let bytes = directory.read(log, from: offset, count: count), bytes.count == count else {
+          throw StartError("cannot read \(directory.path(of: log))")
         }
         group.append(.change(.write(JournalWrite(log: log, offset: offset, parts: [bytes[...]]))))
         groupBytes += count
-        guard groupBytes >= DatabaseLimits.groupBytes || group.count >= DatabaseLimits.groupChanges else { continue }
+        guard groupBytes >= DatabaseLimits.groupBytes || group.count >= DatabaseLimits.maxGroupChanges else { continue }
         try await commit(group)
         (group, groupBytes) = ([], 0)
       }

@@ -7,7 +7,7 @@ import Loop
 ///
 /// Guarded by: the loop's thread.
 final class JournalCache: @unchecked Sendable {
-  var folder: JournalFolder { directory.folder }
+  var journalDirectory: JournalDirectory { directory.journalDirectory }
   /// How far the database's commits have been applied; nil while the files match no known state of a journal.
   private(set) var position: CachePosition?
   /// The newest commit that was ever applied to the files. After a crash, `position` falls back to the last checkpoint,
@@ -34,13 +34,13 @@ final class JournalCache: @unchecked Sendable {
   private var hasFailedSync = false
 
   /// Blocks.
-  init(_ folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
-    (directory, self.loop, self.log) = (CacheDirectory(folder: folder), loop, log)
+  init(_ journalDirectory: JournalDirectory, on loop: EventLoop, log: Log) throws(LoopError) {
+    (directory, self.loop, self.log) = (CacheDirectory(journalDirectory: journalDirectory), loop, log)
     (writer, janitor) = (try BackgroundThread("cache-write"), try BackgroundThread("cache-remove"))
     syncer = try BackgroundThread("cache-sync")
     (position, timeline) = (directory.position, directory.timeline)
     latest = [position, directory.latest].compactMap(\.self).max { $0.seq < $1.seq }
-    janitor.run { try? folder.endRemovals() }
+    janitor.run { try? journalDirectory.finishRemovals() }
   }
 
   /// Applies changes to the files. Calls must not overlap. After a failure, the same changes must be applied again.
@@ -49,15 +49,17 @@ final class JournalCache: @unchecked Sendable {
     writer.run(on: loop) { [directory] in
       let failure = Self.failure { () throws(FileError) in try directory.apply(changes) }
       if failure == nil, isLatest { directory.store(latest: next) }
-      return (failure, directory.folder.freeBytes)
+      return (failure, directory.journalDirectory.freeBytes)
     } then: { [self] failure, free in
       freeBytes = free
       if failure == nil, isLatest { latest = next }
       if failure == nil, next != position {
         position = next
-        planCheckpoint()
+        scheduleCheckpoint()
       }
-      if changes.contains(where: { $0.write == nil }) { janitor.run { [folder] in try? folder.endRemovals() } }
+      if changes.contains(where: { $0.write == nil }) {
+        janitor.run { [journalDirectory] in try? journalDirectory.finishRemovals() }
+      }
       then(failure)
     }
   }
@@ -86,11 +88,11 @@ final class JournalCache: @unchecked Sendable {
   /// Waits until all pending writes and deletions have finished.
   func settle() async {
     await writer.run(on: loop) {}
-    await janitor.run(on: loop) { [folder] in try? folder.endRemovals() }
+    await janitor.run(on: loop) { [journalDirectory] in try? journalDirectory.finishRemovals() }
   }
 
   /// Saves the total time that coordinators have run with this journal, in milliseconds.
-  func keep(workedTime: Int64) { janitor.run { [folder] in folder.keep(workedTime: workedTime) } }
+  func save(workedTime: Int64) { janitor.run { [journalDirectory] in journalDirectory.save(workedTime: workedTime) } }
 
   func close() async {
     if checkpointTimer?.isPending == true { checkpoint() }
@@ -98,9 +100,9 @@ final class JournalCache: @unchecked Sendable {
     await syncer.run(on: loop) {}
   }
 
-  private func planCheckpoint() {
+  private func scheduleCheckpoint() {
     guard checkpointTimer?.isPending != true else { return }
-    checkpointTimer = loop.schedule(after: DatabaseLimits.checkpoint) { [weak self] in self?.checkpoint() }
+    checkpointTimer = loop.schedule(after: DatabaseLimits.checkpointInterval) { [weak self] in self?.checkpoint() }
   }
 
   /// Syncs the files and saves `position`, from which replay resumes after a restart.

@@ -57,7 +57,7 @@ final class JournalDatabase: @unchecked Sendable {
       } catch {
         guard error.isTransientAtStart, loop.now < deadline else { throw await explain(error) }
         if !exchange(&hasWaited, with: true) { onWait(error.advice) }
-        guard (try? await loop.sleep(for: DatabaseLimits.retry)) != nil else { throw error }
+        guard (try? await loop.sleep(for: DatabaseLimits.retryDelay)) != nil else { throw error }
       }
     }
   }
@@ -67,7 +67,7 @@ final class JournalDatabase: @unchecked Sendable {
     let stored = exists ? try await run(JournalSchema.storedVersion).first?.integer(0) ?? 0 : 0
     guard stored <= JournalSchema.version else { throw .newerSchema(stored) }
     guard stored < JournalSchema.version else { return }
-    _ = try await client.execute(JournalSchema.migration(from: stored), timeout: DatabaseLimits.longestTimeout)
+    _ = try await client.execute(JournalSchema.migration(from: stored), timeout: DatabaseLimits.maxTimeout)
   }
 
   /// Creates the journal unless it exists.
@@ -114,7 +114,7 @@ final class JournalDatabase: @unchecked Sendable {
           ORDER BY journal, seq, part LIMIT \(DatabaseLimits.page.rows)) AS next) AS summed
       WHERE before < \(DatabaseLimits.page.bytes) ORDER BY seq, part
       """, [head.id, position.seq, position.part ?? Int(Int32.max), head.seq].map { .integer($0) })
-    let rows = try await run(.limitLockWait, query, timeout: DatabaseLimits.longestTimeout)
+    let rows = try await run(.limitLockWait, query, timeout: DatabaseLimits.maxTimeout)
     let changes = rows.compactMap(JournalChange.init)
     guard changes.count == rows.count else { throw .journal("ignareo_changes has a row that this version cannot read") }
     var end = position
@@ -146,7 +146,7 @@ final class JournalDatabase: @unchecked Sendable {
         WHERE journal = $1 AND c.owner = log.owner AND c.kind = log.kind ORDER BY seq DESC, part DESC LIMIT 1)
       FROM unnest($2::uuid[], $3::text[]) WITH ORDINALITY AS log (owner, kind, number) ORDER BY number
       """, [.integer(head.id), .array(logs.map(\.owner.text)), .array(logs.map(\.kind.rawValue))])
-    return try await run(query, timeout: DatabaseLimits.longestTimeout).map { $0.integer(0) ?? 0 }
+    return try await run(query, timeout: DatabaseLimits.maxTimeout).map { $0.integer(0) ?? 0 }
   }
 
   /// The most recently stored term (the record of one coordinator's period of ownership); nil for a new journal.
@@ -200,7 +200,7 @@ final class JournalDatabase: @unchecked Sendable {
     let prune = PostgresStatement(
       """
       DELETE FROM ignareo_elections e USING ignareo_journals j
-      WHERE name = $1 AND j.token = $2 AND e.journal = id AND number <= election - \(DatabaseLimits.elections)
+      WHERE name = $1 AND j.token = $2 AND e.journal = id AND number <= election - \(DatabaseLimits.retainedElections)
         AND number < (SELECT max(number) FROM ignareo_elections WHERE journal = id AND term IS NOT NULL)
       """, [.text(name), .text(token)])
     let head: JournalHead
@@ -223,13 +223,13 @@ final class JournalDatabase: @unchecked Sendable {
 
   /// Commits operations from a coordinator that is not the owner, by seizing the lease. The current owner loses the
   /// journal. The next owner is elected when the seized lease expires, and reads the operations then.
-  func interject(_ operations: [FencedCommit.Operation]) async throws(PostgresError) {
+  func forceCommit(_ operations: [FencedCommit.Operation]) async throws(PostgresError) {
     let token = FencedWriter.makeToken()
     let head = try await claim(token: token, address: nil, keyID: nil, preempts: true)
     let commit = FencedCommit(
       journal: head.id, token: token, previous: head.seq, seq: head.seq + 1, operations: operations,
       workedTime: head.workedTime)
-    let rows = try await client.execute([.limitLockWait] + commit.statements, timeout: DatabaseLimits.longestTimeout)
+    let rows = try await client.execute([.limitLockWait] + commit.statements, timeout: DatabaseLimits.maxTimeout)
       .rows
     guard commit.outcome(rows) == .durable else { throw .journal("another coordinator is reporting lost commits") }
   }

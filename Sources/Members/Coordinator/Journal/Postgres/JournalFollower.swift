@@ -28,7 +28,7 @@ final class JournalFollower: @unchecked Sendable {
   /// Like `advance`, but also parses the running batches in the background until `takeScans` is called.
   func follow(to head: JournalHead, on loop: EventLoop) async throws -> Bool {
     let isCurrent = try await advance(to: head)
-    if readAhead == nil { readAhead = try await ReadAhead(cache.folder, on: loop) }
+    if readAhead == nil { readAhead = try await ReadAhead(cache.journalDirectory, on: loop) }
     return isCurrent
   }
 
@@ -38,24 +38,25 @@ final class JournalFollower: @unchecked Sendable {
   ///
   /// - Returns: whether the cache has reached the head.
   func advance(to head: JournalHead) async throws -> Bool {
-    let standing = head.contains(cache.latest) ? cache.position?.standing(at: head) ?? .outdated : .diverged
-    if standing == .diverged, let position = cache.latest, position.identity == head.identity {
+    let status = head.contains(cache.latest) ? cache.position?.status(at: head) ?? .outdated : .diverged
+    if status == .diverged, let position = cache.latest, position.identity == head.identity {
       try await database.run(.limitLockWait, .reportLoss(of: head.id, after: position.losses))
-      for group in try await lostKeys(at: head) { try await database.interject(group) }
+      for group in try await lostKeys(at: head) { try await database.forceCommit(group) }
     }
-    if standing == .outdated || standing == .diverged { try await reset(for: head, hasDiverged: standing == .diverged) }
-    guard let position = cache.position, position.standing(at: head) == .behind else { return true }
+    if status == .outdated || status == .diverged { try await reset(for: head, hasDiverged: status == .diverged) }
+    guard let position = cache.position, position.status(at: head) == .behind else { return true }
     let page = try await database.page(after: position, of: head)
     try await cache.apply(page.changes, reaching: page.end)
     readAhead?.note(page.changes)
-    return page.end.standing(at: head) == .current
+    return page.end.status(at: head) == .current
   }
 
   /// Returns commits that store the idempotency keys of requests that only this cache still has, so that every
   /// coordinator rejects a repeat of those requests. Commit them before `reset`.
   func lostKeys(at head: JournalHead) async throws -> [[FencedCommit.Operation]] {
     await cache.settle()
-    return try await LostRequests.records(in: cache.folder, missingFrom: database, at: head, on: database.loop)
+    return try await LostRequests.records(
+      in: cache.journalDirectory, missingFrom: database, at: head, on: database.loop)
   }
 
   /// Empties the cache. A diverged cache is archived instead of deleted.

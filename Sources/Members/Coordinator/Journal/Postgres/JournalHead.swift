@@ -79,5 +79,5 @@ extension JournalHead {
   }
 
   /// Whether the journal has every commit of a coordinator's local copy, as far as its position shows.
-  func contains(_ cache: CachePosition?) -> Bool { cache?.standing(at: self) != .diverged }
+  func contains(_ cache: CachePosition?) -> Bool { cache?.status(at: self) != .diverged }
 }

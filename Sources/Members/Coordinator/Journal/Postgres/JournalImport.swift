@@ -52,8 +52,8 @@ package enum JournalImport {
     }
     let writer = try FencedWriter(database, head: head, token: token, on: loop)
     writer.workedTime = source.workedTime
-    writer.onTrouble = { [weak writer] in
-      loop.schedule(after: DatabaseLimits.startWait) { if let trouble = writer?.trouble { writer?.abandon(trouble) } }
+    writer.onFailureChanged = { [weak writer] in
+      loop.schedule(after: DatabaseLimits.startWait) { if let failure = writer?.failure { writer?.abandon(failure) } }
     }
     let bytes: Int
     do { bytes = try await source.send { try await writer.commit($0) } } catch {

@@ -7,7 +7,7 @@ import Loop
 
 /// Encrypts secrets in the database with AES-256-GCM. The ciphertext is bound to its batch.
 struct JournalKey: Sendable {
-  private static let shortest = 32
+  private static let minKeyFileBytes = 32
   private static let nonceBytes = 12
 
   private let bytes: [UInt8]
@@ -23,10 +23,10 @@ struct JournalKey: Sendable {
     let size = material.count
     // An editor or a secret store may add or strip a line break.
     while material.last == 0x0a || material.last == 0x0d { material.removeLast() }
-    guard size >= Self.shortest, !material.isEmpty else {
+    guard size >= Self.minKeyFileBytes, !material.isEmpty else {
       throw UsageError(
         origin: "flag --\(flag)",
-        reason: "\(path) has fewer than \(Self.shortest) bytes; `openssl rand -base64 32 > FILE` creates a key")
+        reason: "\(path) has fewer than \(Self.minKeyFileBytes) bytes; `openssl rand -base64 32 > FILE` creates a key")
     }
     self.init(material: material)
   }

@@ -16,28 +16,28 @@ struct LostRequests: Sendable {
     let digest: BatchManifest.Digest
   }
 
-  private let folder: JournalFolder
+  private let directory: JournalDirectory
   /// The lengths of the logs in the database.
   private let stored: [LogID: Int]
 
   /// Returns the records of lost keys that the database does not have yet, in groups that each fit into a commit.
   static func records(
-    in folder: JournalFolder, missingFrom database: JournalDatabase, at head: JournalHead, on loop: EventLoop
+    in directory: JournalDirectory, missingFrom database: JournalDatabase, at head: JournalHead, on loop: EventLoop
   ) async throws -> [[FencedCommit.Operation]] {
     let (owners, logs) = try await BlockingCall.run("lost-keys", on: loop) {
-      Result { try folder.owners }.map {
+      Result { try directory.owners }.map {
         ($0, $0.flatMap { [LogID($0, .tasks), LogID($0, .ended), LogID($0, .items)] })
       }
     }.get()
-    let search = LostRequests(folder: folder, stored: try await database.lengths(of: logs, in: head))
+    let search = LostRequests(directory: directory, stored: try await database.lengths(of: logs, in: head))
     let (writes, ids) = try await BlockingCall.run("lost-keys", on: loop) {
       Result { try owners.flatMap(search.requests(of:)).map { record(of: $0, at: head) } }.map { ($0, $0.map(\.log)) }
     }.get()
     let recorded = try await database.lengths(of: ids, in: head)
     return try await BlockingCall.run("lost-keys", on: loop) {
       let missing = writes.filter { recorded[$0.log] == 0 }.map { FencedCommit.Operation.change(.write($0)) }
-      return stride(from: 0, to: missing.count, by: DatabaseLimits.groupChanges).map {
-        Array(missing[$0...].prefix(DatabaseLimits.groupChanges))
+      return stride(from: 0, to: missing.count, by: DatabaseLimits.maxGroupChanges).map {
+        Array(missing[$0...].prefix(DatabaseLimits.maxGroupChanges))
       }
     }
   }
@@ -45,7 +45,7 @@ struct LostRequests: Sendable {
   private func requests(of owner: UUIDv7) throws -> [Request] {
     guard stored[LogID(owner, .ended)] == 0 else { return [] }
     // Read the manifest from the `ended` log, because retention may already have deleted the batch's task log.
-    if stored[LogID(owner, .tasks)] == 0, let ended = try folder.readEnded(owner) {
+    if stored[LogID(owner, .tasks)] == 0, let ended = try directory.readEnded(owner) {
       return submission(ended.batch.manifest)
     }
     return try requests(ofBatch: owner) + requests(ofPool: owner)
@@ -84,8 +84,8 @@ struct LostRequests: Sendable {
   /// Passes each record of the local log to `body`, along with whether the database has lost it. Skips a log that the
   /// database has in full.
   private func scan(_ log: LogID, _ body: (JournalRecord, _ isLost: Bool) -> Void) throws {
-    guard let length = stored[log], try folder.byteCount(of: log) ?? 0 > length else { return }
-    _ = try folder.scan(log) { offset, payload in
+    guard let length = stored[log], try directory.byteCount(of: log) ?? 0 > length else { return }
+    _ = try directory.scan(log) { offset, payload in
       if let record = JournalRecord(payload) { body(record, offset + RecordFrame.headerBytes + payload.count > length) }
       return true
     }
@@ -101,7 +101,7 @@ struct LostRequests: Sendable {
     manifest.owner = request.key.owner
     let outcome = BatchOutcome(
       progress: BatchProgress(), finishedAt: id.time, resultCount: 0, nodeCounts: [:], durations: Histogram(),
-      workedAt: head.workedTime, corruptionReport: LostKeys.damage)
+      workedAt: head.workedTime, corruptionReport: LostKeys.corruptionMarker)
     var gone = RecordWriter()
     JournalRecord.gone.write(into: &gone)
     return JournalWrite(

@@ -13,13 +13,13 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     let seq: Int
     let changes: [JournalChange]
     /// Called with nil on success, or with the reason why the changes will never be readable.
-    let completion: (JournalTrouble?) -> Void
+    let completion: (JournalFailure?) -> Void
   }
 
-  var directory: JournalFolder { cache.folder }
+  var directory: JournalDirectory { cache.journalDirectory }
   var groupBytes: Int { writer.groupBytes }
-  var trouble: JournalTrouble? { writer.trouble.map { .failing($0) } ?? cacheTrouble }
-  var onTrouble: () -> Void = {}
+  var failure: JournalFailure? { writer.failure.map { .failing($0) } ?? cacheFailure }
+  var onFailureChanged: () -> Void = {}
   /// The time since which the cache's disk has been full, failing or busy with one write; nil while the disk keeps up.
   var cacheStalledSince: Instant? { fullSince ?? applyingSince }
 
@@ -32,19 +32,19 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   private var isApplying = false
   private var applyingSince: Instant?
   private var fullSince: Instant?
-  private var cacheTrouble: JournalTrouble?
+  private var cacheFailure: JournalFailure?
 
   /// - Parameter cache: must already contain every commit.
   init(_ writer: FencedWriter, _ cache: JournalCache, _ collector: GarbageCollector, on loop: EventLoop) {
     (self.writer, self.cache, self.collector, self.loop) = (writer, cache, collector, loop)
-    writer.onTrouble = { [weak self] in self?.onTrouble() }
+    writer.onFailureChanged = { [weak self] in self?.onFailureChanged() }
     // The previous active coordinator may have left rows of deleted batches.
     collector.collect()
   }
 
-  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
-    let finish = { (failure: JournalTrouble?) in then(group.map { _ in failure }) }
-    guard cache.freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.byteCount }) else {
+  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalFailure?]) -> Void) {
+    let finish = { (failure: JournalFailure?) in then(group.map { _ in failure }) }
+    guard cache.freeBytes > group.reduce(JournalLimits.minFreeDiskBytes, { $0 + $1.byteCount }) else {
       fullSince = fullSince ?? loop.now
       // The cache's disk is full. Commit an empty request, because applying it measures the free space again.
       return commit([], mayFail: true) { finish($0 ?? .full) }
@@ -57,8 +57,8 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     commit([.write(JournalWrite(log: log, offset: offset, parts: []))]) { if $0 == nil { then() } }
   }
 
-  func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
-    commit([.drop(owner, leavesEnd: leavesEnd)]) { [collector] failure in
+  func drop(_ owner: UUIDv7, leavesTombstone: Bool, _ then: @escaping () -> Void) {
+    commit([.drop(owner, leavesEnd: leavesTombstone)]) { [collector] failure in
       guard failure == nil else { return }
       collector.collect()
       then()
@@ -66,20 +66,20 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   }
 
   /// Saves the total time that coordinators have run with this journal, in milliseconds.
-  func keep(workedTime: Int64) {
+  func save(workedTime: Int64) {
     writer.workedTime = workedTime
-    if writer.isOpen { cache.keep(workedTime: workedTime) }
+    if writer.isOpen { cache.save(workedTime: workedTime) }
   }
 
   /// Calls `then` after all pending commits. If the database does not respond, `FencedWriter.resign` ends the wait.
   func close(_ then: @escaping () -> Void) {
     collector.close()
-    writer.onTrouble = {}
+    writer.onFailureChanged = {}
     commit([]) { _ in then() }
   }
 
   private func commit(
-    _ changes: [JournalChange], mayFail: Bool = false, _ completion: @escaping (JournalTrouble?) -> Void
+    _ changes: [JournalChange], mayFail: Bool = false, _ completion: @escaping (JournalFailure?) -> Void
   ) {
     writer.commit(changes.map { .change($0) }, mayFail: mayFail) { [self] result in
       switch result {
@@ -98,23 +98,23 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     guard let last = unapplied.last else { return }
     guard writer.isOpen, var position = cache.position else {
       // This coordinator is a standby again, and will replay these commits from the database.
-      for commit in exchange(&unapplied, with: []) { commit.completion(trouble ?? .failing("the cache is invalid")) }
+      for commit in exchange(&unapplied, with: []) { commit.completion(failure ?? .failing("the cache is invalid")) }
       return
     }
     (isApplying, applyingSince) = (true, applyingSince ?? loop.now)
     if last.seq > position.seq { position.advance(to: last.seq, by: writer.token) }
     let count = unapplied.count
     cache.apply(unapplied.flatMap(\.changes), reaching: position) { [self] failure in
-      if failure?.trouble != cacheTrouble {
-        cacheTrouble = failure?.trouble
-        onTrouble()
+      if failure?.journalFailure != cacheFailure {
+        cacheFailure = failure?.journalFailure
+        onFailureChanged()
       }
       guard failure == nil else {
         loop.schedule(after: JournalLimits.retryInterval) { [self] in apply() }
         return
       }
       applyingSince = nil
-      if cache.freeBytes > JournalLimits.spareBytes + JournalLimits.groupBytes { fullSince = nil }
+      if cache.freeBytes > JournalLimits.minFreeDiskBytes + JournalLimits.groupBytes { fullSince = nil }
       let applied = Array(unapplied[..<count])
       unapplied.removeFirst(count)
       for commit in applied { commit.completion(nil) }

@@ -18,7 +18,7 @@ final class ReadAhead: @unchecked Sendable {
   /// The maximum number of bytes read in one step, which bounds how long `note` waits for the thread.
   private static let stepBytes = 4 << 20
 
-  private let folder: JournalFolder
+  private let directory: JournalDirectory
   private let thread: BackgroundThread
   private var lengths: [UUIDv7: Lengths] = [:]
   private var scans: [UUIDv7: BatchScan] = [:]
@@ -27,12 +27,12 @@ final class ReadAhead: @unchecked Sendable {
   private var isStepQueued = false
 
   /// The cache must not change until this initializer returns. After that, every change must be passed to `note`.
-  init(_ folder: JournalFolder, on loop: EventLoop) async throws(LoopError) {
-    (self.folder, thread) = (folder, try BackgroundThread("cache-read"))
+  init(_ directory: JournalDirectory, on loop: EventLoop) async throws(LoopError) {
+    (self.directory, thread) = (directory, try BackgroundThread("cache-read"))
     await thread.run(on: loop) { [self] in
-      for id in (try? folder.owners) ?? [] {
+      for id in (try? directory.owners) ?? [] {
         func length(_ kind: LogID.Kind) -> Int {
-          (try? folder.byteCount(of: LogID(id, kind))) ?? 0
+          (try? directory.byteCount(of: LogID(id, kind))) ?? 0
         }
         guard length(.ended) == 0, case let tasks = length(.tasks), tasks > 0 else { continue }
         lengths[id] = Lengths(tasks: tasks, results: length(.results))
@@ -94,13 +94,13 @@ final class ReadAhead: @unchecked Sendable {
 
   private func step() {
     guard let id = unread.first, let known = lengths[id] else { return }
-    var scan = scans.removeValue(forKey: id) ?? BatchScan(noteLimit: CoordinatorLimits.attemptsNoted)
+    var scan = scans.removeValue(forKey: id) ?? BatchScan(noteLimit: CoordinatorLimits.maxRecordedAttempts)
     // Read tasks first, because results refer to them.
     let readsTasks = scan.tasks.bytes < known.tasks
     let unreadBytes = readsTasks ? scan.tasks.bytes..<known.tasks : scan.results.bytes..<known.results
     let log = LogID(id, readsTasks ? .tasks : .results)
     let range = unreadBytes.prefix(Self.stepBytes)
-    let reached = try? folder.readPieces(of: log, range) {
+    let reached = try? directory.readPieces(of: log, range) {
       if readsTasks { scan.takeTasks($0) } else { scan.takeResults($0) }
       return true
     }

@@ -13,7 +13,7 @@ import Net
 /// Guarded by: the loop's thread.
 final class DeadLetterCopier: @unchecked Sendable {
   /// The state of a segment whose last update failed.
-  private struct Failure {
+  private struct FailedUpdate {
     /// Since when the failure has delayed the segment's release, in milliseconds of the coordinators' cumulative
     /// running time. Nil while the queue still needs the segment anyway.
     let delaysReleaseSince: Int64?
@@ -24,13 +24,13 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   private let store: DeadLetterStore
   private let dispatcher: Dispatcher
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let fencing: Fencing
   private let loop: EventLoop
   private let log: Log
   /// The updates in progress, each with the requests that wait for it, by segment ID.
   private var updates: [UUIDv7: WaitList] = [:]
-  private var failures: [UUIDv7: Failure] = [:]
+  private var failedUpdates: [UUIDv7: FailedUpdate] = [:]
   /// The batches that have retried dead letters which are not settled yet, by segment ID and then by batch ID.
   private var batchRetries: [UUIDv7: [UUIDv7: RetryRecord]] = [:]
   private var backlog = FIFO<UUIDv7>()
@@ -38,7 +38,8 @@ final class DeadLetterCopier: @unchecked Sendable {
   private var isClosed = false
 
   init(
-    _ store: DeadLetterStore, dispatcher: Dispatcher, registry: BatchBook, fencing: Fencing, loop: EventLoop, log: Log
+    _ store: DeadLetterStore, dispatcher: Dispatcher, registry: BatchRegistry, fencing: Fencing, loop: EventLoop,
+    log: Log
   ) {
     self.store = store
     self.dispatcher = dispatcher
@@ -61,7 +62,7 @@ final class DeadLetterCopier: @unchecked Sendable {
   func hasUnsettledRetries(_ segment: UUIDv7) -> Bool { batchRetries[segment] != nil }
 
   func mayRelease(_ segment: QueueChain.Segment) -> Bool {
-    isUpToDate(segment) || failures[segment.id]?.isFinal == true
+    isUpToDate(segment) || failedUpdates[segment.id]?.isFinal == true
   }
 
   private func isUpToDate(_ segment: QueueChain.Segment) -> Bool {
@@ -71,14 +72,14 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// Looks up the batches that have retried the segment's tasks, and schedules an update to settle those dead letters.
   func trackRetries(of segment: UUIDv7, owner: String?) {
     guard store[segment]?.index.pending ?? 0 > 0 || uncopied(in: segment) > 0 else { return }
-    for (id, record) in registry.retries.retries(of: segment, for: owner) where registry.isThere(id) {
+    for (id, record) in registry.retries.retries(of: segment, for: owner) where registry.contains(id) {
       batchRetries[segment, default: [:]][id] = record
       schedule(segment)
     }
   }
 
   func segmentRemoved(_ id: UUIDv7) {
-    failures[id] = nil
+    failedUpdates[id] = nil
     if store[id] == nil { batchRetries[id] = nil }
   }
 
@@ -101,7 +102,7 @@ final class DeadLetterCopier: @unchecked Sendable {
 
   /// Lets failed updates be attempted again, and starts the pending ones. Called periodically.
   func sweep() {
-    for segment in failures.keys { failures[segment]?.awaitsSweep = false }
+    for segment in failedUpdates.keys { failedUpdates[segment]?.awaitsSweep = false }
     for segment in batchRetries.keys { schedule(segment) }
     beginScheduled()
   }
@@ -109,7 +110,8 @@ final class DeadLetterCopier: @unchecked Sendable {
   func close() { isClosed = true }
 
   private func schedule(_ segment: UUIDv7) {
-    guard updates[segment] == nil, failures[segment]?.awaitsSweep != true, scheduled.insert(segment).inserted else {
+    guard updates[segment] == nil, failedUpdates[segment]?.awaitsSweep != true, scheduled.insert(segment).inserted
+    else {
       return
     }
     backlog.append(segment)
@@ -160,14 +162,14 @@ final class DeadLetterCopier: @unchecked Sendable {
   private func settle(_ retries: [UUIDv7: RetryRecord], of segment: UUIDv7, _ then: @escaping (Problem?) -> Void) {
     let done = { [self] (problem: Problem?) in
       if problem == nil {
-        let rest = batchRetries[segment]?.filter { retries[$0.key] == nil } ?? [:]
-        batchRetries[segment] = rest.isEmpty ? nil : rest
+        let remaining = batchRetries[segment]?.filter { retries[$0.key] == nil } ?? [:]
+        batchRetries[segment] = remaining.isEmpty ? nil : remaining
       }
       then(problem)
     }
     guard !retries.isEmpty, let log = store[segment] else { return done(nil) }
-    let taken = RanAgain(takenBy: Array(retries.values))
-    store.walk(log, .pending) { taken.contains($0) ? () : nil }
+    let retriedTasks = RetriedFailures(takenBy: Array(retries.values))
+    store.walk(log, .pending) { retriedTasks.contains($0) ? () : nil }
       .start(visit: { piece, next in log.settle(piece.map(\.item), as: .dismissed) { next(nil) } }, done: done)
   }
 
@@ -177,7 +179,7 @@ final class DeadLetterCopier: @unchecked Sendable {
       let isReleasable = queue?.chain.releasable(at: registry.worked.now).contains { $0.id == segment } == true
       recordFailure(of: segment, problem, isReleasable: isReleasable, holds: queue?.chain.holdsResults == true)
     } else {
-      failures[segment] = nil
+      failedUpdates[segment] = nil
     }
     updates.removeValue(forKey: segment)?.resumeAll(problem)
     guard !isClosed else { return }
@@ -193,15 +195,15 @@ final class DeadLetterCopier: @unchecked Sendable {
   /// - On a full disk, a segment that a consumer has acknowledged may be released immediately, because producers are
   ///   waiting for its space.
   private func recordFailure(of segment: UUIDv7, _ problem: Problem, isReleasable: Bool, holds: Bool) {
-    if failures[segment] == nil {
+    if failedUpdates[segment] == nil {
       log.warning("dead_letters_not_copied", ["batch": segment.text, "cause": problem.title])
     }
     let now = registry.worked.now
-    let since = failures[segment]?.delaysReleaseSince ?? now
-    let isOverdue = now - since >= registry.keep.interval.inNanoseconds / 1_000_000
-    let freesSpace = isReleasable && holds && problem.code == JournalTrouble.full.code
-    failures[segment] = Failure(
+    let since = failedUpdates[segment]?.delaysReleaseSince ?? now
+    let isOverdue = now - since >= registry.retentionPolicy.interval.inNanoseconds / 1_000_000
+    let freesSpace = isReleasable && holds && problem.code == JournalFailure.full.code
+    failedUpdates[segment] = FailedUpdate(
       delaysReleaseSince: isReleasable ? since : nil,
-      isFinal: freesSpace || isOverdue && [nil, .full].contains(registry.journal.engine.trouble))
+      isFinal: freesSpace || isOverdue && [nil, .full].contains(registry.journal.engine.failure))
   }
 }

@@ -14,7 +14,7 @@ final class DeadLetterLog {
 
   let name: DeadLetterLogName
   /// Whether the log is corrupt, in which case some records of retries may be lost.
-  let isDamaged: Bool
+  let isCorrupt: Bool
   private(set) var index: DeadLetterIndex
   private(set) var isRemoved = false
   var onUnpinned: (DeadLetterLog) -> Void = { _ in }
@@ -23,12 +23,12 @@ final class DeadLetterLog {
   private var pins = 0
 
   init(
-    _ name: DeadLetterLogName, _ index: DeadLetterIndex, isDamaged: Bool, _ journal: PoolJournal,
+    _ name: DeadLetterLogName, _ index: DeadLetterIndex, isCorrupt: Bool, _ journal: PoolJournal,
     _ writer: JournalWriter
   ) {
     self.name = name
     self.index = index
-    self.isDamaged = isDamaged
+    self.isCorrupt = isCorrupt
     self.journal = journal
     self.writer = writer
   }

@@ -10,13 +10,13 @@ import Loop
 ///
 /// Guarded by: the loop's thread.
 final class DeadLetterStore {
-  private let book: BatchBook
+  private let registry: BatchRegistry
   private let loop: EventLoop
   /// By segment ID.
   private var logs: [UUIDv7: DeadLetterLog] = [:]
   private var segmentsByQueue: [UUIDv7: Set<UUIDv7>] = [:]
   /// The segments that were deleted but whose logs remain.
-  private var erased: Set<UUIDv7> = []
+  private var deletedSegments: Set<UUIDv7> = []
   /// The segments whose logs remain although their queue was removed.
   private var orphans: Set<UUIDv7> = []
   private(set) var retention: DeadLetterRetention
@@ -30,10 +30,11 @@ final class DeadLetterStore {
   /// Called when dead letters are lost, with the log's name (its queue and segment), the number lost, and the cause.
   var onDropped: (DeadLetterLogName, _ count: Int, _ cause: String) -> Void = { _, _, _ in }
 
-  init(_ book: BatchBook, on loop: EventLoop) {
-    self.book = book
+  init(_ registry: BatchRegistry, on loop: EventLoop) {
+    self.registry = registry
     self.loop = loop
-    retention = DeadLetterRetention(keepBytes: book.keep.bytes, age: book.keep.age.inNanoseconds / 1_000_000)
+    retention = DeadLetterRetention(
+      keepBytes: registry.retentionPolicy.bytes, age: registry.retentionPolicy.age.inNanoseconds / 1_000_000)
   }
 
   subscript(segment: UUIDv7) -> DeadLetterLog? { logs[segment] }
@@ -45,9 +46,10 @@ final class DeadLetterStore {
   func open(_ name: DeadLetterLogName) -> DeadLetterLog {
     if let log = logs[name.segment] { return log }
     let id = UUIDv7(at: name.segment.time, using: &random)
-    let journal = book.journal.createPool(PoolManifest(id: id, name: name.text, createdAt: WallClock.now, use: .once))
-    let hadAnother = unreadableTimes.contains(id.time.milliseconds)
-    let log = DeadLetterLog(name, DeadLetterIndex(), isDamaged: hadAnother, journal, book.journal.writer)
+    let journal = registry.journal.createPool(
+      PoolManifest(id: id, name: name.text, createdAt: WallClock.now, use: .once))
+    let hasUnreadableLog = unreadableTimes.contains(id.time.milliseconds)
+    let log = DeadLetterLog(name, DeadLetterIndex(), isCorrupt: hasUnreadableLog, journal, registry.journal.writer)
     insert(log)
     return log
   }
@@ -60,7 +62,7 @@ final class DeadLetterStore {
   ) -> DeadLetterWalk<Value> {
     // A retry adds each piece (group of items read together) to the queue at once, so a piece must be much smaller than
     // a segment.
-    let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, book.keep.bytes / 64)
+    let pieceBytes = min(CoordinatorLimits.deadLetterPieceBytes, registry.retentionPolicy.bytes / 64)
     return DeadLetterWalk(log, state, in: self, pieceBytes: pieceBytes, on: loop, select: select)
   }
 
@@ -87,15 +89,16 @@ final class DeadLetterStore {
       let repaired = logs[name.segment]
       if let repaired { garbage.append(repaired) }
       if !recovery.corruptionReports.isEmpty {
-        book.log.error(
+        registry.log.error(
           "pool_damaged", ["pool": manifest.name, "what": recovery.corruptionReports.joined(separator: "; ")])
       }
-      let isDamaged =
+      let isCorrupt =
         repaired != nil || !recovery.corruptionReports.isEmpty
         || unreadableTimes.contains(manifest.id.time.milliseconds)
-      let journal = book.journal.restorePool(manifest.id, recovery)
+      let journal = registry.journal.restorePool(manifest.id, recovery)
       insert(
-        DeadLetterLog(name, DeadLetterIndex(recovery, of: name), isDamaged: isDamaged, journal, book.journal.writer))
+        DeadLetterLog(name, DeadLetterIndex(recovery, of: name), isCorrupt: isCorrupt, journal, registry.journal.writer)
+      )
     }
   }
 
@@ -104,28 +107,28 @@ final class DeadLetterStore {
   /// - Parameter queues: the IDs of the queues that have a readable segment.
   func start(queues: Set<UUIDv7>) {
     let unreadable = Set(unreadableIDs)
-    for (segment, log) in logs where !book.isThere(segment) && !unreadable.contains(segment) {
+    for (segment, log) in logs where !registry.contains(segment) && !unreadable.contains(segment) {
       if !queues.contains(log.name.queue) {
         // The queue may still exist, with its segments among the unreadable batches.
-        guard book.unreadablePaths.isEmpty else { continue }
+        guard registry.unreadablePaths.isEmpty else { continue }
         orphans.insert(segment)
       }
-      erased.insert(segment)
+      deletedSegments.insert(segment)
       review(log)
     }
     sweep()
   }
 
   private var unreadableIDs: [UUIDv7] {
-    book.unreadablePaths.compactMap { $0.split(separator: "/").last.flatMap { UUIDv7($0) } }
+    registry.unreadablePaths.compactMap { $0.split(separator: "/").last.flatMap { UUIDv7($0) } }
   }
 
   // MARK: Deletion
 
   /// Call this when the journal has finished deleting the batch.
   func batchErased(_ id: UUIDv7) {
-    guard let log = logs[id], !book.journal.engine.hasFailedToDrop(id) else { return }
-    erased.insert(id)
+    guard let log = logs[id], !registry.journal.engine.hasFailedToDrop(id) else { return }
+    deletedSegments.insert(id)
     review(log)
     sweep()
   }
@@ -140,9 +143,9 @@ final class DeadLetterStore {
 
   /// Exempts the queue's logs from retention during a retry. A retry adds tasks and so can cause older segments to be
   /// deleted, which must not drop the dead letters that it has yet to read.
-  func spare(_ queue: UUIDv7) { retention.exemptQueues.insert(queue) }
+  func suspendRetention(_ queue: UUIDv7) { retention.exemptQueues.insert(queue) }
 
-  func stopSparing(_ queue: UUIDv7) {
+  func resumeRetention(_ queue: UUIDv7) {
     retention.exemptQueues.remove(queue)
     sweep()
   }
@@ -156,7 +159,7 @@ final class DeadLetterStore {
   /// Once a log's segment is deleted, either discards the log or makes it subject to the retention limits.
   private func review(_ log: DeadLetterLog) {
     let segment = log.name.segment
-    guard logs[segment] === log, erased.contains(segment) else { return }
+    guard logs[segment] === log, deletedSegments.contains(segment) else { return }
     retention.remove(log.name)
     guard !log.isPinned else { return }
     if log.index.pending == 0 || orphans.contains(segment) { return discard(log) }
@@ -168,17 +171,17 @@ final class DeadLetterStore {
     logs[name.segment] = nil
     segmentsByQueue[name.queue]?.remove(name.segment)
     if segmentsByQueue[name.queue]?.isEmpty == true { segmentsByQueue[name.queue] = nil }
-    erased.remove(name.segment)
+    deletedSegments.remove(name.segment)
     orphans.remove(name.segment)
     garbage.append(log)
   }
 
   /// Deletes the logs that are no longer needed, and those that exceed the retention limits (`--keep`).
   func sweep() {
-    for _ in 0..<CoordinatorLimits.droppedAtOnce {
+    for _ in 0..<CoordinatorLimits.maxDeletionsPerTurn {
       if let log = garbage.popFirst() {
         log.remove()
-      } else if let (name, cause) = retention.nextDrop(at: book.worked.now) {
+      } else if let (name, cause) = retention.nextDrop(at: registry.worked.now) {
         drop(name, cause)
       } else {
         return

@@ -23,7 +23,7 @@ final class DeadLetters {
   var onRetrySettled: () -> Void = {}
   private let queue: UUIDv7
   private let keys: QueueKeys
-  private let registry: BatchBook
+  private let registry: BatchRegistry
   private let loop: EventLoop
   private var unsettledRetries = 0
   /// Whether startup found pending items. The idempotency keys must then be loaded, because they may show that some
@@ -31,7 +31,8 @@ final class DeadLetters {
   private var needsKeys = false
 
   init(
-    of queue: UUIDv7, _ keys: QueueKeys, _ store: DeadLetterStore, _ copier: DeadLetterCopier, _ registry: BatchBook,
+    of queue: UUIDv7, _ keys: QueueKeys, _ store: DeadLetterStore, _ copier: DeadLetterCopier,
+    _ registry: BatchRegistry,
     on loop: EventLoop
   ) {
     self.queue = queue
@@ -86,16 +87,16 @@ final class DeadLetters {
   /// afterwards. Throws if another retry or discard is in progress.
   func lock(_ segments: [UUIDv7], owner: String?) throws(Problem) {
     let drafts = segments.lazy.flatMap { [registry] in registry.retries.retries(of: $0, for: owner) }.filter {
-      [registry] in !registry.isThere($0.id)
+      [registry] in !registry.contains($0.id)
     }
     guard !isLocked, drafts.isEmpty else { throw QueueProblem.retryInProgress }
     isLocked = true
-    store.spare(queue)
+    store.suspendRetention(queue)
   }
 
   func unlock() {
     isLocked = false
-    store.stopSparing(queue)
+    store.resumeRetention(queue)
   }
 
   /// Adds the tasks of these items to an open segment of the queue.
@@ -137,8 +138,8 @@ final class DeadLetters {
   // MARK: Retries in a separate batch
 
   /// Finds the indexes of the segment's tasks that were already retried within the queue. The caller must record its
-  /// own retry in the `RetryBook` in the same event loop iteration, which prevents the queue from retrying more of them
-  /// in the meantime.
+  /// own retry in the `RetryRegistry` in the same event loop iteration, which prevents the queue from retrying more of
+  /// them in the meantime.
   func findRetried(in segment: UUIDv7, _ then: @escaping (Result<Set<Int>, Problem>) -> Void) {
     guard let log = store[segment] else {
       return then(isLocked ? .failure(QueueProblem.retryInProgress) : .success([]))

@@ -9,7 +9,7 @@ import Net
 final class SegmentCopy: @unchecked Sendable {
   private let segment: BatchRecord
   private let log: DeadLetterLog
-  private let book: BatchBook
+  private let registry: BatchRegistry
   private let loop: EventLoop
   private let done: (Problem?) -> Void
   /// The sequence number of the last result to examine.
@@ -20,13 +20,13 @@ final class SegmentCopy: @unchecked Sendable {
   private var failures: ArraySlice<ResultLine> = []
 
   init(
-    of segment: BatchRecord, to log: DeadLetterLog, _ book: BatchBook, on loop: EventLoop,
+    of segment: BatchRecord, to log: DeadLetterLog, _ registry: BatchRegistry, on loop: EventLoop,
     done: @escaping (Problem?) -> Void
   ) {
     self.segment = segment
     self.log = log
     self.done = done
-    self.book = book
+    self.registry = registry
     self.loop = loop
     last = segment.resultCount
     seq = log.index.lastExaminedSeq
@@ -37,7 +37,7 @@ final class SegmentCopy: @unchecked Sendable {
     log.skip(through: seq)
     guard seq < last else { return done(nil) }
     segment.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.deliveredBytes) { [self] read in
-      guard case .success(let lines) = read, book.isThere(segment.id) else { return done(.unreadable) }
+      guard case .success(let lines) = read, registry.contains(segment.id) else { return done(.unreadable) }
       seq = lines.last?.seq ?? last
       failures = lines.filter(\.status.makesDeadLetter)[...]
       loop.execute { self.run() }
@@ -62,9 +62,9 @@ final class SegmentCopy: @unchecked Sendable {
 
   private func append(_ items: [ArraySlice<UInt8>], through seq: Int) {
     // If the segment was deleted in the meantime, its tasks would wrongly appear to be corrupt.
-    guard book.isThere(segment.id) else { return done(.unreadable) }
-    if let trouble = book.journal.engine.trouble { return done(.noSpace(trouble)) }
-    log.append(items, through: seq, at: book.worked.now) { [self] problem in
+    guard registry.contains(segment.id) else { return done(.unreadable) }
+    if let failure = registry.journal.engine.failure { return done(.noSpace(failure)) }
+    log.append(items, through: seq, at: registry.worked.now) { [self] problem in
       if let problem { done(problem) } else { loop.execute { self.run() } }
     }
   }

@@ -18,7 +18,7 @@ final class ForwardedRequest {
   private static let responseHeaders = [
     "Content-Type", "Location", "Retry-After", "WWW-Authenticate", "Accept-Encoding",
   ]
-  private static let responseBytes = 1 << 20
+  private static let maxResponseBytes = 1 << 20
   /// Roughly how many bytes an upload buffers before reading from the client is paused.
   private static let bufferBytes = 320 << 10
 
@@ -54,7 +54,7 @@ final class ForwardedRequest {
     request.headers = exchange.request.headers.only(Self.requestHeaders)
     request.headers.add(Self.header, standby)
     request.body = .upload(upload)
-    request.maxBodyBytes = Self.responseBytes
+    request.maxBodyBytes = Self.maxResponseBytes
     // No overall timeout is needed, because both servers abort a request whose body arrives too slowly.
     request.timeout = nil
     request.idleTimeout = .seconds(60)
@@ -70,12 +70,12 @@ final class ForwardedRequest {
     }
     upload.onDrain = { [exchange] in exchange.resumeBody() }
     exchange.onAbort { [weak self] in self?.cancel() }
-    exchange.readBody { [weak self] in self?.pass($0) }
+    exchange.readBody { [weak self] in self?.forwardBodyEvent($0) }
   }
 
   func cancel() { transfer?.cancel() }
 
-  private func pass(_ event: HTTPExchange.BodyEvent) {
+  private func forwardBodyEvent(_ event: HTTPExchange.BodyEvent) {
     guard transfer != nil else { return }
     switch event {
     case .chunk(let bytes):

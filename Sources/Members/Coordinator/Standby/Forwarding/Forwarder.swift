@@ -14,7 +14,7 @@ final class Forwarder: @unchecked Sendable {
   private static let connectTimeout = Duration.seconds(2)
 
   private let membership: Membership
-  private let calls: MemberRequestBuilder
+  private let requestBuilder: MemberRequestBuilder
   private let scheme: Substring
   private let client: HTTPClient
   private let loop: EventLoop
@@ -25,9 +25,9 @@ final class Forwarder: @unchecked Sendable {
   private var inFlight: [ObjectIdentifier: ForwardedRequest] = [:]
 
   /// - Parameter address: this coordinator's URL.
-  init(_ membership: Membership, calls: MemberRequestBuilder, address: String, on loop: EventLoop, log: Log) {
+  init(_ membership: Membership, requestBuilder: MemberRequestBuilder, address: String, on loop: EventLoop, log: Log) {
     self.membership = membership
-    self.calls = calls
+    self.requestBuilder = requestBuilder
     self.loop = loop
     self.log = log
     scheme = address.prefix { $0 != "/" }
@@ -70,9 +70,9 @@ final class Forwarder: @unchecked Sendable {
   private func request(_ target: String, at active: String, method: String) -> HTTPClientRequest? {
     guard active.hasPrefix(scheme) else { return nil }
     var request = HTTPClientRequest(active + target, method: method)
-    if calls.tlsCredentials != nil {
+    if requestBuilder.tlsCredentials != nil {
       guard let (name, http) = member(at: active) else { return nil }
-      request = calls.request(target, of: name, at: http, method: method)
+      request = requestBuilder.request(target, of: name, at: http, method: method)
       request.clientCertificate = nil
     }
     request.followsRedirects = false
@@ -109,7 +109,7 @@ final class Forwarder: @unchecked Sendable {
   }
 
   private func finishProbe(of active: String, since start: Instant, failure: String?) {
-    nextProbe = loop.now + DatabaseLimits.renewal
+    nextProbe = loop.now + DatabaseLimits.renewalInterval
     guard let failure else { return reachability.recordSuccess(at: active) }
     let wasKnown = hasNoRoute
     reachability.recordFailure(at: active, during: start..<loop.now)

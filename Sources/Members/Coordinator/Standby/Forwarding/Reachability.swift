@@ -9,15 +9,15 @@ struct Reachability {
   private(set) var url: String?
   private(set) var wasReached = false
   /// The period over which probes (health check requests) have failed without a success.
-  private var failures: Range<Instant>?
+  private var failurePeriod: Range<Instant>?
 
   /// Whether probes have failed for longer than the lease that makes a coordinator active. A dead coordinator would
   /// have lost its lease by then, so this one must be alive but unreachable.
-  var hasNoRoute: Bool { failures.map { $0.upperBound - $0.lowerBound > DatabaseLimits.lease } ?? false }
+  var hasNoRoute: Bool { failurePeriod.map { $0.upperBound - $0.lowerBound > DatabaseLimits.lease } ?? false }
 
   /// - Parameter active: nil while no coordinator is known to hold the lease.
   mutating func observe(_ active: String?) {
-    if active == nil { failures = nil }
+    if active == nil { failurePeriod = nil }
     guard let active, active != url else { return }
     self = Reachability()
     url = active
@@ -26,11 +26,11 @@ struct Reachability {
   mutating func recordSuccess(at active: String) {
     guard active == url else { return }
     wasReached = true
-    failures = nil
+    failurePeriod = nil
   }
 
   mutating func recordFailure(at active: String, during probe: Range<Instant>) {
     guard active == url, !wasReached else { return }
-    failures = (failures?.lowerBound ?? probe.lowerBound)..<probe.upperBound
+    failurePeriod = (failurePeriod?.lowerBound ?? probe.lowerBound)..<probe.upperBound
   }
 }

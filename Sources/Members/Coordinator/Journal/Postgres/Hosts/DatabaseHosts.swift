@@ -111,10 +111,10 @@ final class DatabaseHosts: @unchecked Sendable {
   /// Schedules the periodic check for other writable hosts. The check never switches hosts, because one slow response
   /// must not move working coordinators off their database.
   private func scheduleReview() {
-    reviewTimer = loop.schedule(after: DatabaseLimits.hostReview) { [weak self] in
+    reviewTimer = loop.schedule(after: DatabaseLimits.hostReviewInterval) { [weak self] in
       guard let self else { return }
       scheduleReview()
-      HostSurvey(surveyClients, journal: journal, on: loop, suffices: { _ in false }) { [self] in
+      HostSurvey(surveyClients, journal: journal, on: loop, isSufficient: { _ in false }) { [self] in
         if let choice = self.choice(among: $0) { self.reportConflicts(choice) }
       }.start()
     }

@@ -16,18 +16,18 @@ final class HostSurvey: @unchecked Sendable {
   private let clients: [PostgresURL.Host: PostgresClient]
   private let journal: String
   private let loop: EventLoop
-  private let suffices: (HostReport) -> Bool
+  private let isSufficient: (HostReport) -> Bool
   private var completion: ((Outcomes) -> Void)?
   private var outcomes: Outcomes = [:]
 
-  /// - Parameter suffices: returns whether a report is good enough to act on. The other hosts then have only
+  /// - Parameter isSufficient: returns whether a report is good enough to act on. The other hosts then have only
   ///   `DatabaseLimits.surveyGrace` to respond, so that a dead host does not delay every failover by a full timeout.
   init(
     _ clients: [PostgresURL.Host: PostgresClient], journal: String, on loop: EventLoop,
-    suffices: @escaping (HostReport) -> Bool, completion: @escaping (Outcomes) -> Void
+    isSufficient: @escaping (HostReport) -> Bool, completion: @escaping (Outcomes) -> Void
   ) {
     (self.clients, self.journal, self.loop) = (clients, journal, loop)
-    (self.suffices, self.completion) = (suffices, completion)
+    (self.isSufficient, self.completion) = (isSufficient, completion)
   }
 
   func start() { for host in clients.keys { query(host) } }
@@ -54,7 +54,7 @@ final class HostSurvey: @unchecked Sendable {
     guard outcomes.count < clients.count else { return finish() }
     switch outcome {
     case .success(let report):
-      if suffices(report) { loop.schedule(after: DatabaseLimits.surveyGrace) { [self] in finish() } }
+      if isSufficient(report) { loop.schedule(after: DatabaseLimits.surveyGrace) { [self] in finish() } }
     case .failure(let error):
       // A replica may be promoted while the survey waits for the old primary.
       if error.isReadOnly { loop.schedule(after: DatabaseLimits.surveyGrace) { [self] in query(host) } }

@@ -11,19 +11,21 @@ struct WorkRecord: Sendable {
 }
 
 /// Reading and writing the file `worked`, and cleaning up after interrupted writes of the journal's metadata files.
-extension JournalFolder {
-  private static let workedBytes = 16 << 10
+extension JournalDirectory {
+  private static let maxWorkedFileBytes = 16 << 10
 
   /// The stored record, or an empty one if the file cannot be read.
   var worked: WorkRecord {
-    guard let bytes = try? File.contents(at: "\(path)/worked", limit: Self.workedBytes) else { return WorkRecord() }
+    guard let bytes = try? File.contents(at: "\(path)/worked", limit: Self.maxWorkedFileBytes) else {
+      return WorkRecord()
+    }
     let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n", omittingEmptySubsequences: false)
     // A file from the first release has only the first line.
     return WorkRecord(workedTime: lines.first.flatMap { Int64($0) } ?? 0, clock: ClockHistory(lines.dropFirst()))
   }
 
   /// Saves the worked time together with a current clock reading.
-  func keep(workedTime: Int64) {
+  func save(workedTime: Int64) {
     var clock = worked.clock
     if let now = ClockHistory.Reading.now { clock.note(now) }
     // A failure is ignored, because losing a minute of worked time only makes batches seem a minute younger.

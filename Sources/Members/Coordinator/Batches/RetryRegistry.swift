@@ -21,7 +21,7 @@ extension RetryRecord {
 }
 
 /// An index of which batches have retried tasks of which other batches.
-struct RetryBook {
+struct RetryRegistry {
   /// A retry batch's ID and its record, reduced to the links to one source.
   typealias Entry = (id: UUIDv7, record: RetryRecord)
 
@@ -58,26 +58,28 @@ struct RetryBook {
   }
 
   /// Returns another batch that already retries one of the same tasks.
-  func rival(of id: UUIDv7, _ links: [RetryLink], for owner: String?) -> UUIDv7? {
+  func overlappingRetry(of id: UUIDv7, _ links: [RetryLink], for owner: String?) -> UUIDv7? {
     for link in links {
-      let rival = retries(of: link.source, for: owner).first {
+      let overlapping = retries(of: link.source, for: owner).first {
         $0.id != id && $0.record.links.contains(where: link.overlaps)
       }
-      if let rival { return rival.id }
+      if let overlapping { return overlapping.id }
     }
     return nil
   }
 
   /// The most recent batches that retried tasks of this batch.
   func latest(of batch: BatchManifest) -> [UUIDv7] {
-    retries(of: batch.id, for: batch.owner).suffix(CoordinatorLimits.retriesTold).map(\.id)
+    retries(of: batch.id, for: batch.owner).suffix(CoordinatorLimits.maxListedRetries).map(\.id)
   }
 
-  func ranAgain(of batch: BatchManifest) -> RanAgain { RanAgain(retries(of: batch.id, for: batch.owner).map(\.record)) }
+  func retriedFailures(of batch: BatchManifest) -> RetriedFailures {
+    RetriedFailures(retries(of: batch.id, for: batch.owner).map(\.record))
+  }
 }
 
 /// The failures of a batch that have been retried, either as a whole kind (status, code and host) or as single tasks.
-struct RanAgain: Sendable {
+struct RetriedFailures: Sendable {
   private struct Kind: Hashable {
     let status: String
     /// Nil matches any code. The same applies to `host`.
@@ -104,8 +106,8 @@ struct RanAgain: Sendable {
     self.links = links
     for retry in selections {
       for status in retry.statuses {
-        for code in Self.anyOr(retry.codes) {
-          for host in Self.anyOr(retry.hosts) {
+        for code in Self.valuesOrWildcard(retry.codes) {
+          for host in Self.valuesOrWildcard(retry.hosts) {
             let kind = Kind(status: status, code: code, host: host)
             results[kind] = max(results[kind] ?? 0, retry.results)
           }
@@ -114,7 +116,7 @@ struct RanAgain: Sendable {
     }
   }
 
-  private static func anyOr(_ words: [String]) -> [String?] { words.isEmpty ? [nil] : words }
+  private static func valuesOrWildcard(_ words: [String]) -> [String?] { words.isEmpty ? [nil] : words }
 
   func contains(index: Int) -> Bool { byQueue.contains(index) || links.contains { $0.target(of: index) != nil } }
 

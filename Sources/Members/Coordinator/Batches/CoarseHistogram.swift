@@ -3,9 +3,9 @@ import Clockwork
 
 /// A coarse histogram of durations, with eight buckets per doubling from 64 µs to four minutes. Histograms can be
 /// merged without loss.
-struct RoughTimes {
+struct CoarseHistogram {
   static let bucketCount = 176
-  private static let shortest: UInt64 = 64
+  private static let minMicroseconds: UInt64 = 64
 
   private var counts = BucketCounts()
 
@@ -27,17 +27,17 @@ struct RoughTimes {
     for (bucket, number) in others.enumerated() { counts.add(UInt64(number), to: bucket) }
   }
 
-  mutating func add(_ others: RoughTimes) { counts.merge(others.counts) }
+  mutating func add(_ others: CoarseHistogram) { counts.merge(others.counts) }
 
   /// The midpoint, in milliseconds, of the bucket that contains the quantile. Nil if the histogram is empty.
-  func quantile(_ part: Double) -> Double? { bucket(at: part).map(Self.middle) }
+  func quantile(_ fraction: Double) -> Double? { bucket(at: fraction).map(Self.midpoint) }
 
   /// The bucket that contains the quantile. Nil if the histogram is empty.
-  func bucket(at part: Double) -> Int? { counts.bucket(atRank: counts.rank(of: part)) }
+  func bucket(at fraction: Double) -> Int? { counts.bucket(atRank: counts.rank(of: fraction)) }
 
   /// The midpoint of a bucket, in milliseconds.
-  static func middle(of bucket: Int) -> Double {
-    let low = Double(shortest << UInt64(bucket / 8)) * (1 + Double(bucket % 8) / 8)
-    return ((low + Double(shortest << UInt64(bucket / 8)) / 16) / 10).rounded() / 100
+  static func midpoint(of bucket: Int) -> Double {
+    let low = Double(minMicroseconds << UInt64(bucket / 8)) * (1 + Double(bucket % 8) / 8)
+    return ((low + Double(minMicroseconds << UInt64(bucket / 8)) / 16) / 10).rounded() / 100
   }
 }

@@ -4,7 +4,7 @@ import Loop
 
 /// Retention of pools: deletes the pools that are used up. A pool is a collection of input values (items) from which
 /// batches build tasks.
-extension PoolBook {
+extension PoolRegistry {
   /// Whether the pool can be deleted: it is closed, its single-use items are all consumed, no write is pending, and no
   /// batch takes from it, adds to it or is about to.
   func isUsedUp(_ pool: PoolRecord) -> Bool {
@@ -20,7 +20,7 @@ extension PoolBook {
     for pool in byName.values {
       pool.usedUpSince = isUsedUp(pool) ? pool.usedUpSince ?? now : nil
     }
-    let age = registry.keep.age.inNanoseconds / 1_000_000
+    let age = registry.retentionPolicy.age.inNanoseconds / 1_000_000
     while dropUsedUp(since: now - age) {}
   }
 

@@ -2,12 +2,12 @@ import Clockwork
 
 /// A memory budget for the activity charts (the last 15 minutes) of all ended batches together. When the budget is
 /// exceeded, the oldest batches lose their charts first.
-struct ActivityRoom {
-  private let most: Int
+struct ActivityBudget {
+  private let maxBytes: Int
   private var bytes: [UUIDv7: Int] = [:]
   private(set) var total = 0
 
-  init(_ most: Int) { self.most = most }
+  init(_ maxBytes: Int) { self.maxBytes = maxBytes }
 
   /// Records that a batch's charts use `count` bytes.
   ///
@@ -16,14 +16,14 @@ struct ActivityRoom {
     remove(id)
     bytes[id] = count
     total += count
-    guard total > most else { return [] }
+    guard total > maxBytes else { return [] }
     // Free a quarter of the budget, to avoid sorting every time a batch ends. IDs sort by creation time.
-    var gone: [UUIDv7] = []
-    for id in bytes.keys.sorted() where total > most / 4 * 3 {
+    var discarded: [UUIDv7] = []
+    for id in bytes.keys.sorted() where total > maxBytes / 4 * 3 {
       remove(id)
-      gone.append(id)
+      discarded.append(id)
     }
-    return gone
+    return discarded
   }
 
   mutating func remove(_ id: UUIDv7) { total -= bytes.removeValue(forKey: id) ?? 0 }

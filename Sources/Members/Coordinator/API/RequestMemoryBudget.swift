@@ -2,13 +2,15 @@
 /// is complete.
 ///
 /// Guarded by: the loop's thread.
-final class CallRoom {
-  private let most: Int
-  var held = 0
+final class RequestMemoryBudget {
+  private let maxBytes: Int
+  var usedBytes = 0
 
   /// - Parameter memory: the coordinator's total memory budget in bytes. One request of the maximum size always fits.
-  init(memory: Int) { most = min(CoordinatorLimits.gatheredBytes, max(CoordinatorLimits.callBytes, memory / 4)) }
+  init(memory: Int) {
+    maxBytes = min(CoordinatorLimits.maxBufferedAdditionBytes, max(CoordinatorLimits.maxAdditionBytes, memory / 4))
+  }
 
   /// Whether the budget is exceeded. Requests are then rejected until enough buffered ones have finished.
-  var isFull: Bool { held > most }
+  var isFull: Bool { usedBytes > maxBytes }
 }

@@ -13,8 +13,8 @@ import Net
 /// batch has a `PoolFeeder`, which builds the tasks. Feeders take turns, so that only a few run at once.
 ///
 /// Guarded by: the loop's thread, which `feed` asserts.
-final class PoolBook: @unchecked Sendable {
-  let registry: BatchBook
+final class PoolRegistry: @unchecked Sendable {
+  let registry: BatchRegistry
   let loop: EventLoop
   let journal: Journal
   let log: Log
@@ -27,32 +27,32 @@ final class PoolBook: @unchecked Sendable {
   /// The delivery of each batch's results to its destination pool, by batch ID.
   var deliveries: [UUIDv7: ResultDelivery] = [:]
   /// How long items are held back before they return to their pool, after their task failed without side effects.
-  var itemRest = CoordinatorLimits.itemRest
+  var itemBackoff = CoordinatorLimits.itemReturnDelay
   /// The idempotency keys of the requests that added items, by pool name.
   var keys: [String: AdditionKeys] = [:]
   private var inputs: [PoolMachine.Input] = []
   /// Whether `feed` is running. A reentrant call only queues its input.
   private var isFeeding = false
-  private var isRefillPlanned = false
+  private var isRefillScheduled = false
   private var isDraining = false
   /// The feeders that are waiting for their turn.
-  private var line: [PoolFeeder] = []
-  private var running = 0
-  private var retry: LoopTimer?
+  private var waitingFeeders: [PoolFeeder] = []
+  private var runningFeederCount = 0
+  private var retryTimer: LoopTimer?
   /// The pools as recovered from the journal. Nil once all batches are restored.
-  var found: RestoredPools?
+  var restoredPools: RestoredPools?
   private var random = SystemRandomNumberGenerator()
 
-  init(dispatcher: Dispatcher, registry: BatchBook, fencing: Fencing, loop: EventLoop, log: Log) {
+  init(dispatcher: Dispatcher, registry: BatchRegistry, fencing: Fencing, loop: EventLoop, log: Log) {
     self.dispatcher = dispatcher
     self.registry = registry
     self.fencing = fencing
     self.loop = loop
     self.log = log
     journal = registry.journal
-    dispatcher.onFed = { [unowned self] in planRefill() }
-    registry.dropUsedUp = { [unowned self] in dropUsedUp(since: nil) }
-    registry.hasUsedUp = { [unowned self] in byName.values.contains(where: isUsedUp) }
+    dispatcher.onInputHandled = { [unowned self] in scheduleRefill() }
+    registry.dropUsedUpPool = { [unowned self] in dropUsedUp(since: nil) }
+    registry.hasUsedUpPool = { [unowned self] in byName.values.contains(where: isUsedUp) }
     journal.writer.onItemsAdded = { [weak self] in self?.added($1, to: $0, $2) }
     journal.writer.onPoolClosed = { [weak self] in self?.feed(.poolClosed($0)) }
   }
@@ -82,15 +82,15 @@ final class PoolBook: @unchecked Sendable {
   /// Returns the pool with this name, and creates it if it does not exist.
   func open(_ name: String) throws(Problem) -> PoolRecord {
     if let pool = byName[name] { return pool }
-    guard byName.count < CoordinatorLimits.pools else { throw .tooManyPools }
+    guard byName.count < CoordinatorLimits.maxPools else { throw .tooManyPools }
     let manifest = PoolManifest(
       id: UUIDv7(at: WallClock.now, using: &random), name: name, createdAt: WallClock.now, use: .undecided)
     let pool = PoolRecord(manifest, journal.createPool(manifest), journal.writer)
-    hold(pool, Pool())
+    register(pool, Pool())
     return pool
   }
 
-  func hold(_ pool: PoolRecord, _ state: Pool) {
+  func register(_ pool: PoolRecord, _ state: Pool) {
     byName[pool.name] = pool
     byID[pool.id] = pool
     feed(.poolAdded(pool.id, state))
@@ -118,7 +118,7 @@ final class PoolBook: @unchecked Sendable {
   func obstacle(to use: Pool.Use?, of name: String) -> Problem? {
     guard let use else { return nil }
     guard let pool = byName[name] else { return nil }
-    guard pool.use == .undecided else { return pool.use == use ? nil : .otherUse(pool) }
+    guard pool.use == .undecided else { return pool.use == use ? nil : .reuseMismatch(pool) }
     guard case .lent = use else { return nil }
     if pool.claims > 0 { return .poolIsClaimed }
     let endless = machine.batches(of: pool.id).first { id in
@@ -149,7 +149,7 @@ final class PoolBook: @unchecked Sendable {
   /// Opens the pools of a batch that is being submitted, and protects them from deletion until `release` is called.
   func claim(_ names: [String]) throws(Problem) -> [PoolRecord] {
     guard !names.allSatisfy({ byName[$0]?.isLent == true }) else {
-      throw .takesOnlyLent(names)
+      throw .onlyReusablePools(names)
     }
     for pool in names.compactMap({ byName[$0] }) where hasUnusedItems(pool) {
       // The journal may be a stale copy, in which case another coordinator may already have used these items.
@@ -186,7 +186,7 @@ final class PoolBook: @unchecked Sendable {
       log.error("template_unreadable", ["batch": batch.id.text, "effect": "no more tasks are created for it"])
       feeder.close()
     }
-    planRefill()
+    scheduleRefill()
   }
 
   /// Parses the batch's task template. Returns nil if it has none, or if it is invalid, which a template that a
@@ -202,7 +202,7 @@ final class PoolBook: @unchecked Sendable {
   func waitingTasks(of batch: UUIDv7) -> Int? { dispatcher.waitingTasks(of: batch) }
 
   /// The names of the batch's pools that currently have no item for it.
-  func missing(of batch: UUIDv7) -> [String] { machine.emptyPools(of: batch).map { byID[$0]?.name ?? "?" } }
+  func emptyPoolNames(of batch: UUIDv7) -> [String] { machine.emptyPools(of: batch).map { byID[$0]?.name ?? "?" } }
 
   func ended(_ feeder: PoolFeeder) {
     feeders[feeder.id] = nil
@@ -244,34 +244,34 @@ final class PoolBook: @unchecked Sendable {
 
   /// Reports each feeder's capacity to the machine, at most once per event loop iteration. Capacity grows as the
   /// scheduler sends tasks to nodes.
-  private func planRefill() {
-    guard !feeders.isEmpty, !isRefillPlanned, !isDraining else { return }
-    isRefillPlanned = true
+  private func scheduleRefill() {
+    guard !feeders.isEmpty, !isRefillScheduled, !isDraining else { return }
+    isRefillScheduled = true
     loop.execute { [self] in
-      isRefillPlanned = false
-      for (id, feeder) in feeders where machine.isTaking(id) { feed(.credit(id, isDraining ? 0 : feeder.room)) }
+      isRefillScheduled = false
+      for (id, feeder) in feeders where machine.isTaking(id) { feed(.credit(id, isDraining ? 0 : feeder.capacity)) }
     }
   }
 
   /// Whether tasks may be created: the journal is writable, the coordinator is not shutting down, and there is storage
   /// space. Reading this property may delete ended batches to free space.
-  var hasRoom: Bool { journal.engine.trouble == nil && !isDraining && registry.makeRoom() }
+  var hasCapacity: Bool { journal.engine.failure == nil && !isDraining && registry.freeSpace() }
 
-  func queue(_ feeder: PoolFeeder) {
-    guard !line.contains(where: { $0 === feeder }) else { return }
-    line.append(feeder)
+  func enqueue(_ feeder: PoolFeeder) {
+    guard !waitingFeeders.contains(where: { $0 === feeder }) else { return }
+    waitingFeeders.append(feeder)
     runNext()
   }
 
   private func runNext() {
-    while running < CoordinatorLimits.feedersAtOnce, !line.isEmpty {
-      let feeder = line.removeFirst()
-      running += 1
+    while runningFeederCount < CoordinatorLimits.maxConcurrentFeeders, !waitingFeeders.isEmpty {
+      let feeder = waitingFeeders.removeFirst()
+      runningFeederCount += 1
       // Defer the call, because a feeder may finish synchronously, and `runNext` would then recurse for each waiting
       // feeder.
       loop.execute { [self] in
         feeder.run { [self] in
-          running -= 1
+          runningFeederCount -= 1
           runNext()
         }
       }
@@ -279,18 +279,18 @@ final class PoolBook: @unchecked Sendable {
   }
 
   /// Queues all feeders that have work, after a delay.
-  func queueLater() {
-    guard retry?.isPending != true, !isDraining else { return }
-    retry = loop.schedule(after: CoordinatorLimits.feedRetry) { [weak self] in
+  func enqueueLater() {
+    guard retryTimer?.isPending != true, !isDraining else { return }
+    retryTimer = loop.schedule(after: CoordinatorLimits.feedRetryDelay) { [weak self] in
       guard let self else { return }
-      for feeder in feeders.values where feeder.hasWork { queue(feeder) }
+      for feeder in feeders.values where feeder.hasWork { enqueue(feeder) }
     }
   }
 
   /// Feeders continue when the journal can be written again.
   func journalChanged() {
-    guard journal.engine.trouble == nil else { return }
-    for feeder in feeders.values where feeder.hasWork { queue(feeder) }
+    guard journal.engine.failure == nil else { return }
+    for feeder in feeders.values where feeder.hasWork { enqueue(feeder) }
   }
 
   /// Stops creating tasks for shutdown. Unused items stay in their pools.
@@ -298,21 +298,21 @@ final class PoolBook: @unchecked Sendable {
     isDraining = true
     for (id, feeder) in feeders {
       feed(.credit(id, 0))
-      feeder.giveBack()
+      feeder.returnAssignedItems()
     }
   }
 
   func close() {
-    retry?.cancel()
-    dispatcher.onFed = {}
-    registry.dropUsedUp = { false }
-    registry.hasUsedUp = { false }
+    retryTimer?.cancel()
+    dispatcher.onInputHandled = {}
+    registry.dropUsedUpPool = { false }
+    registry.hasUsedUpPool = { false }
   }
 
   /// Breaks the reference cycles after the journal is closed. Feeders and deliveries retain this object, so that it
   /// outlives any read that completes late.
   func detachBatches() {
     isDraining = true
-    (feeders, deliveries, line) = ([:], [:], [])
+    (feeders, deliveries, waitingFeeders) = ([:], [:], [])
   }
 }

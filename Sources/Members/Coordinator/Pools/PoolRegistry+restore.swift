@@ -4,40 +4,40 @@ import Loop
 
 /// Restoring pools from the journal at startup. A pool is a collection of input values (items). Batches take items from
 /// pools to build tasks, and can deliver their results to a pool as new items.
-extension PoolBook {
+extension PoolRegistry {
   /// - Parameters:
   ///   - pools: the pools that were read from the journal.
   ///   - taken: the IDs of the pools from which ended batches took items.
   ///   - batches: the running batches, whose logs record the items that they took.
   ///   - isWhole: whether every batch was readable.
-  func restore(_ pools: [JournalOpening.FoundPool], taken: Set<UUIDv7>, _ batches: [BatchRecovery], isWhole: Bool) {
+  func restore(_ pools: [JournalOpening.RecoveredPool], taken: Set<UUIDv7>, _ batches: [BatchRecovery], isWhole: Bool) {
     let restored = RestoredPools(pools.map(\.recovery), takenBy: batches, allBatchesAreReadable: isWhole)
     for id in restored.withheld {
       log.error("pool_withheld", ["pool": id.text, "why": "a batch that may take from it is unreadable"])
       registry.withheldPools.append(id)
     }
     for recovery in restored.all { restore(recovery, taken) }
-    found = restored
+    restoredPools = restored
   }
 
   private func restore(_ recovery: PoolRecovery, _ taken: Set<UUIDv7>) {
     guard let manifest = recovery.manifest else { return }
-    let damage = recovery.corruptionReports.isEmpty ? nil : recovery.corruptionReports.joined(separator: "; ")
-    if let damage { log.error("pool_damaged", ["pool": manifest.name, "what": damage]) }
-    let pool = PoolRecord(manifest, journal.restorePool(manifest.id, recovery), damage: damage, journal.writer)
+    let corruption = recovery.corruptionReports.isEmpty ? nil : recovery.corruptionReports.joined(separator: "; ")
+    if let corruption { log.error("pool_damaged", ["pool": manifest.name, "what": corruption]) }
+    let pool = PoolRecord(manifest, journal.restorePool(manifest.id, recovery), corruption: corruption, journal.writer)
     (pool.wasFed, pool.wasTaken) = (!recovery.resultsThrough.isEmpty, taken.contains(manifest.id))
     keys[manifest.name] = AdditionKeys(recovery.additions)
-    hold(pool, recovery.pool())
+    register(pool, recovery.pool())
   }
 
   /// Restores a running batch. Its unfinished tasks hold their items again, and delivery of its results to a pool
   /// resumes.
   func restore(_ batch: BatchRecord, _ recovery: borrowing BatchRecovery) {
-    guard let found else { return }
+    guard let restoredPools else { return }
     begin(batch)
     guard batch.manifest.poolJoin != nil else { return }
-    feed(.restored(batch.id, found.uses(of: recovery)))
+    feed(.restored(batch.id, restoredPools.uses(of: recovery)))
   }
 
-  func endRestoring() { found = nil }
+  func endRestoring() { restoredPools = nil }
 }

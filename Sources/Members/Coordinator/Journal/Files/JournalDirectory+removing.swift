@@ -5,27 +5,27 @@ import Loop
 
 /// Removing the directories of batches and pools (collections of input items from which tasks are built), and saving a
 /// copy of a log's corrupt tail.
-extension JournalFolder {
+extension JournalDirectory {
   /// The suffix of a directory whose removal has begun.
-  static let removed = ".removed"
+  static let removedSuffix = ".removed"
 
   /// Permanently removes a batch or a pool. Its directory is first renamed atomically, so that files left by a crash
   /// are neither run again nor mistaken for a batch that has lost a log.
   func remove(_ id: UUIDv7) throws(FileError) {
     for (path, parent) in [(path(of: id), batches), (path(ofPool: id), pools)] where try Self.markRemoved(path) {
       try Directory(parent).sync()
-      try Self.clear(path + Self.removed)
+      try Self.clear(path + Self.removedSuffix)
     }
   }
 
-  /// Renames the directory as `remove` does, but without a sync. `endRemovals` deletes the files later.
+  /// Renames the directory as `remove` does, but without a sync. `finishRemovals` deletes the files later.
   func beginRemoval(_ id: UUIDv7) throws(FileError) {
     for path in [path(of: id), path(ofPool: id)] { _ = try Self.markRemoved(path) }
   }
 
   /// - Returns: false if the directory does not exist.
   private static func markRemoved(_ path: String) throws(FileError) -> Bool {
-    do { try Directory.move(path, to: path + removed) } catch {
+    do { try Directory.move(path, to: path + removedSuffix) } catch {
       guard error.code == ENOENT else { throw FileError("remove \(path)", code: error.code) }
       return false
     }
@@ -33,9 +33,9 @@ extension JournalFolder {
   }
 
   /// Deletes all directories that were renamed for removal, including those left by a crash.
-  func endRemovals() throws(FileError) {
+  func finishRemovals() throws(FileError) {
     for parent in [batches, pools] {
-      for name in try Directory.names(in: parent) where name.hasSuffix(Self.removed) {
+      for name in try Directory.names(in: parent) where name.hasSuffix(Self.removedSuffix) {
         try Self.clear("\(parent)/\(name)")
       }
     }
@@ -54,7 +54,7 @@ extension JournalFolder {
   /// Durably copies a log from offset `start` to its end into a new file in the same directory.
   ///
   /// - Returns: the path of the copy.
-  func setAside(_ log: LogID, from start: Int) throws(FileError) -> String {
+  func copyTail(_ log: LogID, from start: Int) throws(FileError) -> String {
     let file = try File(path(of: log))
     let copy = try File("\(file.name).\(start)", [.writeOnly, .create, .truncate])
     var offset = start
@@ -63,7 +63,7 @@ extension JournalFolder {
       offset += piece.count
     }
     try copy.sync(.all)
-    try Directory(folder(of: log)).sync()
+    try Directory(directoryPath(of: log)).sync()
     return copy.name
   }
 }

@@ -15,7 +15,7 @@ import Loop
 ///     …/ID/KIND.log.OFFSET  a copy of a corrupt tail that was truncated from a log
 ///
 /// Files are opened for each call and closed again, so the number of batches does not affect descriptor usage.
-struct JournalFolder: Sendable {
+struct JournalDirectory: Sendable {
   let path: String
 
   func path(of batch: UUIDv7) -> String { "\(batches)/\(batch.text)" }
@@ -26,10 +26,10 @@ struct JournalFolder: Sendable {
   func path(ofPool pool: UUIDv7) -> String { "\(pools)/\(pool.text)" }
 
   func path(of log: LogID) -> String {
-    folder(of: log) + (log.kind == .ended ? "/ended" : "/\(log.kind.rawValue).log")
+    directoryPath(of: log) + (log.kind == .ended ? "/ended" : "/\(log.kind.rawValue).log")
   }
 
-  func folder(of log: LogID) -> String {
+  func directoryPath(of log: LogID) -> String {
     log.kind.isOfPool ? path(ofPool: log.owner) : path(of: log.owner)
   }
 
@@ -38,11 +38,11 @@ struct JournalFolder: Sendable {
   /// Performs a group of writes and syncs them.
   ///
   /// - Returns: for each write, its failure, or nil if it is durable.
-  func write(_ group: [JournalWrite]) -> [JournalTrouble?] {
-    guard freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.byteCount }) else {
+  func write(_ group: [JournalWrite]) -> [JournalFailure?] {
+    guard freeBytes > group.reduce(JournalLimits.minFreeDiskBytes, { $0 + $1.byteCount }) else {
       return group.map { _ in .full }
     }
-    var outcomes: [JournalTrouble?] = []
+    var outcomes: [JournalFailure?] = []
     var creations: [Creation?] = []
     for write in group {
       do throws(FileError) {
@@ -50,26 +50,26 @@ struct JournalFolder: Sendable {
         outcomes.append(nil)
       } catch {
         creations.append(nil)
-        outcomes.append(error.trouble)
+        outcomes.append(error.journalFailure)
       }
     }
     // Sync each directory once, however many new batches the group has. Without this sync, a power failure could lose
     // the directory entry of a synced file.
-    for folder in Set(creations.lazy.compactMap { $0?.folders }.joined()) {
-      do throws(FileError) { try Directory(folder).sync() } catch {
-        for place in group.indices where creations[place]?.folders.contains(folder) == true {
-          outcomes[place] = error.trouble
+    for directory in Set(creations.lazy.compactMap { $0?.directories }.joined()) {
+      do throws(FileError) { try Directory(directory).sync() } catch {
+        for index in group.indices where creations[index]?.directories.contains(directory) == true {
+          outcomes[index] = error.journalFailure
         }
       }
     }
-    for place in group.indices where outcomes[place] != nil { creations[place]?.undo() }
+    for index in group.indices where outcomes[index] != nil { creations[index]?.undo() }
     return outcomes
   }
 
   /// A newly created file, and the directories that must be synced to make its creation durable.
   private struct Creation {
     let path: String
-    var folders: [String]
+    var directories: [String]
 
     /// Removes the file after a failure. If it remained, the retry would find it and skip the directory syncs.
     func undo() { try? Directory.removeFile(path) }
@@ -80,7 +80,7 @@ struct JournalFolder: Sendable {
     var file = try File.openIfExists(path, .writeOnly)
     var creation: Creation?
     if file == nil, write.offset == 0 {
-      creation = Creation(path: path, folders: try makeFolder(of: write.log))
+      creation = Creation(path: path, directories: try makeDirectory(of: write.log))
       file = try create(write.log)
     }
     guard let file else { throw FileError("open \(path)", code: ENOENT) }
@@ -110,28 +110,30 @@ struct JournalFolder: Sendable {
   ///
   /// - Returns: the directories to sync after the log is created. Parent directories are included only for the first
   ///   log of a batch or pool, because later logs are created after the directory is durable.
-  private func makeFolder(of log: LogID) throws(FileError) -> [String] {
+  private func makeDirectory(of log: LogID) throws(FileError) -> [String] {
     if log.kind.isOfPool { _ = try? Directory.create(pools) }
-    let path = folder(of: log)
+    let path = directoryPath(of: log)
     let isMade = try Directory.create(path)
     guard isMade || log.kind == .tasks || log.kind == .items else { return [path] }
     return log.kind.isOfPool ? [path, pools, self.path] : [path, "\(self.path)/batches"]
   }
 
   /// The reason why the journal cannot be written right now, or nil if none is known.
-  var trouble: JournalTrouble? {
-    let failure = access(batches, W_OK) == 0 ? 0 : errno
-    if failure == ENOENT { return .failing("the directory \(path) is missing") }
-    if failure == EROFS || failure == EACCES { return FileError("write to \(batches)", code: failure).trouble }
-    return freeBytes > JournalLimits.spareBytes ? nil : .full
+  var failure: JournalFailure? {
+    let errorCode = access(batches, W_OK) == 0 ? 0 : errno
+    if errorCode == ENOENT { return .failing("the directory \(path) is missing") }
+    if errorCode == EROFS || errorCode == EACCES {
+      return FileError("write to \(batches)", code: errorCode).journalFailure
+    }
+    return freeBytes > JournalLimits.minFreeDiskBytes ? nil : .full
   }
 
   /// Like `trouble`, but also performs a test write as a new batch would. Checking the free space alone does not reveal
   /// an exceeded quota, an I/O error or a lack of inodes.
-  func probe() -> JournalTrouble? {
-    if let trouble { return trouble }
+  func probe() -> JournalFailure? {
+    if let failure { return failure }
     // If the process crashes here, the suffix makes the next start delete this directory.
-    let directory = "\(batches)/probe-\(UInt64.random(in: .min ... .max))\(Self.removed)"
+    let directory = "\(batches)/probe-\(UInt64.random(in: .min ... .max))\(Self.removedSuffix)"
     defer { Directory.removeTree(directory) }
     do throws(FileError) {
       try Directory.create(directory)
@@ -140,7 +142,7 @@ struct JournalFolder: Sendable {
       try file.sync(.data)
       return nil
     } catch {
-      return FileError("write to \(batches)", code: error.code).trouble
+      return FileError("write to \(batches)", code: error.code).journalFailure
     }
   }
 
@@ -148,7 +150,7 @@ struct JournalFolder: Sendable {
   var freeBytes: Int { DiskSpace(at: path)?.freeBytes ?? .max }
 
   /// Truncates a log and syncs it, so that a crash cannot bring back records that were never acknowledged.
-  func cut(_ log: LogID, at offset: Int) throws(FileError) {
+  func truncate(_ log: LogID, at offset: Int) throws(FileError) {
     let file = try File(path(of: log), .writeOnly)
     try file.truncate(to: offset)
     try file.sync(.data)
@@ -209,5 +211,5 @@ extension LogID.Kind {
 }
 
 extension FileError {
-  var trouble: JournalTrouble { isOutOfSpace ? .full : .failing(text) }
+  var journalFailure: JournalFailure { isOutOfSpace ? .full : .failing(text) }
 }

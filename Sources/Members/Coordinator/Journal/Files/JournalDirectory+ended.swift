@@ -3,7 +3,7 @@ import Clockwork
 import Loop
 
 /// An ended batch, as read from its directory in the journal.
-struct KeptBatch: Sendable {
+struct StoredEndedBatch: Sendable {
   var manifest: BatchManifest
   var outcome: BatchOutcome
   /// The delivery state of the batch's webhook, if any was recorded.
@@ -16,13 +16,13 @@ struct KeptBatch: Sendable {
 
 /// Reading and deleting ended batches. When a batch ends, its manifest and outcome are written to a small log named
 /// `ended`, in the same directory as its task log and result log.
-extension JournalFolder {
+extension JournalDirectory {
   /// The result of reading a log: the scanner, the offset at which the last record ends, and the file's length.
   typealias Scan = (scanner: RecordScanner, end: Int, bytes: Int)
 
   /// Reads an ended batch. Returns nil if the `ended` log has no end record, or if both other logs are missing without
   /// a `gone` record (the deletion marker). Corruption in the other logs does not affect the result.
-  func readEnded(_ id: UUIDv7) throws(FileError) -> (batch: KeptBatch, read: Scan)? {
+  func readEnded(_ id: UUIDv7) throws(FileError) -> (batch: StoredEndedBatch, read: Scan)? {
     var ended: (manifest: BatchManifest, outcome: BatchOutcome)?
     var callback: CallbackState?
     var isGone = false
@@ -36,7 +36,7 @@ extension JournalFolder {
       return true
     }
     guard let ended, let read else { return nil }
-    var batch = KeptBatch(
+    var batch = StoredEndedBatch(
       manifest: ended.manifest, outcome: ended.outcome, callback: callback, bytes: [.ended: read.end], isGone: isGone)
     for kind in [LogID.Kind.tasks, .results] {
       batch.bytes[kind] = try byteCount(of: LogID(id, kind))
@@ -55,19 +55,19 @@ extension JournalFolder {
 
   /// Deletes all of an ended batch's files except the `ended` log, and appends a `gone` record to that log. A client
   /// that repeats the submission then learns that the batch was deleted.
-  func empty(_ id: UUIDv7) throws(FileError) {
+  func deleteLeavingEndedLog(_ id: UUIDv7) throws(FileError) {
     let log = LogID(id, .ended)
     var record = RecordWriter()
     JournalRecord.gone.write(into: &record)
     let file = try File(path(of: log), [.writeOnly, .append])
     try file.write(record.bytes[...])
     try file.sync(.data)
-    try clearEmptied(id)
+    try removeAllButEndedLog(id)
   }
 
   /// Deletes every file of the batch except the `ended` log. Also called at startup, in case a crash interrupted the
   /// deletion.
-  func clearEmptied(_ id: UUIDv7) throws(FileError) {
+  func removeAllButEndedLog(_ id: UUIDv7) throws(FileError) {
     for name in try Directory.names(in: path(of: id)) where name != "ended" {
       try Directory.removeFile("\(path(of: id))/\(name)")
     }

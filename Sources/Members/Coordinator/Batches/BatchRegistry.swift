@@ -24,36 +24,36 @@ struct IdempotencyKey: Sendable {
 /// milliseconds on the `worked` clock.
 ///
 /// Guarded by: the loop's thread.
-final class BatchBook {
+final class BatchRegistry {
   /// The state of an idempotency key.
   enum KeyUse {
     /// The submission is still being read.
-    case reading
+    case inProgress
     /// The submission was accepted. The values are the digest of its request and the ID of its batch.
-    case taken(BatchManifest.Digest, UUIDv7)
+    case accepted(BatchManifest.Digest, UUIDv7)
     /// The key's batch has been deleted.
-    case gone
+    case deleted
   }
 
   let journal: Journal
-  let keep: Retention
+  let retentionPolicy: Retention
   let log: Log
   /// The maximum number of ended batches that stay in memory.
-  var endedInMemory = CoordinatorLimits.endedInMemory
+  var maxEndedInMemory = CoordinatorLimits.maxEndedBatchesInMemory
   /// The clock by which ended batches age. It advances only while a coordinator is running.
   var worked: WorkedTime
   private var batches: [UUIDv7: BatchRecord] = [:]
   /// The subset of `batches` that has not ended.
   private var unended: [UUIDv7: BatchRecord] = [:]
-  private var shelf: [UUIDv7: ShelvedBatch] = [:]
+  private var evicted: [UUIDv7: EvictedBatch] = [:]
   /// The ended batches in memory, in eviction order.
   private var recent = FIFO<UUIDv7>()
   /// The completion handlers that wait for each batch that is being loaded from disk.
   private var loading: [UUIDv7: [(BatchRecord?) -> Void]] = [:]
   /// All batch IDs in ascending order, which is creation order. May include deleted batches.
-  private var order: [UUIDv7] = []
-  /// The number of deleted batches that are still in `order`.
-  private var goneOfOrder = 0
+  private var sortedIDs: [UUIDv7] = []
+  /// The number of deleted batches that are still in `sortedIDs`.
+  private var staleIDCount = 0
   private var retention: RetentionQueue
   /// Batches that stay out of `retention` when they have ended.
   private var pinned: Set<UUIDv7> = []
@@ -61,26 +61,26 @@ final class BatchBook {
   private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
   /// Idempotency keys of accepted requests that were lost in a database failover.
   var lostKeys = LostKeys()
-  var retries = RetryBook()
+  var retries = RetryRegistry()
   weak var queues: QueueRegistry?
   /// Limits the memory that the activity charts of ended batches use.
-  private(set) var activity = ActivityRoom(CoordinatorLimits.activityBytes)
+  private(set) var activity = ActivityBudget(CoordinatorLimits.activityBytes)
   /// The keys of deleted batches with their expiry times, roughly in order of expiry.
-  private var goneKeys = FIFO<(until: Int64, key: ScopedKey, batch: UUIDv7)>()
+  private var deletedBatchKeys = FIFO<(until: Int64, key: ScopedKey, batch: UUIDv7)>()
   /// The directories of batches and pools that could not be read at startup.
   var unreadablePaths: [String] = []
   /// Pools that are not served, because a batch that may use their items is unreadable.
   var withheldPools: [UUIDv7] = []
   /// Deletes one used-up pool to free space. Returns false if there is none.
-  var dropUsedUp: () -> Bool = { false }
-  /// Whether `dropUsedUp` would delete a pool.
-  var hasUsedUp: () -> Bool = { false }
+  var dropUsedUpPool: () -> Bool = { false }
+  /// Whether `dropUsedUpPool` would delete a pool.
+  var hasUsedUpPool: () -> Bool = { false }
   /// Called when a batch that is in memory is deleted.
   var onRemoved: (BatchRecord) -> Void = { _ in }
 
-  init(journal: Journal, keep: Retention, worked: WorkedTime, log: Log) {
-    (self.journal, self.keep, self.worked, self.log) = (journal, keep, worked, log)
-    retention = RetentionQueue(limit: keep.bytes, headroom: keep.capacity - keep.bytes)
+  init(journal: Journal, retentionPolicy: Retention, worked: WorkedTime, log: Log) {
+    (self.journal, self.retentionPolicy, self.worked, self.log) = (journal, retentionPolicy, worked, log)
+    retention = RetentionQueue(limit: retentionPolicy.bytes, headroom: retentionPolicy.capacity - retentionPolicy.bytes)
   }
 
   /// Returns the batch if it is in memory. Running batches always are.
@@ -93,14 +93,16 @@ final class BatchBook {
   var running: some Collection<BatchRecord> { unended.values }
 
   /// The number of batches in any state, including evicted ones.
-  var count: Int { batches.count + shelf.count }
+  var count: Int { batches.count + evicted.count }
 
-  /// Returns up to `most` batches: the newest running ones, followed by the newest ended ones. Evicted batches are
+  /// Returns up to `limit` batches: the newest running ones, followed by the newest ended ones. Evicted batches are
   /// omitted, but start loading so that a later call includes them.
-  func shortList(of most: Int, segments: Bool = true) -> [BatchRecord] {
-    let running = running.filter { segments || !isSegment($0.id) }.sorted { $0.id > $1.id }.prefix(most)
-    let newest = list(before: nil, state: nil, segments: segments, upTo: most + running.count, looks: order.count).ids
-    let others = newest.filter { unended[$0] == nil }.prefix(most - running.count)
+  func shortList(of limit: Int, segments: Bool = true) -> [BatchRecord] {
+    let running = running.filter { segments || !isSegment($0.id) }.sorted { $0.id > $1.id }.prefix(limit)
+    let newest = list(
+      before: nil, state: nil, segments: segments, upTo: limit + running.count, maxScanned: sortedIDs.count
+    ).ids
+    let others = newest.filter { unended[$0] == nil }.prefix(limit - running.count)
     for id in others where batches[id] == nil { find(id) { _ in } }
     return running + others.compactMap { batches[$0] }
   }
@@ -113,7 +115,7 @@ final class BatchBook {
   func add(_ batch: BatchRecord) {
     batches[batch.id] = batch
     retries.note(batch.id, RetryRecord(batch.manifest))
-    place(batch.id)
+    insertID(batch.id)
     if let segment = SegmentRecord(batch.manifest, SegmentSummary(batch)) { queues?.segmentAdded(batch.id, segment) }
     if let outcome = batch.outcome {
       noteRestored(batch.id, endedAt: outcome.workedAt)
@@ -125,11 +127,11 @@ final class BatchBook {
   }
 
   /// Adds a batch that ended before this process started, without loading it into memory.
-  func add(_ batch: ShelvedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil, _ segment: SegmentRecord? = nil) {
+  func add(_ batch: EvictedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil, _ segment: SegmentRecord? = nil) {
     if let retry { retries.note(id, retry) }
-    shelf[id] = batch
-    journal.noteShelved(batch)
-    place(id)
+    evicted[id] = batch
+    journal.addEvicted(batch)
+    insertID(id)
     if let segment { queues?.segmentAdded(id, segment) }
     noteRestored(id, endedAt: batch.endedAt)
   }
@@ -141,58 +143,58 @@ final class BatchBook {
     if !pinned.contains(id) { retention.noteEnd(of: id, at: endedAt) }
   }
 
-  private func place(_ id: UUIDv7) {
+  private func insertID(_ id: UUIDv7) {
     // Of two concurrent submissions, the one with the later ID may be added first.
-    var place = order.count
-    while place > 0, order[place - 1] > id { place -= 1 }
-    order.insert(id, at: place)
+    var index = sortedIDs.count
+    while index > 0, sortedIDs[index - 1] > id { index -= 1 }
+    sortedIDs.insert(id, at: index)
   }
 
-  func isThere(_ id: UUIDv7) -> Bool { batches[id] != nil || shelf[id] != nil }
+  func contains(_ id: UUIDv7) -> Bool { batches[id] != nil || evicted[id] != nil }
 
   func isSegment(_ id: UUIDv7) -> Bool { queues?.isSegment(id) == true }
 
   // MARK: Ended batches
 
-  func isShelved(_ id: UUIDv7) -> Bool { shelf[id] != nil }
-  var shelvedIDs: [UUIDv7: ShelvedBatch].Keys { shelf.keys }
+  func isEvicted(_ id: UUIDv7) -> Bool { evicted[id] != nil }
+  var evictedIDs: [UUIDv7: EvictedBatch].Keys { evicted.keys }
 
-  /// Returns up to `count` batch IDs, newest first, optionally filtered by state. Examines at most `looks` IDs. `last`
-  /// is the last ID examined, from which the next page continues, or nil at the end of the list.
-  func list(before id: UUIDv7?, state: String?, segments: Bool = true, upTo count: Int, looks: Int) -> (
+  /// Returns up to `count` batch IDs, newest first, optionally filtered by state. Examines at most `maxScanned` IDs.
+  /// `last` is the last ID examined, from which the next page continues, or nil at the end of the list.
+  func list(before id: UUIDv7?, state: String?, segments: Bool = true, upTo count: Int, maxScanned: Int) -> (
     ids: [UUIDv7], last: UUIDv7?
   ) {
-    var (low, high) = (0, order.count)
+    var (low, high) = (0, sortedIDs.count)
     while let id, low < high {
       let middle = (low + high) / 2
-      if order[middle] < id { low = middle + 1 } else { high = middle }
+      if sortedIDs[middle] < id { low = middle + 1 } else { high = middle }
     }
-    let end = id == nil ? order.count : low
-    let start = max(0, end - looks)
+    let end = id == nil ? sortedIDs.count : low
+    let start = max(0, end - maxScanned)
     var ids: [UUIDv7] = []
-    for place in (start..<end).reversed() {
-      guard let found = self.state(of: order[place]), state == nil || state == found else { continue }
-      guard segments || !isSegment(order[place]) else { continue }
-      ids.append(order[place])
-      if ids.count == count { return (ids, order[place]) }
+    for index in (start..<end).reversed() {
+      guard let found = self.state(of: sortedIDs[index]), state == nil || state == found else { continue }
+      guard segments || !isSegment(sortedIDs[index]) else { continue }
+      ids.append(sortedIDs[index])
+      if ids.count == count { return (ids, sortedIDs[index]) }
     }
-    return (ids, start == 0 ? nil : order[start])
+    return (ids, start == 0 ? nil : sortedIDs[start])
   }
 
   private func state(of id: UUIDv7) -> String? {
-    batches[id].map { BatchDocument.state(of: $0) } ?? shelf[id].map { $0.isCancelled ? "cancelled" : "done" }
+    batches[id].map { BatchDocument.state(of: $0) } ?? evicted[id].map { $0.isCancelled ? "cancelled" : "done" }
   }
 
   /// Finds a batch, loading it from disk if it was evicted. Passes nil if it does not exist or cannot be read now.
   func find(_ id: UUIDv7, _ then: @escaping (BatchRecord?) -> Void) {
-    guard batches[id] == nil, let shelved = shelf[id] else { return then(batches[id]) }
+    guard batches[id] == nil, let evictedBatch = evicted[id] else { return then(batches[id]) }
     loading[id, default: []].append(then)
     guard loading[id]?.count == 1 else { return }
-    journal.readEnded(id) { [self] kept in
+    journal.readEnded(id) { [self] stored in
       // The batch may have been deleted during the read.
-      if let kept, shelf.removeValue(forKey: id) != nil {
-        journal.unshelve(shelved)
-        let batch = BatchRecord(kept, journal: journal.restore(kept), now: worked.instant)
+      if let stored, evicted.removeValue(forKey: id) != nil {
+        journal.removeEvicted(evictedBatch)
+        let batch = BatchRecord(stored, journal: journal.restore(stored), now: worked.instant)
         batches[id] = batch
         cache(batch)
       }
@@ -207,7 +209,7 @@ final class BatchBook {
     queues?.batchEnded(batch)
   }
 
-  private func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.workedAt ?? shelf[id]?.endedAt }
+  private func endTime(of id: UUIDv7) -> Int64? { batches[id]?.outcome?.workedAt ?? evicted[id]?.endedAt }
 
   /// Exempts a batch from `--keep` until `unpin`. Call it before the batch ends, or while it is being added.
   func pin(_ id: UUIDv7) { pinned.insert(id) }
@@ -218,27 +220,27 @@ final class BatchBook {
 
   /// Keeps a finished batch in memory, and evicts the least recently used ones.
   private func cache(_ batch: BatchRecord) {
-    for id in activity.add(batch.id, batch.figures.activityBytes) { batches[id]?.forgetActivity() }
+    for id in activity.add(batch.id, batch.statistics.activityBytes) { batches[id]?.forgetActivity() }
     guard journal.engine.isDurable else { return }
     recent.append(batch.id)
-    var looks = CoordinatorLimits.shelvedAtOnce
-    while recent.count > endedInMemory, looks > 0, let id = recent.popFirst() {
-      looks -= 1
-      if !shelve(id) { recent.append(id) }
+    var remainingTries = CoordinatorLimits.maxEvictionsAtOnce
+    while recent.count > maxEndedInMemory, remainingTries > 0, let id = recent.popFirst() {
+      remainingTries -= 1
+      if !evict(id) { recent.append(id) }
     }
   }
 
   /// Evicts a batch from memory. Returns false if it is still referenced or has pending writes.
-  private func shelve(_ id: UUIDv7) -> Bool {
+  private func evict(_ id: UUIDv7) -> Bool {
     guard var batch = batches.removeValue(forKey: id) else { return true }
-    guard let outcome = batch.outcome, isKnownUniquelyReferenced(&batch), let bytes = journal.shelve(id) else {
+    guard let outcome = batch.outcome, isKnownUniquelyReferenced(&batch), let bytes = journal.evict(id) else {
       batches[id] = batch
       return false
     }
-    let shelved = ShelvedBatch(endedAt: outcome.workedAt, isCancelled: outcome.progress.isCancelled, bytes)
-    shelf[id] = shelved
+    let evictedBatch = EvictedBatch(endedAt: outcome.workedAt, isCancelled: outcome.progress.isCancelled, bytes)
+    evicted[id] = evictedBatch
     activity.remove(id)
-    journal.noteShelved(shelved)
+    journal.addEvicted(evictedBatch)
     return true
   }
 
@@ -252,12 +254,12 @@ final class BatchBook {
     if let batch = batches.removeValue(forKey: id) {
       activity.remove(id)
       onRemoved(batch)
-    } else if let shelved = shelf.removeValue(forKey: id) {
-      journal.unshelve(shelved)
+    } else if let evictedBatch = evicted.removeValue(forKey: id) {
+      journal.removeEvicted(evictedBatch)
     } else {
       return then()
     }
-    forgetPlace()
+    noteStaleID()
     retries.forget(id)
     pinned.remove(id)
     queues?.batchRemoved(id)
@@ -266,35 +268,37 @@ final class BatchBook {
       then()
     }
     let key = keyOfBatch.removeValue(forKey: id)
-    guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.keysKept }), until > worked.now else {
+    guard let key, let until = endedAt.map({ $0 + CoordinatorLimits.idempotencyKeyRetentionMilliseconds }),
+      until > worked.now
+    else {
       if let key { keys[key] = nil }
       return journal.drop(id, erased)
     }
     remember(key, of: id, until: until)
-    journal.drop(id, leavesEnd: true, erased)
+    journal.drop(id, leavesTombstone: true, erased)
   }
 
   /// Remembers the idempotency key of a deleted batch until the given time.
   func remember(_ key: ScopedKey, of id: UUIDv7, until: Int64) {
-    keys[key] = .gone
-    goneKeys.append((until, key, id))
+    keys[key] = .deleted
+    deletedBatchKeys.append((until, key, id))
   }
 
-  /// Counts one deleted batch, and compacts `order` once more than half of its entries are stale.
-  private func forgetPlace() {
-    goneOfOrder += 1
-    guard goneOfOrder > CoordinatorLimits.shelvedAtOnce, goneOfOrder * 2 > order.count else { return }
-    order.removeAll { !isThere($0) }
-    retention.compact(keeping: isThere)
-    goneOfOrder = 0
+  /// Counts one deleted batch, and compacts `sortedIDs` once more than half of its entries are stale.
+  private func noteStaleID() {
+    staleIDCount += 1
+    guard staleIDCount > CoordinatorLimits.maxEvictionsAtOnce, staleIDCount * 2 > sortedIDs.count else { return }
+    sortedIDs.removeAll { !contains($0) }
+    retention.compact(keeping: contains)
+    staleIDCount = 0
   }
 
   /// Deletes finished batches as needed, and returns whether another batch or result fits.
-  func makeRoom() -> Bool {
+  func freeSpace() -> Bool {
     var dropped = 0
-    defer { tellDropped(dropped, "the size limit of --keep was reached") }
-    while journal.byteCount > keep.bytes, dropped < CoordinatorLimits.droppedAtOnce {
-      guard !dropUsedUp() else { continue }
+    defer { logDropped(dropped, "the size limit of --keep was reached") }
+    while journal.byteCount > retentionPolicy.bytes, dropped < CoordinatorLimits.maxDeletionsPerTurn {
+      guard !dropUsedUpPool() else { continue }
       switch decide(bytes: journal.byteCount) {
       case .fits: return true
       case .full: return false
@@ -306,11 +310,11 @@ final class BatchBook {
   }
 
   /// Whether even a small batch would be refused. A batch counts toward the limit while it is still being read.
-  func refusesBatches() -> Bool { isFull(adding: 2 * CoordinatorLimits.batchBytes) }
+  func refusesBatches() -> Bool { isFull(adding: 2 * CoordinatorLimits.batchOverheadBytes) }
 
   /// Whether the size limit is exceeded, and nothing can be deleted now.
   func isFull(adding bytes: Int = 0) -> Bool {
-    decide(bytes: journal.byteCount + bytes) == .full && !hasUsedUp()
+    decide(bytes: journal.byteCount + bytes) == .full && !hasUsedUpPool()
   }
 
   /// Decides what retention does at this journal size. Dead letters (the failed tasks of queues) count toward the limit
@@ -321,17 +325,19 @@ final class BatchBook {
     return retention.decide(bytes: bytes - journal.deadLetters.total.stored, at: worked.now, usage)
   }
 
-  private func tellDropped(_ count: Int, _ why: String) {
-    if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": why]) }
+  private func logDropped(_ count: Int, _ reason: String) {
+    if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": reason]) }
   }
 
   func storedBytes(of id: UUIDv7) -> Int { usage(of: id)?.bytes ?? 0 }
 
   private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
     guard let batch = batches[id] else {
-      return shelf[id].map { RetentionQueue.Usage(bytes: $0.byteCount + CoordinatorLimits.batchBytes) }
+      return evicted[id].map { RetentionQueue.Usage(bytes: $0.byteCount + CoordinatorLimits.batchOverheadBytes) }
     }
-    let bytes = LogID.Kind.allCases.reduce(CoordinatorLimits.batchBytes) { $0 + journal.engine.end(of: LogID(id, $1)) }
+    let bytes = LogID.Kind.allCases.reduce(CoordinatorLimits.batchOverheadBytes) {
+      $0 + journal.engine.end(of: LogID(id, $1))
+    }
     return RetentionQueue.Usage(bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true)
   }
 
@@ -340,31 +346,31 @@ final class BatchBook {
   /// - Returns: whether more may have expired, in which case the caller should call again soon.
   @discardableResult func dropOld() -> Bool {
     let now = worked.now
-    let oldest = now - keep.age.inNanoseconds / 1_000_000
-    let expired = retention.takeEnded(before: oldest, count: CoordinatorLimits.droppedAtOnce, at: now, usage)
+    let oldest = now - retentionPolicy.age.inNanoseconds / 1_000_000
+    let expired = retention.takeEnded(before: oldest, count: CoordinatorLimits.maxDeletionsPerTurn, at: now, usage)
     for id in expired { remove(id) }
     var dropped = expired.count
-    tellDropped(dropped, "they are older than --keep allows")
-    while let first = goneKeys.first, first.until <= now, dropped < CoordinatorLimits.droppedAtOnce {
+    logDropped(dropped, "they are older than --keep allows")
+    while let first = deletedBatchKeys.first, first.until <= now, dropped < CoordinatorLimits.maxDeletionsPerTurn {
       dropped += 1
-      _ = goneKeys.popFirst()
+      _ = deletedBatchKeys.popFirst()
       // A newer batch may have reused the key. The old batch's remaining record is deleted either way.
-      if case .gone? = keys[first.key] { keys[first.key] = nil }
-      journal.engine.drop(first.batch, leavesEnd: false) {}
+      if case .deleted? = keys[first.key] { keys[first.key] = nil }
+      journal.engine.drop(first.batch, leavesTombstone: false) {}
     }
     // A lost key is remembered for as long as it would have been if its batch had not been lost.
-    let lostBefore = min(oldest, now - CoordinatorLimits.keysKept)
-    while dropped < CoordinatorLimits.droppedAtOnce, let record = lostKeys.removeFirst(lostBefore: lostBefore) {
+    let lostBefore = min(oldest, now - CoordinatorLimits.idempotencyKeyRetentionMilliseconds)
+    while dropped < CoordinatorLimits.maxDeletionsPerTurn, let record = lostKeys.removeFirst(lostBefore: lostBefore) {
       dropped += 1
-      journal.engine.drop(record, leavesEnd: false) {}
+      journal.engine.drop(record, leavesTombstone: false) {}
     }
-    return dropped == CoordinatorLimits.droppedAtOnce
+    return dropped == CoordinatorLimits.maxDeletionsPerTurn
   }
 
   // MARK: Idempotency keys
 
   func use(ofKey key: ScopedKey) -> KeyUse? { keys[key] ?? keys[key.unowned] }
-  func reserve(key: ScopedKey) { keys[key] = .reading }
+  func reserve(key: ScopedKey) { keys[key] = .inProgress }
   func release(key: ScopedKey) { keys[key] = nil }
 
   /// Records the idempotency key in the batch's manifest, if there is one.
@@ -373,7 +379,7 @@ final class BatchBook {
   }
 
   func bind(_ key: IdempotencyKey, to batch: UUIDv7) {
-    keys[key.scoped] = .taken(key.digest, batch)
+    keys[key.scoped] = .accepted(key.digest, batch)
     keyOfBatch[batch] = key.scoped
   }
 }

@@ -4,7 +4,7 @@ import Messages
 
 /// Statistics of a batch's tasks, updated as their results arrive: durations, totals per node, and the recent activity
 /// by host and by outcome that the dashboard charts.
-struct BatchFigures {
+struct BatchStatistics {
   /// The number of tasks that one node has run for the batch, their failures and their total duration.
   struct Work {
     var count = 0
@@ -30,7 +30,7 @@ struct BatchFigures {
   ///
   /// - Parameter counts: the totals of `ends` by status.
   mutating func note(_ ends: [TaskEnd], _ counts: TaskCounts, at now: Instant) {
-    hosts.turn(to: HostTimes.column(at: now))
+    hosts.advance(to: HostTimes.column(at: now))
     outcomes.update(at: now) { $0.add(counts) }
     // Consecutive results usually come from the same node, so sum each run before updating the dictionaries.
     var run: (node: String, results: Int, work: Work)?
@@ -43,7 +43,7 @@ struct BatchFigures {
       run!.results += 1
       guard end.attempts > 0 else { continue }
       let time = end.durationMicroseconds
-      let bucket = RoughTimes.bucket(ofFine: durations.record(time))
+      let bucket = CoarseHistogram.bucket(ofFine: durations.record(time))
       hosts.record(inBucket: bucket, at: end.target.chartRow, by: end.index)
       run!.work.count += 1
       run!.work.microseconds += time
@@ -65,8 +65,8 @@ struct BatchFigures {
   /// Records a failed attempt that will be retried. A lost attempt is ignored, because it says nothing about its host.
   mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
     guard source.code != "lost" else { return }
-    hosts.turn(to: HostTimes.column(at: failed.endedAt))
-    let bucket = RoughTimes.bucket(of: failed.endedAt - failed.startedAt)
+    hosts.advance(to: HostTimes.column(at: failed.endedAt))
+    let bucket = CoarseHistogram.bucket(of: failed.endedAt - failed.startedAt)
     hosts.record(inBucket: bucket, at: failed.target.chartRow, by: failed.index)
     hosts.noteFailure(at: failed.target.chartRow)
   }

@@ -2,7 +2,7 @@ import Batch
 
 /// The in-memory stub of an ended batch that was evicted from memory and remains on disk. It is small because there may
 /// be millions.
-struct ShelvedBatch: Sendable {
+struct EvictedBatch: Sendable {
   /// When the batch ended, in milliseconds of total coordinator uptime (`WorkedTime`).
   let endedAt: Int64
   let isCancelled: Bool

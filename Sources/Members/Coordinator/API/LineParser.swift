@@ -4,11 +4,11 @@ import Net
 
 /// Splits an NDJSON request body into lines as its chunks arrive, and parses each line with a `Reader`. It can be used
 /// on any thread.
-struct LineReading<Value: Sendable>: Sendable {
+struct LineParser<Value: Sendable>: Sendable {
   typealias Reader = @Sendable (ArraySlice<UInt8>) -> Result<Value, TaskSpecError>
 
-  /// The parsed lines that `takeFound` has not returned yet.
-  private(set) var found: [(line: Int, value: Result<Value, TaskSpecError>)] = []
+  /// The parsed lines that `takeParsedLines` has not returned yet.
+  private(set) var parsedLines: [(line: Int, value: Result<Value, TaskSpecError>)] = []
   /// The digest of the decompressed body, so compression does not affect idempotency checks. Nil if no digest is
   /// needed.
   private(set) var digest: BodyDigest?
@@ -17,34 +17,36 @@ struct LineReading<Value: Sendable>: Sendable {
   init(_ digest: BodyDigest?) { self.digest = digest }
 
   /// Whether parsing this chunk, or the buffered line that ends in it, would block the event loop for too long.
-  func isLong(with bytes: [UInt8]) -> Bool {
-    bytes.count > CoordinatorLimits.linesReadAtOnce
-      || lines.bufferedBytes > CoordinatorLimits.linesReadAtOnce && bytes.contains(UInt8(ascii: "\n"))
+  func isExpensive(with bytes: [UInt8]) -> Bool {
+    bytes.count > CoordinatorLimits.maxInlineParseBytes
+      || lines.bufferedBytes > CoordinatorLimits.maxInlineParseBytes && bytes.contains(UInt8(ascii: "\n"))
   }
 
   /// Parses the lines that end in this chunk.
   ///
   /// - Returns: false if a line is too long. Parsing cannot continue after such a line.
-  mutating func take(_ bytes: [UInt8], _ read: Reader) -> Bool {
+  mutating func feed(_ bytes: [UInt8], _ read: Reader) -> Bool {
     digest?.update(bytes[...])
-    do throws(LineSplitter.TooLong) { try lines.feed(bytes) { found.append(($1, read($0))) } } catch { return fail() }
+    do throws(LineSplitter.TooLong) { try lines.feed(bytes) { parsedLines.append(($1, read($0))) } } catch {
+      return fail()
+    }
     return true
   }
 
   /// Parses the last line, which may lack a line break. Returns false if that line is too long.
   mutating func finish(_ read: Reader) -> Bool {
-    do throws(LineSplitter.TooLong) { try lines.finish { found.append(($1, read($0))) } } catch { return fail() }
+    do throws(LineSplitter.TooLong) { try lines.finish { parsedLines.append(($1, read($0))) } } catch { return fail() }
     return true
   }
 
   private mutating func fail() -> Bool {
-    found.append((lines.number, .failure(.lineTooLong)))
+    parsedLines.append((lines.number, .failure(.lineTooLong)))
     return false
   }
 
-  mutating func takeFound() -> [(line: Int, value: Result<Value, TaskSpecError>)] {
+  mutating func takeParsedLines() -> [(line: Int, value: Result<Value, TaskSpecError>)] {
     // Keep the capacity, because the next chunk has about as many lines.
-    defer { found.removeAll(keepingCapacity: true) }
-    return found
+    defer { parsedLines.removeAll(keepingCapacity: true) }
+    return parsedLines
   }
 }

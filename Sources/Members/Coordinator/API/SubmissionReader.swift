@@ -9,24 +9,24 @@ import Net
 /// The thread that parses large NDJSON chunks. Nil if it could not be started; the event loop then parses all lines.
 private let lineReader = try? BackgroundThread("task-lines")
 
-/// Receives the content of a request body from a `TaskReading`, and accepts or rejects the request. The content is
+/// Receives the content of a request body from a `SubmissionReader`, and accepts or rejects the request. The content is
 /// either tasks or items for a pool (a named collection of inputs for tasks).
 ///
 /// Guarded by: the loop's thread.
-protocol TaskTaker: AnyObject, SendableMetatype {
+protocol SubmissionReceiver: AnyObject, SendableMetatype {
   associatedtype Draft: LineDraft
 
   var draft: Draft { get }
   /// The reason that the request must be rejected, such as a full journal, or nil if reading can continue.
-  var obstacle: Problem? { get }
+  var rejection: Problem? { get }
   /// Advice for the client, appended to the error message when the body is too large.
-  var smallerForm: String { get }
+  var tooLargeHint: String { get }
   /// Called after each chunk. An implementation that cannot keep up pauses `reading` here.
-  func taken(from reading: TaskReading<Self>)
+  func applyBackpressure(to reading: SubmissionReader<Self>)
   /// The kind of request, which determines the fields that a JSON body may have.
   var purpose: SubmissionDocument.Purpose { get }
   /// Applies the fields of a JSON body other than its tasks.
-  func open(_ document: SubmissionDocument) throws(Problem)
+  func applySettings(_ document: SubmissionDocument) throws(Problem)
   /// Called when the entire body has been read and is valid.
   func accept(_ digest: BodyDigest)
   func refuse(_ problem: Problem)
@@ -39,24 +39,24 @@ protocol LineDraft: AnyObject, SendableMetatype {
   associatedtype Value: Sendable
 
   /// Parses one NDJSON line. It may be called on any thread.
-  var reader: LineReading<Value>.Reader { get }
+  var reader: LineParser<Value>.Reader { get }
   /// Whether the maximum number of errors has been collected, so reading further is pointless.
-  var isHopeless: Bool { get }
+  var hasReachedErrorLimit: Bool { get }
   /// The error response, or nil if the body is valid.
   var problem: Problem? { get }
 
   /// The size of the defaults that are written with every value, in addition to its own bytes.
-  var bytesBesideEach: Int { get }
+  var sharedBytesPerValue: Int { get }
 
   /// Adds a value that `reader` has parsed.
   func add(_ value: Value, line: Int)
-  /// - Parameter place: the value's location in the JSON body.
-  func add(_ value: JSONValue, at place: JSONPointer)
+  /// - Parameter pointer: the value's location in the JSON body.
+  func add(_ value: JSONValue, at pointer: JSONPointer)
   func add(_ error: TaskSpecError, line: Int?)
 }
 
 extension LineDraft {
-  var bytesBesideEach: Int { 0 }
+  var sharedBytesPerValue: Int { 0 }
 
   func add(_ read: Result<Value, TaskSpecError>, line: Int) {
     switch read {
@@ -66,32 +66,32 @@ extension LineDraft {
   }
 }
 
-/// Reads a request body of tasks or items, and passes them to a `TaskTaker`. NDJSON is parsed as it arrives. A JSON
-/// document or an uploaded file is buffered first. Expensive parsing runs off the event loop.
+/// Reads a request body of tasks or items, and passes them to a `SubmissionReceiver`. NDJSON is parsed as it arrives. A
+/// JSON document or an uploaded file is buffered first. Expensive parsing runs off the event loop.
 ///
-/// Guarded by: the loop's thread. The HTTP exchange's body handler retains this object, which retains `taker`.
-final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
+/// Guarded by: the loop's thread. The HTTP exchange's body handler retains this object, which retains `receiver`.
+final class SubmissionReader<Receiver: SubmissionReceiver>: @unchecked Sendable {
   private let loop: EventLoop
   private let exchange: HTTPExchange
   private let body: DecodedBody
-  private let form: SubmissionOptions.Form
-  private let taker: Taker
+  private let form: SubmissionOptions.BodyFormat
+  private let receiver: Receiver
   /// The request's hash for idempotency checks. Nil if the request has no idempotency key.
   private var digest: BodyDigest?
-  private(set) var isOver = false
+  private(set) var isFinished = false
   /// Whether reading is paused because tasks arrive faster than they can be written.
   private var isPaused = false
   /// For a JSON document, the slice to validate once reading resumes.
-  private var held: Slice?
+  private var pendingSlice: Slice?
   /// Whether a chunk is being parsed or converted off the event loop.
   private var isReading = false
   /// NDJSON body events that wait while a chunk is being parsed or reading is paused.
-  private var unread = FIFO<HTTPExchange.BodyEvent>()
+  private var pendingEvents = FIFO<HTTPExchange.BodyEvent>()
   private lazy var lines = Lines(digest)
   private var file: FileTasks?
 
-  init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for taker: Taker) {
-    (self.exchange, form, self.taker) = (exchange, options.form, taker)
+  init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for receiver: Receiver) {
+    (self.exchange, form, self.receiver) = (exchange, options.form, receiver)
     (loop, body) = (exchange.loop, DecodedBody(exchange, options.coding))
     if options.idempotencyKey != nil { digest = options.digest }
   }
@@ -105,7 +105,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   }
 
   private func collect(_ then: @escaping ([UInt8]) -> Void) {
-    body.collect(upTo: CoordinatorLimits.jsonBodyBytes) { [self] result in
+    body.collect(upTo: CoordinatorLimits.maxJSONBodyBytes) { [self] result in
       switch result {
       case .success(let body): then(body)
       case .failure(let error): refuse(problem(error))
@@ -116,11 +116,11 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   func pause() { isPaused = true }
 
   func resume() {
-    guard !isOver else { return }
+    guard !isFinished else { return }
     isPaused = false
-    if form == .lines { return readOn() }
+    if form == .lines { return processPendingEvents() }
     if file != nil { return loop.execute { self.convertNext() } }
-    if let next = held.take() { later(next) }
+    if let next = pendingSlice.take() { scheduleCheck(next) }
   }
 
   private func problem(_ error: HTTPError) -> Problem {
@@ -128,90 +128,91 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     return Problem(
       status: 413, code: "too_large", title: "The body is too large",
       detail:
-        "A JSON body or a file has at most \(CoordinatorLimits.jsonBodyBytes) bytes (64 MiB); \(taker.smallerForm)")
+        "A JSON body or a file has at most \(CoordinatorLimits.maxJSONBodyBytes) bytes (64 MiB); \(receiver.tooLargeHint)"
+    )
   }
 
   private func refuse(_ problem: Problem) {
-    isOver = true
-    taker.refuse(problem)
+    isFinished = true
+    receiver.refuse(problem)
   }
 
   private func accept() {
-    if let problem = taker.draft.problem { return refuse(problem) }
-    isOver = true
-    taker.accept((form == .lines ? lines.digest : digest) ?? BodyDigest())
+    if let problem = receiver.draft.problem { return refuse(problem) }
+    isFinished = true
+    receiver.accept((form == .lines ? lines.digest : digest) ?? BodyDigest())
   }
 
   // MARK: Lines
 
-  private typealias Lines = LineReading<Taker.Draft.Value>
+  private typealias Lines = LineParser<Receiver.Draft.Value>
 
   private func readLines() {
     body.read { [self] event in
       // A rejected client may keep sending until it receives the response.
-      guard !isOver else { return }
+      guard !isFinished else { return }
       // A failure ends the request immediately, ahead of any pending events.
-      if case .failed = event { return take(event) }
-      unread.append(event)
-      readOn()
+      if case .failed = event { return handle(event) }
+      pendingEvents.append(event)
+      processPendingEvents()
     }
   }
 
-  private func readOn() {
-    while !isReading, !isPaused, !isOver, let event = unread.popFirst() { take(event) }
-    if isOver { return }
+  private func processPendingEvents() {
+    while !isReading, !isPaused, !isFinished, let event = pendingEvents.popFirst() { handle(event) }
+    if isFinished { return }
     if isReading || isPaused { body.pause() } else { body.resume() }
   }
 
-  private func take(_ event: HTTPExchange.BodyEvent) {
-    guard !isOver else { return }
+  private func handle(_ event: HTTPExchange.BodyEvent) {
+    guard !isFinished else { return }
     switch event {
-    case .chunk(let bytes): take(bytes)
+    case .chunk(let bytes): parseChunk(bytes)
     case .end:
-      let isWhole = lines.finish(taker.draft.reader)
-      if add(isWhole: isWhole) { accept() }
+      let canContinue = lines.finish(receiver.draft.reader)
+      if addParsedLines(canContinue: canContinue) { accept() }
     case .failed(let error): refuse(Problem(error))
     }
   }
 
   /// Parses a chunk. A large chunk is parsed on another thread, so that a big submission leaves the event loop time to
   /// dispatch tasks and receive results.
-  private func take(_ bytes: [UInt8]) {
-    let read = taker.draft.reader
-    guard lines.isLong(with: bytes), let lineReader else {
-      return took(isWhole: lines.take(bytes, read))
+  private func parseChunk(_ bytes: [UInt8]) {
+    let read = receiver.draft.reader
+    guard lines.isExpensive(with: bytes), let lineReader else {
+      return didParseChunk(canContinue: lines.feed(bytes, read))
     }
     isReading = true
     let before = lines
     lines = Lines(nil)
     lineReader.run(on: loop) {
       var lines = before
-      let isWhole = lines.take(bytes, read)
-      return (lines, isWhole)
+      let canContinue = lines.feed(bytes, read)
+      return (lines, canContinue)
     } then: { [self] read in
       (lines, isReading) = (read.0, false)
-      if !isOver { took(isWhole: read.1) }
-      readOn()
+      if !isFinished { didParseChunk(canContinue: read.1) }
+      processPendingEvents()
     }
   }
 
-  private func took(isWhole: Bool) {
-    guard add(isWhole: isWhole) else { return }
-    if let problem = taker.obstacle ?? (taker.draft.isHopeless ? taker.draft.problem : nil) {
+  private func didParseChunk(canContinue: Bool) {
+    guard addParsedLines(canContinue: canContinue) else { return }
+    if let problem = receiver.rejection ?? (receiver.draft.hasReachedErrorLimit ? receiver.draft.problem : nil) {
       refuse(problem)
     } else {
-      taker.taken(from: self)
+      receiver.applyBackpressure(to: self)
     }
   }
 
   /// Adds the parsed lines to the draft. Rejects the request if a line was too long.
   ///
   /// - Returns: whether reading can continue.
-  private func add(isWhole: Bool) -> Bool {
-    let draft = taker.draft
-    for (line, read) in lines.takeFound() { draft.add(read, line: line) }
-    if !isWhole, let problem = draft.problem { refuse(problem) }
-    return isWhole
+  private func addParsedLines(canContinue: Bool) -> Bool {
+    let draft = receiver.draft
+    for (line, read) in lines.takeParsedLines() { draft.add(read, line: line) }
+    if !canContinue, let problem = draft.problem { refuse(problem) }
+    return canContinue
   }
 
   // MARK: A file
@@ -234,27 +235,27 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   /// Converts the file one piece at a time, off the event loop, so that the journal's backpressure limits the memory
   /// used for tasks.
   private func convertNext() {
-    guard let file, !isOver, !isPaused, !isReading else { return }
+    guard let file, !isFinished, !isPaused, !isReading else { return }
     // The file counts against the server's memory budget only while its connection is open.
     guard exchange.isOpen else { return refuse(.badRequest("The client disconnected.")) }
     isReading = true
-    let read = taker.draft.reader
+    let read = receiver.draft.reader
     file.next(on: loop) { [self] piece in
       switch piece {
       case .failure(let problem): refuse(problem)
-      case .success(.end): take(.end)
+      case .success(.end): handle(.end)
       case .success(.document(let json)):
         (self.file, isReading) = (nil, false)
         self.read(document: json, isHashed: true)
       case .success(.lines(let bytes)):
         let parse: @Sendable () -> (Lines, Bool) = { [lines] in
           var lines = lines
-          let isWhole = lines.take(bytes, read)
-          return (lines, isWhole)
+          let canContinue = lines.feed(bytes, read)
+          return (lines, canContinue)
         }
         BackgroundThread.offloadIfLarge(bytes.count, on: loop, parse) { [self] parsed in
           (lines, isReading) = (parsed.0, false)
-          took(isWhole: parsed.1)
+          didParseChunk(canContinue: parsed.1)
           loop.execute { self.convertNext() }
         }
       }
@@ -266,7 +267,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   /// - Parameter isHashed: whether `digest` already covers the request body, because this document was converted from
   ///   an uploaded file.
   private func read(document body: [UInt8], isHashed: Bool = false) {
-    let (purpose, digest) = (taker.purpose, digest)
+    let (purpose, digest) = (receiver.purpose, digest)
     let parse: @Sendable () -> Parsed = {
       var digest = digest
       if !isHashed { digest?.update(body[...]) }
@@ -274,17 +275,17 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
         return (.failure(error), digest)
       }
     }
-    BackgroundThread.offloadIfLarge(body.count, on: loop, parse) { [self] in take($0) }
+    BackgroundThread.offloadIfLarge(body.count, on: loop, parse) { [self] in handleDocument($0) }
   }
 
   private typealias Parsed = (document: Result<SubmissionDocument, Problem>, digest: BodyDigest?)
 
-  private func take(_ parsed: Parsed) {
+  private func handleDocument(_ parsed: Parsed) {
     digest = parsed.digest
     do throws(Problem) {
       let document = try parsed.document.get()
-      try taker.open(document)
-      check(Slice(tasks: document.tasks, place: document.isBare ? [] : ["tasks"], start: 0, reading: self))
+      try receiver.applySettings(document)
+      check(Slice(tasks: document.tasks, path: document.isBareArray ? [] : ["tasks"], start: 0, reading: self))
     } catch {
       refuse(error)
     }
@@ -294,23 +295,23 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   private func check(_ slice: Slice) {
     var (end, sum) = (slice.start, 0)
     // The defaults are written with every task, so they count toward each task's size.
-    let shared = taker.draft.bytesBesideEach
+    let shared = receiver.draft.sharedBytesPerValue
     while end < slice.tasks.count, end - slice.start < CoordinatorLimits.tasksPerTurn,
       sum < CoordinatorLimits.taskBytesPerTurn
     {
-      taker.draft.add(slice.tasks[end], at: JSONPointer(tokens: slice.place + [String(end)]))
+      receiver.draft.add(slice.tasks[end], at: JSONPointer(tokens: slice.path + [String(end)]))
       sum += slice.tasks[end].bytes.count + shared
       end += 1
     }
-    if let problem = taker.obstacle { return refuse(problem) }
-    if end == slice.tasks.count || taker.draft.isHopeless { return accept() }
+    if let problem = receiver.rejection { return refuse(problem) }
+    if end == slice.tasks.count || receiver.draft.hasReachedErrorLimit { return accept() }
     var next = slice
     next.start = end
-    taker.taken(from: self)
-    if isPaused { held = next } else { later(next) }
+    receiver.applyBackpressure(to: self)
+    if isPaused { pendingSlice = next } else { scheduleCheck(next) }
   }
 
-  private func later(_ slice: Slice) { loop.execute { slice.reading.check(slice) } }
+  private func scheduleCheck(_ slice: Slice) { loop.execute { slice.reading.check(slice) } }
 
   /// The tasks of a document, and the index at which validation continues.
   ///
@@ -318,8 +319,8 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   private struct Slice: @unchecked Sendable {
     let tasks: [JSONValue]
     /// The JSON pointer tokens of the tasks array within the document.
-    let place: [String]
+    let path: [String]
     var start: Int
-    let reading: TaskReading
+    let reading: SubmissionReader
   }
 }
